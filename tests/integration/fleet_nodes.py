@@ -17,7 +17,8 @@ from pathlib import Path
 
 from fleets import WAIT_SECONDS, Machine, reloads, wait_for
 from hosts import Host, Hosts, group_folders
-from stores import Cluster, free_ports, stock_etcd
+from stock import stock_etcd
+from stores import Cluster, free_ports
 
 COUNT, MEMBERS = 5, 3
 TTL = 3

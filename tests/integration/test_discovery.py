@@ -8,14 +8,15 @@ from pathlib import Path
 import pytest
 
 from nameserver import run_with_names
-from stores import BUILD, START_SECONDS, Cluster, Store, free_ports, stock_etcd
+from stock import stock_etcd
+from stores import BUILD, START_SECONDS, Cluster, Store, free_ports
 
 OURS = "faering-store"
 
 
 @pytest.fixture(params=[OURS, "etcd"])
 def token_server(request: pytest.FixtureRequest, tmp_path: Path):
-    """URL of a running v2 store's keys: ours, and Debian's where it is installed."""
+    """URL of a running v2 store's keys: ours, and Debian's."""
     folder = tmp_path / "tokens"
     folder.mkdir()
     if request.param == OURS:

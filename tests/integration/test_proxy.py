@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 
 from certificates import Authority
-from stores import START_SECONDS, Cluster, Store, free_ports, stock_etcd
+from stock import stock_etcd
+from stores import START_SECONDS, Cluster, Store, free_ports
 
 
 def proxy_for(folder: Path, peer_url: str, *extra: str, context: ssl.SSLContext | None = None) -> Store:

@@ -2,30 +2,30 @@
 import fcntl
 import os
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 STAMP = ".made-of"
 
 
-def is_kept(folder: Path, recipe: str) -> bool:
+def is_kept(folder: Path, recipe: str, files: Sequence[str]) -> bool:
     try:
-        return (folder / STAMP).read_text(encoding="utf-8") == recipe
+        return (folder / STAMP).read_text(encoding="utf-8") == recipe and all((folder / name).exists() for name in files)
     except FileNotFoundError:
         return False
 
 
-def keep(folder: Path, recipe: str, make: Callable[[Path], None]) -> Path:
-    """Returns `folder`. Unless it was made of the same `recipe`, `make` first fills an empty folder, which then takes its place.
+def keep(folder: Path, recipe: str, make: Callable[[Path], None], files: Sequence[str] = ()) -> Path:
+    """Returns `folder`. Unless it was made of the same `recipe` and still has `files`, `make` first fills an empty folder, which takes its place.
 
     Of several callers at once, one makes it and the others wait. What a killed caller left is removed by the next one."""
-    if is_kept(folder, recipe):
+    if is_kept(folder, recipe, files):
         return folder
     folder.parent.mkdir(parents=True, exist_ok=True)
     work = folder.with_name(f".{folder.name}.new")
     with folder.with_name(f".{folder.name}.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if is_kept(folder, recipe):
+        if is_kept(folder, recipe, files):
             return folder
         if folder.exists() and not (folder / STAMP).exists() and any(folder.iterdir()):
             raise FileExistsError(f"{folder} has other files: name a new or empty folder")
