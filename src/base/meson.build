@@ -13,6 +13,7 @@ base_sources = files(
   'options.c',
   'pass-files.c',
   'process-figures.c',
+  'protobuf.c',
   'random.c',
   'rate.c',
   'siphash.c',
@@ -30,6 +31,6 @@ libbase = static_library('base', base_sources, include_directories: source_root,
 base_dep = declare_dependency(link_with: libbase, include_directories: source_root)
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
-  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-write', 'map', 'options', 'pass-files', 'random', 'str', 'suggest', 'wire',
-  'words',
+  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-write', 'map', 'options', 'pass-files', 'protobuf', 'random', 'str',
+  'suggest', 'wire', 'words',
 ]}]

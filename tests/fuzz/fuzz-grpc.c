@@ -2,9 +2,9 @@
 #include <assert.h>
 #include <sys/socket.h>
 
+#include "base/protobuf.h"
 #include "grpc/connection.h"
 #include "grpc/frame.h"
-#include "grpc/protobuf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "grpc/protobuf.h"
+#include "base/protobuf.h"
 
 struct Agent {
         uv_pipe_t listener;

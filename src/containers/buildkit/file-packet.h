@@ -1,6 +1,6 @@
 #pragma once
 /* What clients of BuildKit send files with: messages of fsutil.types. Pure. */
-#include "grpc/protobuf.h"
+#include "base/protobuf.h"
 
 typedef enum FilePacketKind {
         FILE_PACKET_STAT = 0, /* a file; one without is the last */

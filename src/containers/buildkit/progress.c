@@ -1,8 +1,8 @@
 #include "containers/buildkit/progress.h"
 
 #include "base/clock.h"
+#include "base/protobuf.h"
 #include "grpc/frame.h"
-#include "grpc/protobuf.h"
 
 enum { KEPT_MAX = 1024 * 1024, OUTPUT_PIECE = 256 * 1024 };
 

@@ -3,7 +3,7 @@
 #include <jansson.h>
 
 #include "base/error.h"
-#include "grpc/protobuf.h"
+#include "base/protobuf.h"
 
 typedef struct SolveRequest {
         char *reference; /* what the client calls the build */

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "base/crc32c.h"
+#include "base/protobuf.h"
 #include "os/file.h"
 #include "store/import/etcd-tree.h"
-#include "store/import/proto.h"
 
 #define FILE_MAX ((size_t)4 << 30)
 

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <jansson.h>
 
+#include "base/protobuf.h"
 #include "store/import/etcd-tree.h"
-#include "store/import/proto.h"
 
 enum { REQUEST_IN_ENVELOPE = 2 }; /* etcd 3 may wrap a v2 request */
 enum { NSEC_PER_USEC = 1000 };

@@ -7,8 +7,8 @@
 
 #include "base/array.h"
 #include "base/crc32c.h"
+#include "base/protobuf.h"
 #include "base/wire.h"
-#include "store/import/proto.h"
 
 /* Types of records. */
 enum { WAL_METADATA = 1, WAL_ENTRY, WAL_STATE, WAL_CHECKSUM, WAL_SNAPSHOT };
@@ -35,7 +35,7 @@ static int read_numbers(Slice message, uint64_t *numbers, size_t count) {
         int r;
 
         while ((r = proto_next(&message, &field)) > 0)
-                if (field.number <= count && !field.bytes.data)
+                if (field.number <= count && !field.is_bytes)
                         numbers[field.number - 1] = field.value;
         return r;
 }
@@ -53,7 +53,7 @@ static int read_entry(EtcdWal *wal, Slice message) {
                         entry.term = field.value;
                 else if (field.number == 3)
                         entry.index = field.value;
-                else if (field.number == 4 && field.bytes.data)
+                else if (field.number == 4 && field.is_bytes)
                         entry.data = field.bytes;
         }
         if (r < 0)
@@ -80,7 +80,7 @@ static int read_record(EtcdWal *wal, Slice record) {
                         type = field.value;
                 else if (field.number == 2)
                         checksum = field.value;
-                else if (field.number == 3 && field.bytes.data)
+                else if (field.number == 3 && field.is_bytes)
                         data = field.bytes;
         }
         if (r < 0)

@@ -6,7 +6,6 @@ store_import_sources = files(
   'etcd-time.c',
   'etcd-tree.c',
   'etcd-wal.c',
-  'proto.c',
 )
 store_import_dependencies = [tree_dep, os_dep, jansson]
 libstore_import = static_library('store-import', store_import_sources, include_directories: source_root, dependencies: store_import_dependencies)

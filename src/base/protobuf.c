@@ -1,4 +1,4 @@
-#include "grpc/protobuf.h"
+#include "base/protobuf.h"
 
 #include <errno.h>
 
