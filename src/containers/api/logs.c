@@ -63,7 +63,7 @@ static void append_details(json_t *attributes, Buffer *to) {
 
 static void write_entry(LogStream *stream, const LogEntry *entry, json_t *attributes) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        uint8_t header[SHIM_FRAME_HEADER];
+        uint8_t header[SHIM_FRAME_HEADER] = {0};
 
         if (!stream->tty)
                 (void)buffer_append(&text, header, sizeof(header));
