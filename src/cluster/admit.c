@@ -1,117 +1,103 @@
 #include "cluster/admit.h"
 
+#include <assert.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 
-#include "base/json-write.h"
 #include "base/random.h"
 #include "net/worker.h"
 
-#define TOKENS "/v2/keys/_faering/tokens"
-#define WORKERS "/v2/keys" WORKERS_KEY
+#define TOKENS "/_faering/tokens"
+#define TOKEN_KEY_MAX (sizeof(TOKENS "/") + TOKEN_HASH_MAX)
 
 /* ---- tokens ---- */
 
-int tokens_end(HttpLink *store, Error *error) {
-        int r = http_link_ask(store, "DELETE", TOKENS "?recursive=true", NULL, NULL, error);
+static void token_key(const uint8_t secret[static TOKEN_PART], char ret[static TOKEN_KEY_MAX]) {
+        char hash[TOKEN_HASH_MAX];
 
-        if (r >= 0 && r != 200 && r != 404)
-                return error_set(error, -EREMOTEIO, "the store refused to revoke the earlier tokens (status %d)", r);
-        return r < 0 ? r : 0;
+        token_hash(secret, hash);
+        (void)snprintf(ret, TOKEN_KEY_MAX, TOKENS "/%s", hash);
 }
 
-int token_create(HttpLink *store, const TokenOffer *offer, Token *ret, Error *error) {
-        _cleanup_free_ char *target = NULL, *body = NULL;
-        char hash[TOKEN_HASH_MAX];
+int tokens_end(StoreLink *store, Error *error) {
+        int r = store_link_clear(store, TOKENS, error);
+
+        return r == -EREMOTEIO ? error_prefix(error, r, "the store refused to revoke the earlier tokens") : r;
+}
+
+int token_create(StoreLink *store, const TokenOffer *offer, Token *ret, Error *error) {
+        char key[TOKEN_KEY_MAX];
         Token token;
         int r;
 
+        assert(offer->lifetime >= USEC_PER_SEC); /* a TTL of 0 would keep the token for ever */
         random_secret(token.secret, sizeof(token.secret));
         memcpy(token.authority, offer->authority, TOKEN_PART);
-        token_hash(token.secret, hash);
-        target = str_printf(TOKENS "/%s", hash);
-        body = str_printf("value=%s&ttl=%" PRIu64, machine_role_name(offer->role),
-                          (uint64_t)(offer->lifetime / USEC_PER_SEC));
-        if (!target || !body)
-                return error_set_errno(error, -ENOMEM, "cannot make a token");
+        token_key(token.secret, key);
         r = offer->others_end ? tokens_end(store, error) : 0;
-        if (r >= 0)
-                r = http_link_do(store, "PUT", target, body, NULL, error);
-        if (r >= 0)
-                *ret = token;
-        return r;
+        if (r < 0)
+                return r;
+        r = store_link_set(store, key, machine_role_name(offer->role), offer->lifetime / USEC_PER_SEC, error);
+        if (r < 0)
+                return r;
+        *ret = token;
+        return 0;
 }
 
 /* What the token is for. */
-static int check_token(HttpLink *store, const JoinRequest *request, MachineRole *ret_role, Error *error) {
-        _cleanup_free_ char *target = NULL;
-        json_auto_t *answer = NULL;
-        char hash[TOKEN_HASH_MAX];
-        int status;
+static int check_token(StoreLink *store, const JoinRequest *request, MachineRole *ret_role, Error *error) {
+        _cleanup_store_node_ StoreNode *token = NULL;
+        char key[TOKEN_KEY_MAX];
+        int r;
 
-        token_hash(request->secret, hash);
-        target = str_printf(TOKENS "/%s?quorum=true", hash);
-        if (!target)
-                return error_set_errno(error, -ENOMEM, "cannot check the token");
-        status = http_link_ask(store, "GET", target, NULL, &answer, error);
-        if (status < 0)
-                return status;
-        if (status == 404)
+        token_key(request->secret, key);
+        r = store_link_get(store, key, &token, error);
+        if (r < 0)
+                return error_prefix(error, r, "cannot look up the token in the cluster's store");
+        if (!token)
                 return error_set(error, -EACCES,
                                  "the token has expired or was revoked: \"faering cluster token\" on a machine of the "
                                  "cluster prints a new one");
-        if (status != 200 || machine_role_parse(json_text(json_object_get(answer, "node"), "value"), ret_role) < 0)
-                return error_set(error, -EREMOTEIO, "cannot look up the token in the cluster's store: %s",
-                                 *json_text(answer, "message") ? json_text(answer, "message") : "try again");
+        if (machine_role_parse(token->value ?: "", ret_role) < 0)
+                return error_set(error, -EREMOTEIO, "the token is for a role that this version does not know");
         return 0;
 }
 
 /* ---- workers ---- */
 
-int workers_list(HttpLink *store, json_t **ret, Error *error) {
-        json_auto_t *answer = NULL;
-        int status = http_link_ask(store, "GET", WORKERS "?quorum=true", NULL, &answer, error);
-        json_t *nodes = json_object_get(json_object_get(answer, "node"), "nodes");
+int workers_list(StoreLink *store, StoreNode **ret, Error *error) {
+        StoreNode *workers = NULL;
+        int r = store_link_get(store, WORKERS_KEY, &workers, error);
 
-        if (status < 0)
-                return status;
-        if (status != 200 && status != 404)
-                return error_set(error, -EREMOTEIO, "the store does not list the workers: %s",
-                                 json_text(answer, "message"));
-        *ret = nodes ? json_incref(nodes) : json_array();
-        return *ret ? 0 : -ENOMEM;
+        if (r < 0)
+                return r == -EREMOTEIO ? error_prefix(error, r, "the store does not list the workers") : r;
+        *ret = workers ?: calloc(1, sizeof(**ret));
+        return *ret ? 0 : error_set_errno(error, -ENOMEM, "cannot list the workers");
 }
 
-const char *worker_name(const json_t *worker) {
-        const char *slash = strrchr(json_text(worker, "key"), '/');
-
-        return slash ? slash + 1 : "";
-}
-
-const char *worker_address(const json_t *worker) {
-        const char *blank = strrchr(json_text(worker, "value"), ' ');
+const char *worker_address(const StoreNode *worker) {
+        const char *blank = strrchr(worker->value ?: "", ' ');
 
         return blank ? blank + 1 : "";
 }
 
-int worker_remove(HttpLink *store, const char *name, Error *error) {
-        _cleanup_free_ char *target = str_printf(WORKERS "/%s", name);
+int worker_remove(StoreLink *store, const char *name, Error *error) {
+        _cleanup_free_ char *key = str_printf(WORKERS_KEY "/%s", name);
 
-        return target ? http_link_do(store, "DELETE", target, NULL, NULL, error) : -ENOMEM;
+        return key ? store_link_ask(store, &(StoreRequest){.verb = STORE_DELETE, .key = key}, NULL, error) : -ENOMEM;
 }
 
 /* Two machines with one ID would overwrite each other's state, and a worker could write that of others. */
-static int check_machine(HttpLink *store, const JoinRequest *request, Error *error) {
-        _cleanup_free_ char *target =
-                str_printf("/v2/keys/_coreos.com/fleet/machines/%s/object?quorum=true", request->machine);
-        json_auto_t *answer = NULL, *machine = NULL;
-        int status = target ? http_link_ask(store, "GET", target, NULL, &answer, error) : -ENOMEM;
+static int check_machine(StoreLink *store, const JoinRequest *request, Error *error) {
+        _cleanup_free_ char *key = str_printf("/_coreos.com/fleet/machines/%s/object", request->machine);
+        _cleanup_store_node_ StoreNode *record = NULL;
+        json_auto_t *machine = NULL;
+        int r = key ? store_link_get(store, key, &record, error) : -ENOMEM;
 
-        if (status < 0)
-                return status;
-        machine = json_loads(json_text(json_object_get(answer, "node"), "value"), 0, NULL);
-        if (status == 200 && !str_equals(json_text(machine, "PublicIP"), request->address))
+        if (r < 0 || !record)
+                return r;
+        machine = json_loads(record->value ?: "", 0, NULL);
+        if (!str_equals(json_text(machine, "PublicIP"), request->address))
                 return error_set(
                         error, -EEXIST,
                         "the machine at %s has the same /etc/machine-id: if this one is a copy of it, delete that file "
@@ -122,57 +108,46 @@ static int check_machine(HttpLink *store, const JoinRequest *request, Error *err
 
 /* At the same address, the record is left from an earlier join of this machine. At another one, this machine may be a
  * copy of a worker that is switched off. */
-static int replace_worker(HttpLink *store, const JoinRequest *request, const json_t *worker, Error *error) {
+static int replace_worker(StoreLink *store, const JoinRequest *request, const StoreNode *worker, Error *error) {
         if (str_equals(worker_address(worker), request->address))
-                return worker_remove(store, worker_name(worker), error);
+                return worker_remove(store, store_node_name(worker), error);
         return error_set(
                 error, -EEXIST,
                 "the worker at %s has the same /etc/machine-id: if this machine is a copy of it, delete that "
                 "file and run systemd-machine-id-setup; otherwise run \"faering cluster remove %s\" on a voter",
-                worker_address(worker), worker_name(worker));
+                worker_address(worker), store_node_name(worker));
 }
 
-static int make_room_among_workers(HttpLink *store, const JoinRequest *request, Error *error) {
-        json_auto_t *workers = NULL;
-        json_t *worker;
-        size_t i;
+static int make_room_among_workers(StoreLink *store, const JoinRequest *request, Error *error) {
+        _cleanup_store_node_ StoreNode *workers = NULL;
         int r = workers_list(store, &workers, error);
 
-        for (i = 0; r >= 0 && i < json_array_size(workers); i++) {
-                worker = json_array_get(workers, i);
-                if (str_starts_with(json_text(worker, "value"), request->machine))
+        for (size_t i = 0; r >= 0 && i < workers->node_count; i++) {
+                const StoreNode *worker = &workers->nodes[i];
+
+                if (str_starts_with(worker->value ?: "", request->machine))
                         r = replace_worker(store, request, worker, error);
-                else if (strcasecmp(worker_name(worker), request->name) == 0)
+                else if (strcasecmp(store_node_name(worker), request->name) == 0)
                         r = error_set(error, -EEXIST,
                                       "another machine of the cluster is called %s: choose a name with --name",
-                                      worker_name(worker));
+                                      store_node_name(worker));
         }
         return r;
 }
 
-static int add_worker(HttpLink *store, const JoinRequest *request, const char *certificate, Error *error) {
-        _cleanup_free_ char *target = str_printf(WORKERS "/%s", request->name);
-        _cleanup_free_ char *body = NULL;
-        char key[TLS_KEY_DIGEST_MAX];
-        int r = authority_key_digest(slice_from(certificate), key, error);
+static int add_worker(StoreLink *store, const JoinRequest *request, const char *certificate, Error *error) {
+        _cleanup_free_ char *key = str_printf(WORKERS_KEY "/%s", request->name);
+        _cleanup_free_ char *record = NULL;
+        char digest[TLS_KEY_DIGEST_MAX];
+        int r = authority_key_digest(slice_from(certificate), digest, error);
 
         if (r < 0)
                 return r;
-        body = str_printf("value=%s+%s+%s", request->machine, key, request->address);
-        return target && body ? http_link_do(store, "PUT", target, body, NULL, error) : -ENOMEM;
+        record = str_printf("%s %s %s", request->machine, digest, request->address);
+        return key && record ? store_link_set(store, key, record, 0, error) : -ENOMEM;
 }
 
 /* ---- members ---- */
-
-int members_list(HttpLink *store, json_t **ret, Error *error) {
-        json_auto_t *answer = NULL;
-        int r = http_link_do(store, "GET", "/v2/members", NULL, &answer, error);
-
-        if (r < 0)
-                return r;
-        *ret = json_incref(json_object_get(answer, "members"));
-        return json_is_array(*ret) ? 0 : error_set(error, -EBADMSG, "the store does not list its members");
-}
 
 static bool has_url(const json_t *member, const char *url) {
         json_t *one;
@@ -184,23 +159,12 @@ static bool has_url(const json_t *member, const char *url) {
         return false;
 }
 
-static uint64_t member_id(const json_t *member) {
-        return strtoull(json_text(member, "id"), NULL, 16);
-}
-
-int member_remove(HttpLink *store, uint64_t id, Error *error) {
-        char target[40];
-
-        (void)snprintf(target, sizeof(target), "/v2/members/%" PRIx64, id);
-        return http_link_do(store, "DELETE", target, NULL, NULL, error);
-}
-
 /* A member at this address that never started is left from an attempt that was cut short: it makes room. */
-static int make_room(HttpLink *store, const JoinRequest *request, const char *url, Error *error) {
+static int make_room(StoreLink *store, const JoinRequest *request, const char *url, Error *error) {
         json_auto_t *members = NULL;
         json_t *member;
         size_t i;
-        int r = members_list(store, &members, error);
+        int r = store_link_list_members(store, &members, error);
 
         if (r < 0)
                 return r;
@@ -219,7 +183,7 @@ static int make_room(HttpLink *store, const JoinRequest *request, const char *ur
         }
         json_array_foreach (members, i, member)
                 if (has_url(member, url)) {
-                        r = member_remove(store, member_id(member), error);
+                        r = store_link_remove_member(store, store_member_id(member), error);
                         if (r < 0)
                                 return r;
                 }
@@ -228,12 +192,12 @@ static int make_room(HttpLink *store, const JoinRequest *request, const char *ur
 
 /* "m1=URL,m2=URL", without those that have not started, whose names nobody knows. A worker gets the URLs for clients, and learns at
  * /v2/members there who the members are. */
-static int describe_members(HttpLink *store, MachineRole role, Buffer *text, Error *error) {
+static int describe_members(StoreLink *store, MachineRole role, Buffer *text, Error *error) {
         const char *key = role == MACHINE_VOTER ? "peerURLs" : "clientURLs";
         json_auto_t *members = NULL;
         json_t *member, *url;
         size_t i, k;
-        int r = members_list(store, &members, error);
+        int r = store_link_list_members(store, &members, error);
 
         if (r < 0)
                 return r;
@@ -246,17 +210,7 @@ static int describe_members(HttpLink *store, MachineRole role, Buffer *text, Err
         return buffer_failed(text);
 }
 
-static int add_voter(HttpLink *store, const char *url, JoinAnswer *answer, Error *error) {
-        _cleanup_free_ char *body = str_printf("{\"peerURLs\":[\"%s\"]}", url);
-        json_auto_t *added = NULL;
-        int r = body ? http_link_do(store, "POST", "/v2/members", body, &added, error) : -ENOMEM;
-
-        if (r >= 0)
-                answer->id = member_id(added);
-        return r;
-}
-
-static int add(HttpLink *store, const JoinRequest *request, const char *url, JoinAnswer *answer, Error *error) {
+static int add(StoreLink *store, const JoinRequest *request, const char *url, JoinAnswer *answer, Error *error) {
         _cleanup_buffer_ Buffer members = BUFFER_INIT;
         int r = describe_members(store, answer->role, &members, error);
 
@@ -267,20 +221,21 @@ static int add(HttpLink *store, const JoinRequest *request, const char *url, Joi
         answer->members = buffer_steal_string(&members, NULL);
         if (!answer->members)
                 return -ENOMEM;
-        return answer->role == MACHINE_VOTER ? add_voter(store, url, answer, error)
+        return answer->role == MACHINE_VOTER ? store_link_add_member(store, url, &answer->id, error)
                                              : add_worker(store, request, answer->certificate, error);
 }
 
 /* A renewal lists the machines after it has said that it is under way: one that was added later would be locked out by it. */
-static int check_renewal(HttpLink *store, Error *error) {
-        int status = http_link_ask(store, "GET", "/v2/keys" RENEWAL_KEY "/trust?quorum=true", NULL, NULL, error);
+static int check_renewal(StoreLink *store, Error *error) {
+        _cleanup_store_node_ StoreNode *trust = NULL;
+        int r = store_link_get(store, RENEWAL_KEY "/trust", &trust, error);
 
-        if (status < 0 || status == 404)
-                return status < 0 ? status : 0;
+        if (r < 0 || !trust)
+                return r;
         return error_set(error, -EBUSY, "the cluster's certificates are being replaced: try again in a minute");
 }
 
-int admit(HttpLink *store, const Authority *authority, const JoinRequest *request, JoinAnswer *ret, Error *error) {
+int admit(StoreLink *store, const Authority *authority, const JoinRequest *request, JoinAnswer *ret, Error *error) {
         _cleanup_join_answer_ JoinAnswer answer = {0};
         _cleanup_buffer_ Buffer certificate = BUFFER_INIT;
         Url address = {.scheme = URL_HTTPS, .port = 2380};
@@ -321,7 +276,7 @@ int admit(HttpLink *store, const Authority *authority, const JoinRequest *reques
         return 0;
 }
 
-int admission_undo(HttpLink *store, const char *name, const JoinAnswer *answer, Error *error) {
-        return answer->role == MACHINE_VOTER ? member_remove(store, answer->id, error)
+int admission_undo(StoreLink *store, const char *name, const JoinAnswer *answer, Error *error) {
+        return answer->role == MACHINE_VOTER ? store_link_remove_member(store, answer->id, error)
                                              : worker_remove(store, name, error);
 }

@@ -10,7 +10,7 @@
 
 enum { MACHINES_SECONDS = 90 }; /* for one step of all, and for the restart of one */
 
-static int put(HttpLink *store, const char *folder, const char *name, Slice value, Error *error) {
+static int put(StoreLink *store, const char *folder, const char *name, Slice value, Error *error) {
         Usec end = clock_monotonic() + MACHINES_SECONDS * USEC_PER_SEC;
         int r;
 
@@ -21,11 +21,11 @@ static int put(HttpLink *store, const char *folder, const char *name, Slice valu
 }
 
 /* Until each of these has a value in the folder. *ret_top: as it stands then, to be released. */
-static int wait_for(HttpLink *store, const char *folder, const StringList *names, json_t **ret_top, Error *error) {
+static int wait_for(StoreLink *store, const char *folder, const StringList *names, StoreNode **ret_top, Error *error) {
         Usec end = clock_monotonic() + MACHINES_SECONDS * USEC_PER_SEC;
 
         for (;;) {
-                json_auto_t *top = NULL;
+                _cleanup_store_node_ StoreNode *top = NULL;
                 const char *missing = NULL;
                 int r = board_look(store, BOARD, &top, error);
 
@@ -64,7 +64,7 @@ int conversion_address(const json_t *member, char ret[static MACHINE_ADDRESS_MAX
 /* ---- leading ---- */
 
 /* What a machine asks for: its name, a line end, and a request for a certificate. */
-static int certify(HttpLink *store, const Authority *authority, const char *address, const char *asked, Error *error) {
+static int certify(StoreLink *store, const Authority *authority, const char *address, const char *asked, Error *error) {
         _cleanup_buffer_ Buffer certificate = BUFFER_INIT, sealed = BUFFER_INIT;
         Identity identity = {.role = MACHINE_VOTER};
         const char *line = strchrnul(asked, '\n');
@@ -80,9 +80,9 @@ static int certify(HttpLink *store, const Authority *authority, const char *addr
         return r < 0 ? r : put(store, "certificates", address, buffer_slice(&certificate), error);
 }
 
-static int lead(HttpLink *store, const Authority *authority, const StringList *addresses,
+static int lead(StoreLink *store, const Authority *authority, const StringList *addresses,
                 void (*told)(const char *address), Error *error) {
-        json_auto_t *asked = NULL;
+        _cleanup_store_node_ StoreNode *asked = NULL;
         int r = wait_for(store, "requests", addresses, &asked, error);
 
         for (size_t i = 0; r >= 0 && i < addresses->length; i++)
@@ -92,7 +92,7 @@ static int lead(HttpLink *store, const Authority *authority, const StringList *a
                 r = put(store, "authority", "", authority->certificate, error);
         for (size_t i = 0; r >= 0 && i < addresses->length; i++) {
                 const StringList one = {.items = &addresses->items[i], .length = 1};
-                json_auto_t *top = NULL;
+                _cleanup_store_node_ StoreNode *top = NULL;
                 const char *why;
 
                 r = put(store, "turn", "", slice_from(addresses->items[i]), error);
@@ -108,7 +108,7 @@ static int lead(HttpLink *store, const Authority *authority, const StringList *a
         return r;
 }
 
-int conversion_lead(HttpLink *store, const StringList *addresses, void (*told)(const char *address), Error *error) {
+int conversion_lead(StoreLink *store, const StringList *addresses, void (*told)(const char *address), Error *error) {
         _cleanup_buffer_ Buffer certificate = BUFFER_INIT, key = BUFFER_INIT;
         Authority authority;
         uint32_t number;
@@ -124,13 +124,14 @@ int conversion_lead(HttpLink *store, const StringList *addresses, void (*told)(c
         }
         if (buffer_length(&key) > 0)
                 explicit_bzero(buffer_data(&key), buffer_length(&key));
-        board_remove(store, BOARD);
+        (void)store_link_clear(store, BOARD, NULL);
         return r;
 }
 
 /* ---- following ---- */
 
-static int take_certificate(const MachineHost *host, const json_t *top, const char *address, Slice key, Error *error) {
+static int take_certificate(const MachineHost *host, const StoreNode *top, const char *address, Slice key,
+                            Error *error) {
         const char *certificate = board_value(top, "certificates", address);
         _cleanup_buffer_ Buffer authority_key = BUFFER_INIT;
         char cluster[MACHINE_NAME_MAX + 1];
@@ -153,7 +154,7 @@ static int take_certificate(const MachineHost *host, const json_t *top, const ch
         return r;
 }
 
-int conversion_follow(HttpLink *store, const MachineHost *host, const Identity *identity, Error *error) {
+int conversion_follow(StoreLink *store, const MachineHost *host, const Identity *identity, Error *error) {
         _cleanup_buffer_ Buffer request = BUFFER_INIT, key = BUFFER_INIT, asked = BUFFER_INIT;
         Usec end = clock_monotonic() + BOARD_SECONDS * USEC_PER_SEC;
         int r = authority_make_request(&request, &key, error);
@@ -162,7 +163,7 @@ int conversion_follow(HttpLink *store, const MachineHost *host, const Identity *
                 return r < 0 ? r : -ENOMEM;
         r = put(store, "requests", identity->address, buffer_slice(&asked), error);
         while (r >= 0 && clock_monotonic() < end) {
-                json_auto_t *top = NULL;
+                _cleanup_store_node_ StoreNode *top = NULL;
 
                 r = board_look(store, BOARD, &top, error);
                 if (r >= 0 && str_equals(board_value(top, "turn", ""), identity->address)) {
@@ -178,34 +179,36 @@ int conversion_follow(HttpLink *store, const MachineHost *host, const Identity *
 /* ---- finishing ---- */
 
 /* Its URLs for other members, by TLS. */
-static char *describe_peer(const json_t *member) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+static int list_tls_urls(const json_t *member, StringList *urls) {
         json_t *one;
         size_t i;
 
-        (void)buffer_append_string(&text, "{\"peerURLs\":[");
         json_array_foreach (json_object_get(member, "peerURLs"), i, one) {
                 char url_text[URL_TEXT_MAX];
                 Url url;
+                int r;
 
                 if (url_parse(json_string_value(one) ?: "", 0, &url, NULL) < 0)
                         continue;
                 url.scheme = URL_HTTPS;
                 url_format(&url, url_text);
-                (void)buffer_printf(&text, "%s\"%s\"", i ? "," : "", url_text);
+                r = string_list_add(urls, url_text);
+                if (r < 0)
+                        return r;
         }
-        (void)buffer_append_string(&text, "]}");
-        return buffer_steal_string(&text, NULL);
+        return 0;
 }
 
 /* The members still have a majority when they have to reach this one by TLS. */
-static int switch_member(HttpLink *store, const json_t *member, Error *error) {
-        _cleanup_free_ char *target = str_printf("/v2/members/%s", json_text(member, "id"));
-        _cleanup_free_ char *body = describe_peer(member);
+static int switch_member(StoreLink *store, const json_t *member, Error *error) {
+        _cleanup_string_list_ StringList urls = {0};
         Usec end = clock_monotonic() + MACHINES_SECONDS * USEC_PER_SEC;
-        int r = target && body ? http_link_do(store, "PUT", target, body, NULL, error) : -ENOMEM;
+        int r = list_tls_urls(member, &urls);
 
-        while (r >= 0 && http_link_ask(store, "GET", "/v2/keys/?quorum=true", NULL, NULL, NULL) != 200) {
+        if (r < 0)
+                return r;
+        r = store_link_update_member(store, store_member_id(member), &urls, error);
+        while (r >= 0 && !store_link_has_majority(store)) {
                 if (clock_monotonic() >= end)
                         return error_set(error, -ETIMEDOUT, "the members do not reach %s by TLS",
                                          json_text(member, "name"));
@@ -214,13 +217,13 @@ static int switch_member(HttpLink *store, const json_t *member, Error *error) {
         return r;
 }
 
-int conversion_finish(HttpLink *store, Error *error) {
+int conversion_finish(StoreLink *store, Error *error) {
         json_auto_t *members = NULL;
         json_t *member;
         size_t i;
-        int r = members_list(store, &members, error);
+        int r = store_link_list_members(store, &members, error);
 
         json_array_foreach (members, i, member)
                 r = r < 0 ? r : switch_member(store, member, error);
-        return r < 0 ? r : http_link_do(store, "PUT", "/faering/v1/guard", "tls", NULL, error);
+        return r < 0 ? r : store_link_set_guard(store, "tls", error);
 }

@@ -8,13 +8,13 @@
 #include "cluster/machine.h"
 
 /* `addresses`: of the members, as conversion_address() has them. After an error it can be begun again. `told` hears of each machine that is through. */
-int conversion_lead(HttpLink *store, const StringList *addresses, void (*told)(const char *address), Error *error);
+int conversion_lead(StoreLink *store, const StringList *addresses, void (*told)(const char *address), Error *error);
 
 /* Takes part, as the machine of that identity. */
-int conversion_follow(HttpLink *store, const MachineHost *host, const Identity *identity, Error *error);
+int conversion_follow(StoreLink *store, const MachineHost *host, const Identity *identity, Error *error);
 
 /* Where the other members reach this one. -EOPNOTSUPP with `error`: by a name, which no certificate here has. */
 int conversion_address(const json_t *member, char ret[static MACHINE_ADDRESS_MAX], Error *error);
 
 /* The last step: members speak TLS to each other, and plain HTTP from other machines is refused everywhere. */
-int conversion_finish(HttpLink *store, Error *error);
+int conversion_finish(StoreLink *store, Error *error);

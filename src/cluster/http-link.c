@@ -2,24 +2,17 @@
 
 #include <errno.h>
 
+#include "cluster/json-text.h"
+
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 #define ANSWER_TIMEOUT (10 * USEC_PER_SEC) /* a change may have to wait for an election */
 
-static int make_filter(void *userdata, const Url *url, StreamFilter **ret) {
-        const HttpLink *link = userdata;
-
-        return tls_client_filter(link->tls, link->server_name, url->port, uv_now(&link->loop) * USEC_PER_MSEC, ret);
-}
-
 int http_link_open(HttpLink *link, const char *url, TlsContext *tls, Error *error) {
-        const HttpClientConfig config = {.tls = link->server_name ? NULL : tls,
-                                         .filter = link->server_name ? make_filter : NULL,
-                                         .userdata = link};
+        const HttpClientConfig config = {.tls = tls, .server_name = link->server_name};
         int r = url_parse(url, 2379, &link->url, error);
 
         if (r < 0)
                 return r;
-        link->tls = tls;
         r = uv_loop_init(&link->loop);
         if (r < 0)
                 return error_set_errno(error, r, "cannot connect to it");
@@ -45,9 +38,7 @@ int http_link_send(HttpLink *link, const char *method, const char *target, const
                 .url = &link->url,
                 .method = method,
                 .target = target,
-                .headers = !body          ? NULL
-                           : *body == '{' ? "Content-Type: application/json\r\n"
-                                          : "Content-Type: application/x-www-form-urlencoded\r\n",
+                .headers = body ? "Content-Type: application/json\r\n" : NULL,
                 .body = body ? slice_from(body) : (Slice){NULL, 0},
                 .connect_timeout = CONNECT_TIMEOUT,
                 .head_timeout = ANSWER_TIMEOUT,
@@ -57,26 +48,16 @@ int http_link_send(HttpLink *link, const char *method, const char *target, const
         return http_client_wait(&link->loop, link->http, &spec, ret, error);
 }
 
-int http_link_ask(HttpLink *link, const char *method, const char *target, const char *body, json_t **ret_json,
-                  Error *error) {
+int http_link_do(HttpLink *link, const char *method, const char *target, const char *body, json_t **ret_json,
+                 Error *error) {
         _cleanup_http_answer_ HttpAnswer answer = {0};
+        json_auto_t *json = NULL;
         int r = http_link_send(link, method, target, body, &answer, error);
 
         if (r < 0)
                 return r;
-        if (ret_json)
-                *ret_json = json_loadb(answer.body, answer.length, 0, NULL);
-        return (int)answer.status;
-}
-
-int http_link_do(HttpLink *link, const char *method, const char *target, const char *body, json_t **ret_json,
-                 Error *error) {
-        json_auto_t *json = NULL;
-        int status = http_link_ask(link, method, target, body, &json, error);
-
-        if (status < 0)
-                return status;
-        if (status < 200 || status > 299) {
+        json = json_loadb(answer.body, answer.length, 0, NULL);
+        if (answer.status < 200 || answer.status > 299) {
                 const char *message = json_text(json_object_get(json, "error") ?: json, "message"); /* fleet nests it */
 
                 return error_set(error, -EREMOTEIO, "%s", *message ? message : "refused without a reason");

@@ -73,9 +73,9 @@ static void admission_run(uv_work_t *work) {
         Admission *admission = container_of(work, Admission, work);
         const JoinServer *server = admission->server;
         const Authority authority = {buffer_slice(&server->certificate), buffer_slice(&server->key)};
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
 
-        admission->r = http_link_open(&store, server->settings->store, NULL, &admission->error);
+        admission->r = store_link_open(&store, server->settings->store, NULL, &admission->error);
         if (admission->r >= 0 && admission->undo)
                 admission->r = admission_undo(&store, admission->request.name, &admission->answer, &admission->error);
         else if (admission->r >= 0)

@@ -10,7 +10,7 @@ cluster_sources = files(
   'services.c',
   'http-link.c',
 )
-cluster_dependencies = [invitation_dep, daemon_dep, os_dep, net_dep]
+cluster_dependencies = [invitation_dep, daemon_dep, storeclient_dep, os_dep, net_dep]
 libcluster = static_library('cluster', cluster_sources, include_directories: source_root, dependencies: cluster_dependencies)
 cluster_dep = declare_dependency(link_with: libcluster, dependencies: cluster_dependencies)
 

@@ -67,7 +67,7 @@ static int take_authority_key(const MachineHost *host, Slice certificate, const 
 }
 
 /* Trust comes first: others may show certificates of the next authority as soon as this machine has said that it trusts it. */
-static int take_step(HttpLink *store, const MachineHost *host, const char *name, const json_t *top, Error *error) {
+static int take_step(StoreLink *store, const MachineHost *host, const char *name, const StoreNode *top, Error *error) {
         const char *trust = board_value(top, "trust", ""), *wanted = board_value(top, "certificates", name);
         _cleanup_buffer_ Buffer trusted = BUFFER_INIT, certificate = BUFFER_INIT, said = BUFFER_INIT;
         int r = read_own(host, MACHINE_AUTHORITY, &trusted, error), changes = 0;
@@ -91,11 +91,11 @@ static int take_step(HttpLink *store, const MachineHost *host, const char *name,
         return board_put(store, RENEWAL_KEY, "machines", name, buffer_slice(&said), error);
 }
 
-int renewal_follow(HttpLink *store, const MachineHost *host, const char *name, Error *error) {
+int renewal_follow(StoreLink *store, const MachineHost *host, const char *name, Error *error) {
         Usec end = clock_monotonic() + BOARD_SECONDS * USEC_PER_SEC;
 
         while (clock_monotonic() < end) {
-                json_auto_t *top = NULL;
+                _cleanup_store_node_ StoreNode *top = NULL;
                 int r = board_look(store, RENEWAL_KEY, &top, error);
 
                 /* the store may be away for a moment: its members change certificates, too */
@@ -112,11 +112,12 @@ int renewal_follow(HttpLink *store, const MachineHost *host, const char *name, E
 
 /* ---- leading ---- */
 
-static int list_machines(Renewal *renewal, HttpLink *store, Error *error) {
-        json_auto_t *members = NULL, *workers = NULL;
+static int list_machines(Renewal *renewal, StoreLink *store, Error *error) {
+        _cleanup_store_node_ StoreNode *workers = NULL;
+        json_auto_t *members = NULL;
         json_t *one;
         size_t i;
-        int r = members_list(store, &members, error);
+        int r = store_link_list_members(store, &members, error);
 
         if (r >= 0)
                 r = workers_list(store, &workers, error);
@@ -127,12 +128,12 @@ static int list_machines(Renewal *renewal, HttpLink *store, Error *error) {
                         return error_set(error, -EBUSY, "a machine is just joining: try again in a moment");
                 r = r < 0 ? r : string_list_add(&renewal->voters, json_text(one, "name"));
         }
-        json_array_foreach (workers, i, one)
-                r = r < 0 ? r : string_list_add(&renewal->workers, worker_name(one));
+        for (i = 0; r >= 0 && i < workers->node_count; i++)
+                r = string_list_add(&renewal->workers, store_node_name(&workers->nodes[i]));
         return r;
 }
 
-int renewal_begin(Renewal *renewal, HttpLink *store, const char *cluster, Slice authority, Error *error) {
+int renewal_begin(Renewal *renewal, StoreLink *store, const char *cluster, Slice authority, Error *error) {
         int r = authority_make(cluster, &renewal->next, &renewal->next_key, error);
 
         if (r < 0)
@@ -140,13 +141,13 @@ int renewal_begin(Renewal *renewal, HttpLink *store, const char *cluster, Slice 
         (void)buffer_append(&renewal->both, buffer_data(&renewal->next), buffer_length(&renewal->next));
         if (buffer_append(&renewal->both, authority.data, authority.length) < 0)
                 return -ENOMEM;
-        board_remove(store, RENEWAL_KEY); /* what an earlier one has left */
+        (void)store_link_clear(store, RENEWAL_KEY, NULL); /* what an earlier one has left */
         r = board_put(store, RENEWAL_KEY, "trust", "", buffer_slice(&renewal->both), error);
         return r < 0 ? r : list_machines(renewal, store, error); /* from now on nobody joins */
 }
 
 /* Whether a machine trusts these, and has the certificate that was made for it (NULL: any). */
-static bool has_followed(const json_t *top, const char *name, Slice trusted, const char *certificate) {
+static bool has_followed(const StoreNode *top, const char *name, Slice trusted, const char *certificate) {
         const char *said = board_value(top, "machines", name), *line = strchr(said, '\n');
         _cleanup_buffer_ Buffer wanted = BUFFER_INIT;
 
@@ -155,7 +156,7 @@ static bool has_followed(const json_t *top, const char *name, Slice trusted, con
 }
 
 /* The names of those that have not; "" when all have. */
-static void find_missing(const Renewal *renewal, const json_t *top, Slice trusted, bool certified, Buffer *missing) {
+static void find_missing(const Renewal *renewal, const StoreNode *top, Slice trusted, bool certified, Buffer *missing) {
         const StringList *const lists[] = {&renewal->voters, &renewal->workers};
 
         for (size_t l = 0; l < ARRAY_SIZE(lists); l++)
@@ -169,12 +170,12 @@ static void find_missing(const Renewal *renewal, const json_t *top, Slice truste
 }
 
 /* *ret_top: as it stands then, to be released. */
-static int wait_for_all(const Renewal *renewal, HttpLink *store, Slice trusted, bool certified, json_t **ret_top,
+static int wait_for_all(const Renewal *renewal, StoreLink *store, Slice trusted, bool certified, StoreNode **ret_top,
                         Error *error) {
         Usec end = clock_monotonic() + MACHINES_SECONDS * USEC_PER_SEC;
 
         for (;;) {
-                json_auto_t *top = NULL;
+                _cleanup_store_node_ StoreNode *top = NULL;
                 _cleanup_buffer_ Buffer missing = BUFFER_INIT;
                 int r = board_look(store, RENEWAL_KEY, &top, error);
 
@@ -182,7 +183,7 @@ static int wait_for_all(const Renewal *renewal, HttpLink *store, Slice trusted, 
                         find_missing(renewal, top, trusted, certified, &missing);
                 if (r >= 0 && buffer_length(&missing) == 0) {
                         if (ret_top)
-                                *ret_top = json_incref(top);
+                                *ret_top = take_ptr(top);
                         sleep_msec(TAKE_UP_MSEC);
                         return 0;
                 }
@@ -198,7 +199,7 @@ static int wait_for_all(const Renewal *renewal, HttpLink *store, Slice trusted, 
         }
 }
 
-static int certify(const Renewal *renewal, HttpLink *store, const json_t *top, const char *name, bool votes,
+static int certify(const Renewal *renewal, StoreLink *store, const StoreNode *top, const char *name, bool votes,
                    Error *error) {
         const Authority next = {buffer_slice(&renewal->next), buffer_slice(&renewal->next_key)};
         const char *said = board_value(top, "machines", name), *line = strchr(said, '\n');
@@ -218,8 +219,8 @@ static int certify(const Renewal *renewal, HttpLink *store, const json_t *top, c
         return r < 0 ? r : board_put(store, RENEWAL_KEY, "certificates", name, buffer_slice(&certificate), error);
 }
 
-int renewal_lead(Renewal *renewal, HttpLink *store, Error *error) {
-        json_auto_t *top = NULL;
+int renewal_lead(Renewal *renewal, StoreLink *store, Error *error) {
+        _cleanup_store_node_ StoreNode *top = NULL;
         int r = wait_for_all(renewal, store, buffer_slice(&renewal->both), false, &top, error);
 
         for (size_t i = 0; r >= 0 && i < renewal->voters.length; i++)
@@ -235,8 +236,8 @@ int renewal_lead(Renewal *renewal, HttpLink *store, Error *error) {
         return r < 0 ? r : tokens_end(store, error); /* newcomers would not know the authority by them */
 }
 
-void renewal_end(Renewal *renewal, HttpLink *store) {
-        board_remove(store, RENEWAL_KEY);
+void renewal_end(Renewal *renewal, StoreLink *store) {
+        (void)store_link_clear(store, RENEWAL_KEY, NULL);
         if (buffer_length(&renewal->next_key) > 0)
                 explicit_bzero(buffer_data(&renewal->next_key), buffer_length(&renewal->next_key));
         buffer_deinit(&renewal->next);

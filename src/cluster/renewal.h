@@ -13,13 +13,13 @@ typedef struct Renewal {
         StringList voters, workers; /* names of all that have to follow */
 } Renewal;
 
-int renewal_begin(Renewal *renewal, HttpLink *store, const char *cluster, Slice authority, Error *error);
+int renewal_begin(Renewal *renewal, StoreLink *store, const char *cluster, Slice authority, Error *error);
 
 /* Leads it to its end, while all machines follow. After an error both authorities are trusted, and it can be begun again. */
-int renewal_lead(Renewal *renewal, HttpLink *store, Error *error);
+int renewal_lead(Renewal *renewal, StoreLink *store, Error *error);
 
 /* In any case: the machines stop following. */
-void renewal_end(Renewal *renewal, HttpLink *store);
+void renewal_end(Renewal *renewal, StoreLink *store);
 
 /* Follows until it has ended. `name`: of this machine. */
-int renewal_follow(HttpLink *store, const MachineHost *host, const char *name, Error *error);
+int renewal_follow(StoreLink *store, const MachineHost *host, const char *name, Error *error);

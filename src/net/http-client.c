@@ -461,7 +461,8 @@ static int link_new(HttpClient *client, const Url *url, HttpLink **ret) {
         link->timer.data = link;
         list_append(&client->links, &link->link);
         if (url->scheme == URL_HTTPS && client->config.tls)
-                r = tls_client_filter(client->config.tls, url->host, url->port, uv_now(client->loop) * USEC_PER_MSEC, &filter);
+                r = tls_client_filter(client->config.tls, client->config.server_name ?: url->host, url->port,
+                                      uv_now(client->loop) * USEC_PER_MSEC, &filter);
         else if (client->config.filter)
                 r = client->config.filter(client->config.userdata, url, &filter);
         if (r < 0) {
@@ -680,6 +681,10 @@ HttpClient *http_client_new(uv_loop_t *loop, const HttpClientConfig *config) {
 
 void http_client_set_tls(HttpClient *client, TlsContext *tls) {
         client->config.tls = tls;
+}
+
+void http_client_set_server_name(HttpClient *client, const char *name) {
+        client->config.server_name = name;
 }
 
 void http_client_close(HttpClient *client) {

@@ -19,6 +19,7 @@ typedef struct HttpClientConfig {
         size_t idle_connections; /* most that are kept per endpoint; 0: 8 */
         size_t head_bytes;       /* most bytes of an answer's head; 0: 64 KiB */
         TlsContext *tls;         /* for https:// endpoints, which cannot be reached without; borrowed */
+        const char *server_name; /* their certificates must be for this name; NULL: for the URL's host; borrowed */
         /* May be NULL. A filter for a new connection to `url`; *ret NULL for none. */
         int (*filter)(void *userdata, const Url *url, StreamFilter **ret);
         void *userdata;
@@ -62,6 +63,7 @@ HttpClient *http_client_new(uv_loop_t *loop, const HttpClientConfig *config);
 
 /* For connections from now on; borrowed. */
 void http_client_set_tls(HttpClient *client, TlsContext *tls);
+void http_client_set_server_name(HttpClient *client, const char *name);
 
 /* Cancels all calls (no `done`) and closes; memory goes once the loop has run. */
 void http_client_close(HttpClient *client);

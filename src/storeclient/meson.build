@@ -4,7 +4,9 @@ storeclient_sources = files(
   'http-stream.c',
   'node-walk.c',
   'reply.c',
+  'store-link.c',
   'storeclient.c',
+  'wait.c',
 )
 libstoreclient = static_library('storeclient', storeclient_sources, include_directories: source_root,
                                 dependencies: [net_dep])

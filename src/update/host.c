@@ -7,6 +7,7 @@
 #include "cluster/machine.h"
 #include "os/file.h"
 #include "storeclient/node-walk.h"
+#include "storeclient/wait.h"
 #include "update/disk.h"
 #include "update/members.h"
 #include "update/units.h"
@@ -53,61 +54,26 @@ static int open_store(Host *host, Error *error) {
         return 0;
 }
 
-typedef struct Exchange {
-        Buffer *value; /* may be NULL: gets the key's value */
-        json_t *below; /* may be NULL: gets the values below the key */
-        Error *error;
-        uint64_t index;
-        bool done;
-        int r;
-} Exchange;
-
-static void on_reply(void *userdata, const StoreReply *reply) {
-        Exchange *exchange = userdata;
-        const StoreNode *node = reply->node;
-        StoreNodeWalk walk;
-        int failed = 0;
-
-        exchange->done = true;
-        if (reply->code == STORE_KEY_NOT_FOUND || reply->code == STORE_COMPARE_FAILED ||
-            reply->code == STORE_KEY_EXISTS)
-                exchange->r = SYSTEM_KEY_CHANGED;
-        else if (reply->r < 0)
-                exchange->r = error_set(exchange->error, reply->r, "cannot use the store: %s", reply->error.text);
-        if (exchange->r != 0 || !node)
-                return;
-        exchange->index = node->modified;
-        if (exchange->value)
-                failed = buffer_append_string(exchange->value, node->value ?: "");
-        store_node_walk_begin(&walk, node);
-        while (exchange->below && (node = store_node_walk_next(&walk)))
-                if (node->value)
-                        failed |= json_object_set_new(exchange->below, node->key, json_string(node->value));
-        if (failed)
-                exchange->r = error_set_errno(exchange->error, -ENOMEM, "cannot read the store's answer");
-}
-
-static int ask_store(Host *host, const StoreRequest *request, Exchange *exchange) {
-        int r = host->store ? 0 : open_store(host, exchange->error);
+/* SYSTEM_KEY_CHANGED: the key is absent, or not as the request expects. *ret is the caller's in every case. */
+static int ask_store(Host *host, const StoreRequest *request, StoreReply *ret, Error *error) {
+        int r = host->store ? 0 : open_store(host, error);
 
         if (r < 0)
                 return r;
-        /* The loop has stood still, perhaps for a whole download: its clock is behind, and connections have ended. */
-        (void)uv_run(&host->loop, UV_RUN_NOWAIT);
-        r = storeclient_send(host->store, request, on_reply, exchange, NULL);
-        if (r < 0)
-                return error_set_errno(exchange->error, r, "cannot ask the store for %s", request->key);
-        while (!exchange->done)
-                (void)uv_run(&host->loop, UV_RUN_ONCE);
-        return exchange->r;
+        r = storeclient_wait(&host->loop, host->store, request, ret);
+        if (ret->code == STORE_KEY_NOT_FOUND || ret->code == STORE_COMPARE_FAILED || ret->code == STORE_KEY_EXISTS)
+                return SYSTEM_KEY_CHANGED;
+        return r < 0 ? error_set(error, r, "cannot use the store: %s", ret->error.text) : 0;
 }
 
 static int get_key(System *system, const char *key, Buffer *value, uint64_t *ret_index, Error *error) {
         const StoreRequest request = {.verb = STORE_GET, .key = key, .quorum = true};
-        Exchange exchange = {.value = value, .error = error};
-        int r = ask_store(container_of(system, Host, system), &request, &exchange);
+        _cleanup_store_reply_ StoreReply reply = {0};
+        int r = ask_store(container_of(system, Host, system), &request, &reply, error);
 
-        *ret_index = exchange.index;
+        *ret_index = reply.node ? reply.node->modified : 0;
+        if (reply.node && value && buffer_append_string(value, reply.node->value ?: "") < 0)
+                return error_set_errno(error, -ENOMEM, "cannot read the store's answer");
         return min_of(r, 0);
 }
 
@@ -117,19 +83,29 @@ static int swap_key(System *system, const char *key, const char *value, uint64_t
                                       .value = value,
                                       .prev_index = index,
                                       .exist = index ? STORE_EXIST_ANY : STORE_EXIST_MUST_NOT};
+        _cleanup_store_reply_ StoreReply reply = {0};
 
-        return ask_store(container_of(system, Host, system), &request, &(Exchange){.error = error});
+        return ask_store(container_of(system, Host, system), &request, &reply, error);
 }
 
 int host_list_keys(Host *host, const char *folder, json_t **ret, Error *error) {
         const StoreRequest request = {
                 .verb = STORE_GET, .key = folder, .quorum = true, .recursive = true, .sorted = true};
+        _cleanup_store_reply_ StoreReply reply = {0};
         json_auto_t *keys = json_object();
-        int r = keys ? ask_store(host, &request, &(Exchange){.below = keys, .error = error})
-                     : error_set_errno(error, -ENOMEM, "cannot list %s", folder);
+        const StoreNode *node;
+        StoreNodeWalk walk;
+        int r;
 
+        if (!keys)
+                return error_set_errno(error, -ENOMEM, "cannot list %s", folder);
+        r = ask_store(host, &request, &reply, error);
         if (r < 0)
                 return r;
+        store_node_walk_begin(&walk, reply.node ?: &(StoreNode){0});
+        while ((node = store_node_walk_next(&walk)))
+                if (node->value && json_object_set_new(keys, node->key, json_string(node->value)) < 0)
+                        return error_set_errno(error, -ENOMEM, "cannot list %s", folder);
         *ret = take_ptr(keys);
         return 0;
 }

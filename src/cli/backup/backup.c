@@ -9,10 +9,6 @@
 #include "cli/cluster/this-machine.h"
 #include "os/file.h"
 
-#define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
-#define HEAD_TIMEOUT (30 * USEC_PER_SEC) /* without a majority the store says so after some seconds */
-#define PIECE_TIMEOUT (60 * USEC_PER_SEC)
-
 enum { REFUSAL_MAX = 4096, HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };
 
 typedef struct Backup {
@@ -124,20 +120,13 @@ static int explain_refusal(Backup *backup, unsigned status) {
 }
 
 /* Returns the status, or < 0. */
-static int fetch(Backup *backup, HttpLink *store, const char *target) {
-        const HttpCallSpec spec = {
-                .url = &store->url,
-                .target = target,
-                .connect_timeout = CONNECT_TIMEOUT,
-                .head_timeout = HEAD_TIMEOUT,
-                .idle_timeout = PIECE_TIMEOUT,
-        };
+static int fetch(Backup *backup, StoreLink *store, bool quorum) {
         HttpCall *call;
         int r;
 
         backup->done = false;
         buffer_clear(&backup->refusal);
-        r = http_client_call(store->http, &spec, &ops, backup, &call);
+        r = store_link_begin_backup(store, quorum, &ops, backup, &call);
         if (r < 0)
                 return r;
         while (!backup->done && backup->r >= 0)
@@ -148,14 +137,14 @@ static int fetch(Backup *backup, HttpLink *store, const char *target) {
 }
 
 /* All that was acknowledged, or, when most voters are gone, what this machine's store has. */
-static int fetch_all(Backup *backup, HttpLink *store) {
-        int status = fetch(backup, store, "/faering/v1/backup?quorum=true");
+static int fetch_all(Backup *backup, StoreLink *store) {
+        int status = fetch(backup, store, true);
 
         if (status == HTTP_UNAVAILABLE) {
                 cli_complain("faering",
                              "backup: most voters do not answer; this is what the nearest one has, which may lack "
                              "the latest changes");
-                status = fetch(backup, store, "/faering/v1/backup");
+                status = fetch(backup, store, false);
         }
         if (status >= 0 && status != HTTP_OK)
                 return explain_refusal(backup, (unsigned)status);
@@ -186,7 +175,7 @@ static void print_done(const Backup *backup) {
 
 static int save(Backup *backup, const char *path, const char *passphrase_file, Error *error) {
         _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT;
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         int r = this_machine_store(&store, error);
 
         if (r >= 0)

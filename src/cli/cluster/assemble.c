@@ -9,7 +9,7 @@
 #include "cluster/join.h"
 
 /* Whoever has it ends the token. It expires, since its holder may crash. */
-#define LOCK "/v2/keys/_faering/founding"
+#define LOCK "/_faering/founding"
 enum { LOCK_SECONDS = 300, PAUSE_SECONDS = 30, LOOK_SECONDS = 1 };
 
 typedef struct Assembly {
@@ -57,13 +57,12 @@ static void url_of(const char *address, Url *ret) {
 /* Whether a machine at that address proves that it knows the token, by a certificate for `host`. */
 static bool knows_token(const Assembly *assembly, const char *address, const char *host) {
         _cleanup_cluster_link_ ClusterLink link = CLUSTER_LINK_INIT;
-        const Slice none = {NULL, 0};
         Url url;
 
         url_of(address, &url);
         link.http.server_name = host;
-        return cluster_link_open(&link, &url, buffer_slice(&assembly->authority), none, none, NULL) >= 0 &&
-               http_link_ask(&link.http, "GET", JOIN_AUTHORITY_PATH, NULL, NULL, NULL) == 200;
+        return cluster_link_open(&link, &url, buffer_slice(&assembly->authority), NULL) >= 0 &&
+               http_link_do(&link.http, "GET", JOIN_AUTHORITY_PATH, NULL, NULL, NULL) >= 0;
 }
 
 /* Whether it says, without a proof, that it belongs to a cluster whose authority is another one. */
@@ -223,13 +222,13 @@ static int give_up(const Assembly *assembly, FoundingPlace place, const char *el
 }
 
 /* Whether all founders have started. *ret_members: as the store lists them, to be released. */
-static int check_joined(const Assembly *assembly, HttpLink *store, bool *ret_joined, json_t **ret_members,
+static int check_joined(const Assembly *assembly, StoreLink *store, bool *ret_joined, json_t **ret_members,
                         Error *error) {
         json_auto_t *members = NULL;
         bool joined = true;
         json_t *member;
         size_t i;
-        int r = members_list(store, &members, error);
+        int r = store_link_list_members(store, &members, error);
 
         json_array_foreach (members, i, member)
                 joined = joined && *json_text(member, "name");
@@ -241,41 +240,41 @@ static int check_joined(const Assembly *assembly, HttpLink *store, bool *ret_joi
 }
 
 /* Nobody can have data that never started. */
-static int remove_missing(HttpLink *store, const json_t *members, Error *error) {
+static int remove_missing(StoreLink *store, const json_t *members, Error *error) {
         json_t *member;
         size_t i;
         int r = 0;
 
         json_array_foreach (members, i, member)
                 if (r >= 0 && !*json_text(member, "name"))
-                        r = member_remove(store, strtoull(json_text(member, "id"), NULL, 16), error);
+                        r = store_link_remove_member(store, store_member_id(member), error);
         return r;
 }
 
-static int lock(HttpLink *store, const char *condition, int seconds, Error *error) {
-        _cleanup_free_ char *body = str_printf("value=renewal&ttl=%d", seconds);
-        _cleanup_free_ char *target = str_printf(LOCK "?%s", condition);
+static int lock(StoreLink *store, StoreExist exist, uint64_t seconds, Error *error) {
+        const StoreRequest request = {
+                .verb = STORE_SET, .key = LOCK, .value = "renewal", .exist = exist, .has_ttl = true, .ttl = seconds};
 
-        return body && target ? http_link_ask(store, "PUT", target, body, NULL, error) : -ENOMEM;
+        return store_link_ask(store, &request, NULL, error);
 }
 
 /* The token's authority is replaced by one that no token tells. One machine does that, and all take part. */
-static int end_token(HttpLink *store, const json_t *members, Error *error) {
-        int r = lock(store, "prevExist=false", LOCK_SECONDS, error);
+static int end_token(StoreLink *store, const json_t *members, Error *error) {
+        int r = lock(store, STORE_EXIST_MUST_NOT, LOCK_SECONDS, error);
 
-        if (r != 200 && r != 201)
-                return r < 0 ? r : 0;
+        if (r < 0) /* a refusal: another machine has the lock, or there is no majority just now */
+                return r == -EREMOTEIO ? 0 : r;
         r = remove_missing(store, members, error);
         if (r >= 0)
                 r = cluster_renew(error);
         if (r < 0)
-                (void)lock(store, "prevExist=true", PAUSE_SECONDS, NULL);
+                (void)lock(store, STORE_EXIST_MUST, PAUSE_SECONDS, NULL);
         return r;
 }
 
 static int look_after_token(Assembly *assembly, Error *error) {
         FoundingView view = {.place = FOUNDING_STARTED, .machines = assembly->machines.length, .age = find_age()};
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         json_auto_t *members = NULL;
         int r = machine_is_complete(&assembly->host) ? 0 : machine_start(&assembly->host, error);
 

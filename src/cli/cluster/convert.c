@@ -16,7 +16,7 @@ bool cluster_can_convert(void) {
 
 static int look(const json_t *member, TlsContext *tls, Error *error) {
         const char *text = json_string_value(json_array_get(json_object_get(member, "clientURLs"), 0)) ?: "";
-        _cleanup_http_link_ HttpLink link = {0};
+        _cleanup_store_link_ StoreLink link = {0};
         char by_tls[URL_TEXT_MAX];
         Url url = {0};
         int r = url_parse(text, 2379, &url, error);
@@ -24,15 +24,15 @@ static int look(const json_t *member, TlsContext *tls, Error *error) {
         url.scheme = URL_HTTPS;
         if (r >= 0) {
                 url_format(&url, by_tls);
-                r = http_link_open(&link, by_tls, tls, error);
+                r = store_link_open(&link, by_tls, tls, error);
         }
         if (r >= 0)
-                r = http_link_do(&link, "GET", "/health", NULL, NULL, error);
+                r = store_link_check_health(&link, error);
         return r < 0 ? error_prefix(error, r, "member %s does not answer by TLS", json_text(member, "name")) : 0;
 }
 
 int cluster_check_tls(Error *error) {
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         json_auto_t *members = NULL;
         TlsContext *tls = NULL;
         json_t *member;
@@ -44,7 +44,7 @@ int cluster_check_tls(Error *error) {
         if (r >= 0)
                 r = this_machine_store(&store, error);
         if (r >= 0)
-                r = members_list(&store, &members, error);
+                r = store_link_list_members(&store, &members, error);
         json_array_foreach (members, i, member)
                 r = r < 0 ? r : look(member, tls, error);
         (void)tls_context_free(tls);
@@ -56,11 +56,11 @@ static void tell(const char *address) {
         cli_flush();
 }
 
-static int list_addresses(HttpLink *store, StringList *addresses, Error *error) {
+static int list_addresses(StoreLink *store, StringList *addresses, Error *error) {
         json_auto_t *members = NULL;
         json_t *member;
         size_t i;
-        int r = members_list(store, &members, error);
+        int r = store_link_list_members(store, &members, error);
 
         json_array_foreach (members, i, member) {
                 char address[MACHINE_ADDRESS_MAX];
@@ -73,7 +73,7 @@ static int list_addresses(HttpLink *store, StringList *addresses, Error *error) 
 
 int cluster_convert(Error *error) {
         _cleanup_string_list_ StringList addresses = {0};
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         MachineHost host;
         int r = this_machine_host(&host, error);
 
@@ -91,7 +91,7 @@ int cluster_convert(Error *error) {
 }
 
 /* The member that this machine is: by its address, as its name may be none that a certificate can have. */
-static int identify(HttpLink *store, Identity *ret, Error *error) {
+static int identify(StoreLink *store, Identity *ret, Error *error) {
         _cleanup_string_list_ StringList addresses = {0};
         int r = list_addresses(store, &addresses, error);
 
@@ -102,7 +102,7 @@ static int identify(HttpLink *store, Identity *ret, Error *error) {
 }
 
 int cluster_convert_follow(Error *error) {
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         Identity identity;
         MachineHost host;
         int r = this_machine_host(&host, error);
@@ -115,7 +115,7 @@ int cluster_convert_follow(Error *error) {
 }
 
 int cluster_convert_finish(Error *error) {
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         int r = this_machine_store(&store, error);
 
         return r < 0 ? r : conversion_finish(&store, error);

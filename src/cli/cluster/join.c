@@ -117,24 +117,23 @@ static int ask(Joining *joining, HttpLink *voter, Error *error) {
 
 static int be_admitted(Joining *joining, Error *error) {
         _cleanup_cluster_link_ ClusterLink voter = CLUSTER_LINK_INIT;
-        const Slice none = {NULL, 0};
         int r = authority_make_request(&joining->request, &joining->key, error);
 
         if (r >= 0)
-                r = cluster_link_open(&voter, &joining->voter, buffer_slice(&joining->authority), none, none, error);
+                r = cluster_link_open(&voter, &joining->voter, buffer_slice(&joining->authority), error);
         return r < 0 ? r : ask(joining, &voter.http, error);
 }
 
 /* The cluster forgets this machine, which could not be set up. */
 static int take_back(const Joining *joining, Error *error) {
-        _cleanup_cluster_link_ ClusterLink store = CLUSTER_LINK_INIT;
+        _cleanup_cluster_link_ ClusterLink voter = CLUSTER_LINK_INIT;
         Url url = joining->voter;
         int r;
 
         url.port = STORE_PORT;
-        r = cluster_link_open(&store, &url, buffer_slice(&joining->authority), slice_from(joining->answer.certificate),
-                              buffer_slice(&joining->key), error);
-        return r < 0 ? r : admission_undo(&store.http, joining->identity.name, &joining->answer, error);
+        r = cluster_link_open_store(&voter, &url, buffer_slice(&joining->authority),
+                                    slice_from(joining->answer.certificate), buffer_slice(&joining->key), error);
+        return r < 0 ? r : admission_undo(&voter.store, joining->identity.name, &joining->answer, error);
 }
 
 /* ---- the verb ---- */

@@ -20,14 +20,10 @@ static json_t *find_member(const json_t *members, const char *name_or_address) {
         return NULL;
 }
 
-static uint64_t id_of(const json_t *member) {
-        return strtoull(json_text(member, "id"), NULL, 16);
-}
-
 /* ---- leave ---- */
 
 /* Its units go to other machines before the store does. Without `store` the cluster hears nothing. */
-static int leave(const MachineHost *host, HttpLink *store, const char *name, const JoinAnswer *place, Error *error) {
+static int leave(const MachineHost *host, StoreLink *store, const char *name, const JoinAnswer *place, Error *error) {
         int r = machine_stop_units(host, error);
 
         if (r >= 0 && store)
@@ -51,12 +47,12 @@ static int refuse_last(const ThisMachine *machine, Error *error) {
 static int leave_orderly(const MachineHost *host, const ThisMachine *machine, bool end_cluster, Error *error) {
         JoinAnswer place = {.role = machine->identity.role};
         json_auto_t *members = NULL;
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         bool last;
         int r = this_machine_store(&store, error);
 
         if (r >= 0)
-                r = members_list(&store, &members, error);
+                r = store_link_list_members(&store, &members, error);
         if (r < 0)
                 return error_prefix(
                         error, r,
@@ -66,7 +62,7 @@ static int leave_orderly(const MachineHost *host, const ThisMachine *machine, bo
         last = place.role == MACHINE_VOTER && json_array_size(members) < 2;
         if (last && !end_cluster)
                 return refuse_last(machine, error);
-        place.id = id_of(find_member(members, machine->identity.address));
+        place.id = store_member_id(find_member(members, machine->identity.address));
         return leave(host, last ? NULL : &store, machine->identity.name, &place, error);
 }
 
@@ -110,33 +106,34 @@ typedef struct Removal {
         MachineRole role;
 } Removal;
 
-static int remove_worker(HttpLink *store, const char *name, Removal *removal, Error *error) {
-        json_auto_t *workers = NULL;
-        json_t *worker;
-        size_t i;
+static int remove_worker(StoreLink *store, const char *name, Removal *removal, Error *error) {
+        _cleanup_store_node_ StoreNode *workers = NULL;
         int r = workers_list(store, &workers, error);
 
         if (r < 0)
                 return r;
-        json_array_foreach (workers, i, worker)
-                if (strcasecmp(worker_name(worker), name) == 0 || str_equals(worker_address(worker), name)) {
+        for (size_t i = 0; i < workers->node_count; i++) {
+                const StoreNode *worker = &workers->nodes[i];
+
+                if (strcasecmp(store_node_name(worker), name) == 0 || str_equals(worker_address(worker), name)) {
                         *removal = (Removal){.role = MACHINE_WORKER};
-                        (void)snprintf(removal->name, sizeof(removal->name), "%s", worker_name(worker));
+                        (void)snprintf(removal->name, sizeof(removal->name), "%s", store_node_name(worker));
                         return worker_remove(store, removal->name, error);
                 }
+        }
         return error_set(error, -ENOENT,
                          "no machine of the cluster has the name or address %s; \"faering cluster status\" lists them",
                          name);
 }
 
 static int remove_machine(const char *name, const ThisMachine *machine, Removal *removal, Error *error) {
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         json_auto_t *members = NULL;
         json_t *member;
         int r = this_machine_store(&store, error);
 
         if (r >= 0)
-                r = members_list(&store, &members, error);
+                r = store_link_list_members(&store, &members, error);
         if (r < 0)
                 return r;
         member = find_member(members, name);
@@ -147,7 +144,7 @@ static int remove_machine(const char *name, const ThisMachine *machine, Removal 
         removal->role = MACHINE_VOTER;
         (void)snprintf(removal->name, sizeof(removal->name), "%s",
                        *json_text(member, "name") ? json_text(member, "name") : name);
-        return member_remove(&store, id_of(member), error);
+        return store_link_remove_member(&store, store_member_id(member), error);
 }
 
 /* It has the authority's key, with which it could let itself in again. */

@@ -10,16 +10,16 @@
 
 /* 0: the cluster has no majority. A read that only a majority can answer tells. */
 static int check_lost(Error *error) {
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         int r = this_machine_store(&store, error);
 
         if (r < 0) /* it does not even run: what it has on disk is what there is */
                 return r == -EACCES ? r : 0;
-        r = http_link_ask(&store, "GET", "/v2/keys/?quorum=true", NULL, NULL, NULL);
-        return r == 200 ? error_set(error, -EBUSY,
-                                    "the cluster has a majority and works: \"faering cluster remove\" takes lost "
-                                    "machines out")
-                        : 0;
+        if (store_link_has_majority(&store))
+                return error_set(
+                        error, -EBUSY,
+                        "the cluster has a majority and works: \"faering cluster remove\" takes lost machines out");
+        return 0;
 }
 
 int cluster_verb_recover(void *userdata, int argc, char **argv) {

@@ -12,7 +12,7 @@ static const Everywhere follower = {.unit = "faering-renew.service",
 
 int cluster_renew(Error *error) {
         _cleanup_buffer_ Buffer authority = BUFFER_INIT;
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         Renewal renewal = {0};
         ThisMachine machine;
         int r = this_machine_read(&machine, error);
@@ -36,7 +36,7 @@ int cluster_renew(Error *error) {
 }
 
 static int follow(const MachineHost *host, Error *error) {
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         ThisMachine machine;
         int r = this_machine_read(&machine, error);
 

@@ -9,7 +9,7 @@
 #include "os/run-program.h"
 
 /* The machine that wrote it restarts. It expires, since that machine may be switched off meanwhile. */
-#define LOCK "/v2/keys/_faering/restart"
+#define LOCK "/_faering/restart"
 
 enum {
         LOCK_SECONDS = 240,
@@ -17,7 +17,7 @@ enum {
         ELECTION_SECONDS = 30,  /* after which a cluster without a leader has lost its majority */
 };
 
-enum { STATUS_HELD = 412, STATUS_SERVER = 500 };
+enum { STATUS_SERVER = 500 };
 
 static bool is_over(Usec since, Usec seconds) {
         return clock_monotonic() - since > seconds * USEC_PER_SEC;
@@ -25,35 +25,41 @@ static bool is_over(Usec since, Usec seconds) {
 
 /* *ret_mine: the lock's index, for its release. 0: there is none, as the cluster has no majority that a restart could take away, or this
  * machine is a worker, whose store keeps nothing. */
-static int wait_for_turn(const char *name, json_int_t *ret_mine, Error *error) {
-        _cleanup_free_ char *body = str_printf("value=%s&ttl=%d", name, LOCK_SECONDS);
+static int wait_for_turn(const char *name, uint64_t *ret_mine, Error *error) {
+        const StoreRequest take = {.verb = STORE_SET,
+                                   .key = LOCK,
+                                   .value = name,
+                                   .exist = STORE_EXIST_MUST_NOT,
+                                   .has_ttl = true,
+                                   .ttl = LOCK_SECONDS};
         Usec begin = clock_monotonic();
         bool told = false;
 
         *ret_mine = 0;
-        while (body && !is_over(begin, PATIENCE_SECONDS)) {
-                _cleanup_http_link_ HttpLink store = {0};
-                json_auto_t *answer = NULL;
-                int status = this_machine_store(&store, error);
+        while (!is_over(begin, PATIENCE_SECONDS)) {
+                _cleanup_store_link_ StoreLink store = {0};
+                _cleanup_store_reply_ StoreReply reply = {0};
+                int r = this_machine_store(&store, error);
+                bool held;
 
-                if (status < 0)
-                        return status;
-                status = http_link_ask(&store, "PUT", LOCK "?prevExist=false", body, &answer, NULL);
-                if (status > 0 && status < STATUS_SERVER && status != STATUS_HELD) {
-                        *ret_mine =
-                                json_integer_value(json_object_get(json_object_get(answer, "node"), "createdIndex"));
+                if (r < 0)
+                        return r;
+                (void)store_link_ask(&store, &take, &reply, NULL);
+                held = reply.code == STORE_KEY_EXISTS;
+                if (!held && reply.status > 0 && reply.status < STATUS_SERVER) {
+                        *ret_mine = reply.node ? reply.node->created : 0;
                         return 0;
                 }
-                if (status != STATUS_HELD && is_over(begin, ELECTION_SECONDS))
+                if (!held && is_over(begin, ELECTION_SECONDS))
                         return 0;
-                if (status == STATUS_HELD && !told) {
+                if (held && !told) {
                         printf("Waiting until the store of another machine has restarted.\n");
                         cli_flush();
                         told = true;
                 }
                 board_pause();
         }
-        return error_set(error, body ? -EBUSY : -ENOMEM,
+        return error_set(error, -EBUSY,
                          "stores of other machines have been restarting for %d minutes, so this one still runs as it "
                          "was. Run \"faering "
                          "cluster restart\" again when \"faering cluster status\" shows no problem",
@@ -65,10 +71,9 @@ static int wait_until_back(Error *error) {
         Usec begin = clock_monotonic();
 
         while (!is_over(begin, LOCK_SECONDS)) {
-                _cleanup_http_link_ HttpLink store = {0};
+                _cleanup_store_link_ StoreLink store = {0};
 
-                if (this_machine_store(&store, NULL) >= 0 &&
-                    http_link_ask(&store, "GET", "/v2/keys/?quorum=true", NULL, NULL, NULL) == 200)
+                if (this_machine_store(&store, NULL) >= 0 && store_link_has_majority(&store))
                         return 0;
                 board_pause();
         }
@@ -77,18 +82,18 @@ static int wait_until_back(Error *error) {
                          "-u " MACHINE_STORE_UNIT "\" says why");
 }
 
-static void release(json_int_t mine) {
-        _cleanup_free_ char *target = str_printf(LOCK "?prevIndex=%lld", (long long)mine);
-        _cleanup_http_link_ HttpLink store = {0};
+static void release(uint64_t mine) {
+        const StoreRequest request = {.verb = STORE_DELETE, .key = LOCK, .prev_index = mine};
+        _cleanup_store_link_ StoreLink store = {0};
 
-        if (target && this_machine_store(&store, NULL) >= 0)
-                (void)http_link_ask(&store, "DELETE", target, NULL, NULL, NULL);
+        if (this_machine_store(&store, NULL) >= 0)
+                (void)store_link_ask(&store, &request, NULL, NULL);
 }
 
 static int restart_in_turn(Error *error) {
         const char *const restart[] = {"systemctl", "restart", MACHINE_STORE_UNIT, NULL};
         char name[HOST_NAME_MAX + 1] = "";
-        json_int_t mine;
+        uint64_t mine;
         int r;
 
         (void)gethostname(name, sizeof(name) - 1);

@@ -126,7 +126,7 @@ int this_machine_identify(const char *name, const char *address, const char *tow
         return r;
 }
 
-int this_machine_store(HttpLink *ret, Error *error) {
+int this_machine_store(StoreLink *ret, Error *error) {
         static const char socket[] = "/run/faering/store/client.sock";
 
         if (access(socket, W_OK) < 0)
@@ -134,7 +134,7 @@ int this_machine_store(HttpLink *ret, Error *error) {
                                  errno == EACCES ? "only root and the group faering may change the cluster"
                                                  : "the store of this machine does not run: \"systemctl status "
                                                    "faering-store\" says why");
-        return http_link_open(ret, "unix:///run/faering/store/client.sock", NULL, error);
+        return store_link_open(ret, "unix:///run/faering/store/client.sock", NULL, error);
 }
 
 int this_machine_tls(TlsContext **ret, Error *error) {

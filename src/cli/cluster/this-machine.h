@@ -26,7 +26,7 @@ int this_machine_identify(const char *name, const char *address, const char *tow
 int this_machine_file(const char *path, Buffer *ret, Error *error);
 
 /* This machine's store, where it lets the cluster be changed. */
-int this_machine_store(HttpLink *ret, Error *error);
+int this_machine_store(StoreLink *ret, Error *error);
 
 /* A TLS context of this machine's certificate. */
 int this_machine_tls(TlsContext **ret, Error *error);

@@ -21,7 +21,7 @@ static void print_time(Usec time) {
 
 int cluster_print_token(const ClusterGroup *group, const char *verb, TokenOffer *offer) {
         _cleanup_buffer_ Buffer trusted = BUFFER_INIT;
-        _cleanup_http_link_ HttpLink store = {0};
+        _cleanup_store_link_ StoreLink store = {0};
         char text[TOKEN_TEXT_MAX];
         Error error = ERROR_NONE;
         ThisMachine machine;
