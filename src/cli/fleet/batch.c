@@ -1,4 +1,5 @@
-/* Changes of many units, several of them under way at a time: each waits for the store, which takes them together. */
+/* Changes of many units, several of them under way at a time: each waits for the store, which takes them together.
+ * Requests queue behind each other in the daemon, so the time limit counts from its last answer, not from each request's start. */
 #include "cli/fleet/fleet.h"
 
 enum { BATCH_UNDER_WAY_MAX = FLEET_CONNECTIONS };
@@ -6,6 +7,8 @@ enum { BATCH_UNDER_WAY_MAX = FLEET_CONNECTIONS };
 typedef struct BatchItem {
         char *target;
         char *body; /* NULL: none */
+        FleetBatch *batch;
+        HttpCall *call; /* NULL: not under way */
 } BatchItem;
 
 struct FleetBatch {
@@ -15,6 +18,7 @@ struct FleetBatch {
         BatchItem *items;
         size_t length;
         size_t next, under_way;
+        uv_timer_t silence;
         int code; /* of the first that failed: no more are sent then */
 };
 
@@ -46,7 +50,8 @@ int fleet_batch_add(FleetBatch *batch, const char *name, const char *body) {
                 return CLI_FAILED;
         batch->items = items;
         item = &items[batch->length++];
-        *item = (BatchItem){.target = fleet_unit_target("/fleet/v1/units", name), .body = body ? strdup(body) : NULL};
+        *item = (BatchItem){
+                .target = fleet_unit_target("/fleet/v1/units", name), .body = body ? strdup(body) : NULL, .batch = batch};
         return item->target && (item->body || !body) ? 0 : CLI_FAILED;
 }
 
@@ -55,11 +60,37 @@ static void batch_fail(FleetBatch *batch, int code) {
                 batch->code = code;
 }
 
+static void on_silence(uv_timer_t *timer) {
+        FleetBatch *batch = container_of(timer, FleetBatch, silence);
+
+        if (batch->code == 0)
+                fleet_complain(batch->group,
+                               "%s: faering-fleet has not answered for %g s. %zu of %zu changes are confirmed, and the others "
+                               "may or may not be made. Repeat the command; --request-timeout sets the time limit",
+                               batch->what, (double)batch->group->request_timeout / USEC_PER_SEC,
+                               batch->next - batch->under_way, batch->length);
+        batch_fail(batch, CLI_FAILED);
+        for (size_t i = 0; i < batch->next; i++)
+                if (batch->items[i].call)
+                        http_call_cancel(take_ptr(batch->items[i].call));
+        batch->under_way = 0;
+}
+
+static void batch_restart_silence(FleetBatch *batch) {
+        if (batch->group->request_timeout == 0) /* no limit */
+                return;
+        uv_update_time(&batch->group->loop);
+        (void)uv_timer_start(&batch->silence, on_silence, batch->group->request_timeout / USEC_PER_MSEC, 0);
+}
+
 static void on_done(HttpCall *call, int r, const Error *error) {
-        FleetBatch *batch = http_call_userdata(call);
+        BatchItem *item = http_call_userdata(call);
+        FleetBatch *batch = item->batch;
         _cleanup_cli_answer_ CliAnswer answer = {0};
 
+        item->call = NULL;
         batch->under_way--;
+        batch_restart_silence(batch);
         if (r < 0) {
                 if (batch->code == 0)
                         fleet_complain_unanswered(batch->group, r, error);
@@ -78,28 +109,31 @@ static void on_done(HttpCall *call, int r, const Error *error) {
 static const HttpCallOps batch_ops = {.done = on_done};
 
 static void batch_send(FleetBatch *batch) {
-        const BatchItem *item = &batch->items[batch->next++];
+        BatchItem *item = &batch->items[batch->next++];
         const HttpCallSpec spec = {
                 .url = &batch->group->endpoint,
                 .method = batch->method,
                 .target = item->target,
                 .headers = item->body ? "Content-Type: application/json\r\n" : NULL,
                 .body = item->body ? slice_from(item->body) : (Slice){NULL, 0},
-                .head_timeout = batch->group->request_timeout,
         };
 
-        if (http_client_call(batch->group->http, &spec, &batch_ops, batch, NULL) >= 0)
+        if (http_client_call(batch->group->http, &spec, &batch_ops, item, &item->call) >= 0)
                 batch->under_way++;
         else
                 batch_fail(batch, CLI_FAILED);
 }
 
 int fleet_batch_run(FleetBatch *batch) {
+        (void)uv_timer_init(&batch->group->loop, &batch->silence);
+        batch_restart_silence(batch);
         while (batch->under_way > 0 || (batch->code == 0 && batch->next < batch->length)) {
                 while (batch->code == 0 && batch->next < batch->length && batch->under_way < BATCH_UNDER_WAY_MAX)
                         batch_send(batch);
                 if (batch->under_way > 0)
                         (void)uv_run(&batch->group->loop, UV_RUN_ONCE);
         }
+        uv_close((uv_handle_t *)&batch->silence, NULL);
+        (void)uv_run(&batch->group->loop, UV_RUN_NOWAIT); /* lets go of the timer */
         return batch->code;
 }

@@ -119,6 +119,8 @@ int fleet_complain_unanswered(const FleetGroup *group, int r, const Error *error
 
         if (r == -EACCES)
                 advice = "Only root and members of the group faering may use this socket";
+        else if (r == -ETIMEDOUT)
+                advice = "Is faering-fleet running, and does it reach the store? --request-timeout sets the time limit";
         else if (group->ssh.tunnel && *group->ssh.tunnel)
                 advice = "Is faering-fleet running on the other machine, and is your user there root or in the group faering?";
         fleet_complain(group, "cannot reach faering-fleet: %s. %s", error->text, advice);
@@ -270,6 +272,10 @@ void fleet_format_machine(json_t *machines, const char *id, bool full, Buffer *t
 
 /* ---- the group ---- */
 
+/* The daemon answers a change after up to three writes, and waits 5 s for the store at each. A shorter limit here would give up
+ * on changes that are still being made, and would hide the daemon's reason when they fail. */
+enum { REQUEST_TIMEOUT_SEC = 30 };
+
 /* Go's float seconds ("3.0") beside lengths of time. */
 static int set_timeout(void *target, const char *value, Error *error) {
         size_t length = strlen(value);
@@ -402,8 +408,8 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         const Option options[] = {
                 {"endpoint", 0, OPTION_STRING, "URL", "FLEETCTL_ENDPOINT",
                  "address of faering-fleet (default: unix:///run/faering/fleet.sock)", &group->endpoint_text, NULL},
-                {"request-timeout", 0, OPTION_CALL, "TIME", "FLEETCTL_REQUEST_TIMEOUT", "time limit for a response "
-                                                                                        "(default: 3s)",
+                {"request-timeout", 0, OPTION_CALL, "TIME", "FLEETCTL_REQUEST_TIMEOUT", "give up when faering-fleet has "
+                                                                                        "not answered for so long (default: 30s)",
                  &group->request_timeout, set_timeout},
                 {"cert-file", 0, OPTION_STRING, "FILE", "FLEETCTL_CERT_FILE", "client certificate for an https:// "
                                                                               "endpoint",
@@ -492,7 +498,7 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
 }
 
 int fleet_group_main(const char *program, int argc, char **argv) {
-        FleetGroup group = {.program = program, .old = str_equals(program, "fleetctl"), .request_timeout = 3 * USEC_PER_SEC,
+        FleetGroup group = {.program = program, .old = str_equals(program, "fleetctl"), .request_timeout = REQUEST_TIMEOUT_SEC * USEC_PER_SEC,
                             .ssh = {.strict = true}};
         int code;
 
