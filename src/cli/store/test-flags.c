@@ -55,7 +55,7 @@ static size_t split(char *line, char *words[WORDS_MAX]) {
 
 /* Parses the line; gives what is left of it, or Go's complaint. */
 static void check_parse(const char *line, const char *expected, Values *values) {
-        char copy[256], *words[WORDS_MAX], said[512] = "";
+        char copy[256], *words[WORDS_MAX], said[sizeof(((Error *)NULL)->text)] = "";
         Error error = ERROR_NONE;
         size_t count, used = 0;
 
