@@ -1,7 +1,6 @@
 base_sources = files(
   'array.c',
   'buffer.c',
-  'crc32c.c',
   'encode.c',
   'error.c',
   'heap.c',
@@ -16,7 +15,6 @@ base_sources = files(
   'protobuf.c',
   'random.c',
   'rate.c',
-  'siphash.c',
   'str.c',
   'suggest.c',
   'wire.c',
@@ -26,7 +24,10 @@ base_sources = files(
 base_commit = fs.read('commit').strip()
 base_sources += vcs_tag(command: ['git', '--git-dir=' + meson.project_source_root() / '.git', 'rev-parse', '--short=7', 'HEAD'],
                         fallback: base_commit.startswith('$') ? 'unknown' : base_commit, input: 'version.c.in', output: 'version.c')
-libbase = static_library('base', base_sources, include_directories: source_root,
+# Tests and simulations hash whole trees after each step. Unoptimised, that takes most of their time.
+libbase_hashes = static_library('base-hashes', 'crc32c.c', 'siphash.c', include_directories: source_root,
+                                override_options: get_option('optimization') == '0' ? ['optimization=2'] : [])
+libbase = static_library('base', base_sources, include_directories: source_root, link_with: libbase_hashes,
                          dependencies: compiler.find_library('m', required: false))
 base_dep = declare_dependency(link_with: libbase, include_directories: source_root)
 
