@@ -126,7 +126,7 @@ static int worker_begin(Worker *worker, const Arguments *arguments, uint64_t pla
         return 0;
 }
 
-static void worker_ended(Worker *worker, Totals *totals) {
+static void worker_ended(Worker *worker, const Arguments *arguments, Totals *totals) {
         int status = 0;
 
         (void)waitpid(worker->process, &status, 0);
@@ -141,7 +141,8 @@ static void worker_ended(Worker *worker, Totals *totals) {
                 printf("seed %" PRIu64 ": the process ended by %s %d (an assertion, or damaged memory)\n", worker->seed,
                        WIFSIGNALED(status) ? "signal" : "status",
                        WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
-        printf("    replay it: sim-store --seed %" PRIu64 " --trace\n", worker->seed);
+        printf("    replay it: sim-store --seed %" PRIu64 " --trace%s\n", worker->seed,
+               arguments->odd_voters ? " --odd-voters" : "");
 }
 
 static void worker_report(Worker *worker, const Report *report, Totals *totals) {
@@ -187,7 +188,7 @@ static void workers_collect(Worker *workers, size_t count, const Arguments *argu
                         continue;
                 do {
                         if (!read_report(workers[at].pipe, &report)) {
-                                worker_ended(&workers[at], totals);
+                                worker_ended(&workers[at], arguments, totals);
                                 running--;
                                 break;
                         }
@@ -205,7 +206,7 @@ static void workers_collect(Worker *workers, size_t count, const Arguments *argu
                 if (workers[i].process > 0) {
                         (void)kill(workers[i].process, SIGKILL);
                         workers[i].seed = 0;
-                        worker_ended(&workers[i], totals);
+                        worker_ended(&workers[i], arguments, totals);
                 }
 }
 
