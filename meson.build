@@ -53,7 +53,8 @@ cmocka = dependency('cmocka', required: get_option('tests'))
 with_tests = cmocka.found()
 
 # Each folder adds to these: test programs test-NAME.c beside the module, and fuzzers tests/fuzz/fuzz-NAME.c. Suite 'hosts':
-# needs a machine with systemd as its first process.
+# needs a machine with systemd as its first process. 'parts': the program runs once with each of these arguments. 'priority':
+# programs that mostly wait start first.
 unit_tests = []
 fuzzers = []
 
@@ -89,12 +90,13 @@ endif
 if with_tests
   foreach group : unit_tests
     foreach name : group['names']
-      test(name,
-        executable('test-' + group['folder'].replace('/', '-') + '-' + name,
-          'src' / group['folder'] / 'test-' + name + '.c',
-          include_directories: source_root,
-          dependencies: group['dependencies'] + [cmocka]),
-        suite: group.get('suite', 'unit'), timeout: group.get('timeout', 60))
+      whole_name = group['folder'].replace('/', '-') + '-' + name
+      program = executable('test-' + whole_name, 'src' / group['folder'] / 'test-' + name + '.c',
+        include_directories: source_root, dependencies: group['dependencies'] + [cmocka])
+      foreach part : group.get('parts', [''])
+        test(part == '' ? whole_name : whole_name + '-' + part, program, args: part == '' ? [] : [part],
+          suite: group.get('suite', 'unit'), timeout: group.get('timeout', 60), priority: group.get('priority', 0))
+      endforeach
     endforeach
   endforeach
 endif

@@ -25,8 +25,9 @@ if with_tests
   supervisor_tests_dep = declare_dependency(link_with: libsupervisor_tests, dependencies: [supervisor_dep, supervisor_fake_dep])
   unit_tests += [
     {'folder': 'supervisor/embedded', 'dependencies': [supervisor_tests_dep],
-     'timeout': 180, # one of them goes through 180 cases with real processes
-     'names': ['adoption', 'embedded-supervisor', 'refusals', 'triggers']},
+     'timeout': 180, 'priority': 1, 'names': ['adoption', 'refusals', 'triggers']},
+    {'folder': 'supervisor/embedded', 'dependencies': [supervisor_tests_dep],
+     'timeout': 180, 'priority': 1, 'names': ['embedded-supervisor'], 'parts': ['0', '1', '2', '3']},
     {'folder': 'supervisor/fake', 'dependencies': [supervisor_tests_dep], 'names': ['fake-supervisor']},
     {'folder': 'supervisor/systemd', 'dependencies': [supervisor_tests_dep], 'suite': 'hosts', 'names': ['systemd-supervisor']},
   ]

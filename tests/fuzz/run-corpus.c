@@ -1,4 +1,5 @@
-/* Runs a fuzz harness without libFuzzer: every file of the corpus folder, and mutations of them from a fixed seed. */
+/* Runs a fuzz harness without libFuzzer: every file of the corpus folder, and mutations of them from a fixed seed.
+ * $FUZZ_MUTATIONS sets how many. */
 #include <dirent.h>
 #include <stdio.h>
 
@@ -80,17 +81,23 @@ static void run_mutation(const Corpus *corpus, Random *random) {
 }
 
 int main(int argc, char **argv) {
+        const char *wanted = getenv("FUZZ_MUTATIONS");
+        uint64_t mutations = MUTATIONS;
         Corpus corpus = {0};
         Random random;
 
+        if (wanted && str_parse_u64(slice_from(wanted), UINT32_MAX, &mutations) < 0) {
+                fprintf(stderr, "FUZZ_MUTATIONS must be a number, not \"%s\"\n", wanted);
+                return 2;
+        }
         if (argc > 1)
                 corpus_load(&corpus, argv[1]);
         for (size_t i = 0; i < corpus.count; i++)
                 run_exact(buffer_data(&corpus.inputs[i]), buffer_length(&corpus.inputs[i]));
         random_seed(&random, 1);
-        for (int i = 0; i < MUTATIONS; i++)
+        for (uint64_t i = 0; i < mutations; i++)
                 run_mutation(&corpus, &random);
-        printf("%zu inputs, %d mutations\n", corpus.count, MUTATIONS);
+        printf("%zu inputs, %zu mutations\n", corpus.count, (size_t)mutations);
         for (size_t i = 0; i < corpus.count; i++)
                 buffer_deinit(&corpus.inputs[i]);
         free(corpus.inputs);

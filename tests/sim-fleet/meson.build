@@ -13,4 +13,5 @@ sim_fleet_sources = files(
 sim_fleet = executable('sim-fleet', sim_fleet_sources, include_directories: source_root,
                        dependencies: [fleet_dep, storeclient_fake_dep, supervisor_fake_dep], install: false)
 
-test('sim-fleet', sim_fleet, args: ['--seeds', '1-30'], suite: 'unit', timeout: 120)
+# A sample for every build. ./check runs many more seeds.
+test('sim-fleet', sim_fleet, args: ['--seeds', '1-10'], suite: 'unit', timeout: 120)

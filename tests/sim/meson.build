@@ -14,5 +14,6 @@ sim_store_sources = files(
 sim_store = executable('sim-store', sim_store_sources, include_directories: source_root,
                        dependencies: [store_replica_dep, fake_disk_dep], install: false)
 
-test('sim-store', sim_store, args: ['--seeds', '1-30'], suite: 'unit', timeout: 120)
-test('sim-store-odd', sim_store, args: ['--seeds', '1-20', '--odd-voters'], suite: 'unit', timeout: 120)
+# A sample for every build. ./check runs many more seeds.
+test('sim-store', sim_store, args: ['--seeds', '1-4'], suite: 'unit', timeout: 120)
+test('sim-store-odd', sim_store, args: ['--seeds', '5-8', '--odd-voters'], suite: 'unit', timeout: 120)

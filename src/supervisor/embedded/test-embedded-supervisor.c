@@ -441,7 +441,8 @@ static void test_leftovers_of_a_crash_are_killed_at_the_next_start(void **state)
 
 #define TEST(function) cmocka_unit_test_setup_teardown(function, setup, teardown)
 
-int main(void) {
+/* An argument from 0 to 3 selects one of the rounds, so that they can run side by side. */
+int main(int argc, char **argv) {
         const struct CMUnitTest tests[] = {
                 TEST(test_commands_run_in_order_with_their_environment),
                 TEST(test_an_ignored_failure_is_no_reason),
@@ -473,6 +474,8 @@ int main(void) {
         test_pid = getpid();
         /* where cgroups cannot be written the first rounds are like the others */
         for (int i = 0; i < 4; i++) {
+                if (argc > 1 && atoi(argv[1]) != i)
+                        continue;
                 without_cgroups = i & 1;
                 shim = i & 2 ? built_shim() : NULL;
                 print_message("%s cgroups, %s shims\n", without_cgroups ? "without" : "with", shim ? "with" : "without");
