@@ -1,4 +1,4 @@
-"""faering-fleet of version 0.1.0 (commit 8773d4b) is replaced by the tested one: the units of its embedded supervisor do not notice."""
+"""faering-fleet of a released version is replaced by the tested one: the units of its embedded supervisor do not notice."""
 import os
 import shutil
 import signal
@@ -12,35 +12,35 @@ from fleets import Machine, wait_for
 from hosts import Hosts, needs_hosts
 from stores import BUILD, ROOT, Cluster
 
-RELEASED = "8773d4b"
-PROGRAMS = {"faering-fleet": "src/fleet/faering-fleet", "faering-unit-shim": "src/host/shim/faering-unit-shim"}
 NOW = {"faering-fleet": "src/fleet/faering-fleet", "faering-unit-shim": "src/supervisor/embedded/shim/faering-unit-shim"}
+# Where the build of each release has the two programs.
+RELEASES = {"1e49889": NOW, "8773d4b": {**NOW, "faering-unit-shim": "src/host/shim/faering-unit-shim"}}
 
 
-def build_released(folder: Path) -> None:
+def build_released(commit: str, folder: Path) -> None:
     """Its two programs, from the repository's history."""
     source = folder / "source"
     source.mkdir(parents=True)
-    archive = subprocess.run(["git", "-C", str(ROOT), "archive", RELEASED], capture_output=True, check=True)
+    archive = subprocess.run(["git", "-C", str(ROOT), "archive", commit], capture_output=True, check=False)
+    assert archive.returncode == 0, f"this test needs the repository's history, with commit {commit}: run git fetch --unshallow"
     subprocess.run(["tar", "-x", "-C", str(source)], input=archive.stdout, check=True)
-    for command in (["meson", "setup", "-Dtests=disabled", "-Dwerror=false", str(folder / "build"), str(source)],
-                    ["ninja", "-C", str(folder / "build"), *PROGRAMS.values()]):
+    for command in (["meson", "setup", "-Dtests=disabled", "-Dwerror=false", "--buildtype=plain", str(folder / "build"), str(source)],
+                    ["ninja", "-j", "2", "-C", str(folder / "build"), *RELEASES[commit].values()]):
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         assert done.returncode == 0, (command, done.stdout[-4000:], done.stderr)
 
 
-@pytest.fixture(scope="module")
-def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
+@pytest.fixture(scope="module", params=["1e49889", pytest.param("8773d4b", marks=pytest.mark.full)])
+def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with the programs of that version; they are built once for each build folder."""
-    if subprocess.run(["git", "-C", str(ROOT), "cat-file", "-e", f"{RELEASED}^{{commit}}"], capture_output=True, check=False).returncode:
-        pytest.skip(f"needs the repository's history, with commit {RELEASED}")
-    kept = BUILD / f"released-{RELEASED}"
+    commit = request.param
+    kept = BUILD / f"released-{commit}"
     if not kept.exists():
         made = tmp_path_factory.mktemp("released")
-        build_released(made)
-        whole = BUILD / f"released-{RELEASED}.{os.getpid()}"
+        build_released(commit, made)
+        whole = BUILD / f"released-{commit}.{os.getpid()}"
         whole.mkdir()
-        for name, path in PROGRAMS.items():
+        for name, path in RELEASES[commit].items():
             shutil.copy2(made / "build" / path, whole / name)
         whole.rename(kept)
     return kept
@@ -57,7 +57,7 @@ def install(programs: dict[str, Path], folder: Path) -> None:
 @pytest.fixture
 def machine(tmp_path: Path, released: Path) -> Iterator[Machine]:
     """With the released daemon."""
-    install({name: released / name for name in PROGRAMS}, tmp_path / "bin")
+    install({name: released / name for name in NOW}, tmp_path / "bin")
     with Cluster(tmp_path, 1) as store:
         machine = Machine(tmp_path, 1, store.stores[0].url, 30)
         machine.command[0] = str(tmp_path / "bin/faering-fleet")
@@ -71,14 +71,15 @@ def machine(tmp_path: Path, released: Path) -> Iterator[Machine]:
             machine.end_units()
 
 
-def units_in(folder: Path) -> dict[str, str]:
+def units_in(folder: Path, released: Path) -> dict[str, str]:
+    # Options that only 8773d4b takes: what runs with them goes on.
+    confinement = "PrivateTmp=yes\nDynamicUser=yes\n" if released.name.endswith("8773d4b") else ""
     noted = f"echo $$$$ >> {folder}/%p.pids"
     return {
         "plain.service": f"[Service]\nExecStart=/bin/sh -c '{noted}; i=0; while :; do i=$$((i+1)); echo line $$i; sleep 0.05; done'\n",
         "forks.service": f"[Service]\nType=forking\nPIDFile={folder}/forks.pid\n"
                          f"ExecStart=/bin/sh -c '{noted}; sleep 1000 & echo $$! > {folder}/forks.pid'\n",
-        # Options that this version refuses: what runs with them goes on.
-        "confined.service": f"[Service]\nPrivateTmp=yes\nDynamicUser=yes\nExecStart=/bin/sh -c '{noted}; exec sleep 1000'\n",
+        "confined.service": f"[Service]\n{confinement}ExecStart=/bin/sh -c '{noted}; exec sleep 1000'\n",
         "job.service": f"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh -c '{noted}'\n",
         "asked.service": f"[Service]\nExecStart=/bin/sh -c '{noted}; exec sleep 1000'\n",
         "asked.socket": f"[Socket]\nListenStream={folder}/asked.sock\n",
@@ -97,9 +98,9 @@ def reload(machine: Machine) -> None:
 
 
 @pytest.mark.parametrize("begin_anew", [crash, reload])
-def test_an_upgrade_ends_no_unit(machine: Machine, tmp_path: Path, begin_anew) -> None:
-    names = list(units_in(tmp_path))
-    for name, text in units_in(tmp_path).items():
+def test_an_upgrade_ends_no_unit(machine: Machine, released: Path, tmp_path: Path, begin_anew) -> None:
+    names = list(units_in(tmp_path, released))
+    for name, text in units_in(tmp_path, released).items():
         (tmp_path / name).write_text(text)
     machine.ok("load", *(str(tmp_path / name) for name in ("asked.service", "later.service")))
     machine.ok("start", "--no-lint", *(str(tmp_path / name) for name in names if name not in ("asked.service", "later.service")))
@@ -129,7 +130,7 @@ def test_a_restart_by_systemd_ends_no_unit(released: Path, tmp_path: Path) -> No
     """As a package does it on a machine with --supervisor embedded: new files, and then systemctl restart."""
     with Hosts(tmp_path, 1) as hosts:
         host = hosts[0]
-        host.write("/etc/fleet/fleet.conf", "supervisor=embedded\nagent_ttl=5s\n")
+        host.write("/etc/fleet/fleet.conf", "supervisor=embedded\n")
         host.write("/etc/runs.service", "[Service]\nExecStart=/bin/sh -c 'echo $$$$ >>/run/runs.pids; exec sleep 1000'\n")
         host.enable("faering-store.service", "faering-fleet.service")
         host.power_on()
@@ -144,9 +145,10 @@ def test_a_restart_by_systemd_ends_no_unit(released: Path, tmp_path: Path) -> No
             host.ok("systemctl", "restart", "faering-fleet.service")
             wait_for("it answers", lambda: host.run("fleetctl", "list-machines", "--no-legend").stdout)
 
-        host.write("/run/systemd/system/faering-fleet.service.d/type.conf", "[Service]\nType=simple\n")  # as that version's unit has it
-        host.ok("systemctl", "daemon-reload")
-        restart_with({name: released / name for name in PROGRAMS})
+        if released.name.endswith("8773d4b"):  # as that version's unit has it
+            host.write("/run/systemd/system/faering-fleet.service.d/type.conf", "[Service]\nType=simple\n")
+            host.ok("systemctl", "daemon-reload")
+        restart_with({name: released / name for name in NOW})
         host.ok("fleetctl", "start", "/etc/runs.service")
         (pid,) = wait_for("it runs", lambda: host.sh("cat /run/runs.pids || true").split())
         restart_with({name: BUILD / path for name, path in NOW.items()})
