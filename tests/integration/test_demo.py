@@ -4,50 +4,79 @@ import re
 import signal
 import subprocess
 import sys
-import time
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from hosts import KEEPER
 from stores import BUILD
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-DEMO = [sys.executable, str(ROOT / "tools/demo.py")]
 ENVIRONMENT = {**os.environ, "FAERING_BUILD": str(BUILD)}
 LOCAL = Path("/var/lib/faering/local")
 
 
-def left_behind() -> list[str]:
+def child_of(process: subprocess.Popen) -> int:
+    return int(Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text())
+
+
+@pytest.fixture
+def host(tmp_path: Path) -> Iterator[int]:
+    """The first process of namespaces with a /var/lib of their own. The demo meets neither other tests there, nor somebody's local machines."""
+    script = f'mount --bind {tmp_path} /var/lib; ip link set lo up; exec "$@"'
+    with subprocess.Popen(["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, "sh",
+                           sys.executable, "-c", KEEPER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True) as keeper:
+        assert keeper.stdout.readline() == "ready\n"
+        first = child_of(keeper)
+        try:
+            yield first
+        finally:
+            subprocess.run(inside(first, str(BUILD / "src/cli/faering"), "down"), capture_output=True, check=False)  # for its control groups
+
+
+def inside(host: int, *command: str) -> list[str]:
+    return ["nsenter", "-t", str(host), "-m", "-n", "-p", "-r", "-w", *command]
+
+
+def demo(host: int) -> list[str]:
+    return inside(host, "setsid", sys.executable, str(ROOT / "tools/demo.py"))
+
+
+def left_behind(host: int) -> list[str]:
     """Processes, mounts and disks of local machines in the default directory."""
-    left = [line.split()[4] for line in Path("/proc/self/mountinfo").read_text().splitlines() if str(LOCAL) in line]
-    left += [str(path) for path in LOCAL.glob("m[0-9]*")]
-    for process in Path("/proc").glob("[0-9]*"):
+    left = [line.split()[4] for line in Path(f"/proc/{host}/mountinfo").read_text().splitlines() if str(LOCAL) in line]
+    left += [str(path) for path in Path(f"/proc/{host}/root{LOCAL}").glob("m[0-9]*")]
+    for process in Path(f"/proc/{host}/root/proc").glob("[0-9]*"):
         try:
             name = (process / "comm").read_text().strip()
-            if name in ("faering-init", "faering-machine") and os.readlink(process / "exe").startswith(str(BUILD)):
+            if name in ("faering-init", "faering-machine") and os.readlink(process / "exe"):
                 left.append(f"{name} {process.name}")
         except OSError:
             pass
     return left
 
 
-def test_demo_shows_all_it_promises():
-    done = subprocess.run(DEMO, env=ENVIRONMENT, capture_output=True, text=True, timeout=170)
+def test_demo_shows_all_it_promises(host: int):
+    done = subprocess.run(demo(host), env=ENVIRONMENT, capture_output=True, text=True, timeout=170)
     assert done.returncode == 0, done.stdout[-6000:] + done.stderr
     failover = re.search(r"serves both, ([0-9.]+) s after the plug was pulled", done.stdout)
     assert failover, done.stdout[-6000:]
     assert "exit code 137" in done.stdout
     assert "spread: 2 on m1, 2 on m2, 2 on m3" in done.stdout
     assert "Fetched" not in done.stderr
-    assert left_behind() == []
+    assert left_behind(host) == []
 
 
-@pytest.mark.parametrize("seconds", [0, 1.5, 4])
-def test_interrupted_demo_leaves_nothing(seconds: float):
-    demo = subprocess.Popen(DEMO, env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True)
-    assert demo.stdout.readline()  # a busy machine takes a while to start an interpreter
-    time.sleep(seconds)
-    os.killpg(demo.pid, signal.SIGINT)  # as a terminal does: to the demo and to what it runs
-    output, _ = demo.communicate(timeout=60)
-    assert demo.returncode == 130, output.decode(errors="replace")[-3000:]
-    assert left_behind() == []
+@pytest.mark.parametrize("line", ["== Three machines", "$ faering up 3", "== A container image", "== Pages through the balancer"],
+                         ids=["first", "up", "image", "service"])
+def test_interrupted_demo_leaves_nothing(host: int, line: str):
+    with subprocess.Popen(demo(host), env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as running:
+        output = ""
+        while line not in output:
+            assert (more := running.stdout.readline()), output
+            output += more
+        os.killpg(child_of(running), signal.SIGINT)  # as a terminal does: to the demo and to what it runs
+        output += running.stdout.read()
+    assert running.returncode == 130, output[-3000:]
+    assert left_behind(host) == []
