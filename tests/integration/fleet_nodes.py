@@ -12,16 +12,15 @@ import shutil
 import signal
 import subprocess
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from fleets import WAIT_SECONDS, Machine, reloads, wait_for
+from fleets import TTL, WAIT_SECONDS, Machine, reloads, wait_for
 from hosts import Host, Hosts, group_folders
 from stock import stock_etcd
 from stores import Cluster, free_ports
 
 COUNT, MEMBERS = 5, 3
-TTL = 3
 SHARED = "/fleet-test"  # in a host
 
 
@@ -221,10 +220,10 @@ class Wire:
 class SystemdNode(Node):
     """A host of hosts.py; the fleet's daemon is its faering-fleet.service."""
 
-    def __init__(self, host: Host, stores: str, ttl: int = TTL):
+    def __init__(self, host: Host, stores: str):
         self.host, self.number, self.id, self.address, self.shared = host, host.number, host.id, host.address, SHARED
         self.endpoint = "unix:///run/faering/fleet.sock"
-        self.config = (f"etcd_servers={stores}\npublic_ip={host.address}\nmetadata={metadata_of(self.number)}\nagent_ttl={ttl}s\n"
+        self.config = (f"etcd_servers={stores}\npublic_ip={host.address}\nmetadata={metadata_of(self.number)}\nagent_ttl={TTL}s\n"
                        "supervisor=systemd\n")
         host.write("/etc/fleet/fleet.conf", self.config)
         host.enable("faering-fleet.service")
@@ -290,8 +289,9 @@ class SystemdNode(Node):
 class Nodes:
     """All five, up. A test that has disturbed some leaves them to restore()."""
 
-    def __init__(self, kind: str, nodes: list[Node], shared: Path):
-        self.kind, self.nodes, self.shared = kind, nodes, shared
+    def __init__(self, kind: str, nodes: list[Node], shared: Path, ask_store: Callable[[str], str]):
+        """`ask_store`: GET of a path, on a way that is never cut."""
+        self.kind, self.nodes, self.shared, self.ask_store = kind, nodes, shared, ask_store
 
     def __getitem__(self, at: int) -> Node:
         return self.nodes[at]
@@ -301,6 +301,12 @@ class Nodes:
 
     def by_id(self, machine: str) -> Node:
         return next(node for node in self.nodes if node.id == machine)
+
+    def registrations(self) -> dict[str, int]:
+        """Machine → index of its last renewal, as the store has them."""
+        folders = json.loads(self.ask_store("/v2/keys/_coreos.com/fleet/machines?recursive=true"))["node"].get("nodes", [])
+        return {key["key"].split("/")[-2]: key["modifiedIndex"] for folder in folders for key in folder.get("nodes", [])
+                if key["key"].endswith("/object")}
 
     def write(self, name: str, text: str) -> str:
         """The path as a node sees it."""
@@ -368,7 +374,7 @@ def embedded_nodes(folder: Path, stock: bool = False) -> Iterator[Nodes]:
             nodes.append(EmbeddedNode(folder, number, urls[number % len(urls)]))
             stack.callback(nodes[-1].close)
             nodes[-1].start()
-        found = Nodes("embedded", nodes, shared)
+        found = Nodes("embedded", nodes, shared, lambda path: nodes[0].machine.curl(urls[0] + path))
         found.restore()
         yield found
 
@@ -384,17 +390,17 @@ Environment=ETCD_LISTEN_CLIENT_URLS=http://{host.address}:2379 ETCD_ADVERTISE_CL
 
 
 @contextlib.contextmanager
-def systemd_nodes(folder: Path, count: int = COUNT, ttl: int = TTL) -> Iterator[Nodes]:
+def systemd_nodes(folder: Path, count: int = COUNT) -> Iterator[Nodes]:
     shared = make_shared(folder)
     with Hosts(folder, count, binds={SHARED: shared}) as hosts:
         stores = ",".join(f"http://{host.address}:2379" for host in hosts.hosts[:MEMBERS])
-        nodes = [SystemdNode(host, stores, ttl) for host in hosts]
+        nodes = [SystemdNode(host, stores) for host in hosts]
         for host in hosts:
             if host.number <= MEMBERS:
                 put_store(host)
             else:  # faering-fleet.service wants one, which would found a cluster of its own
                 host.path("/etc/systemd/system/faering-store.service").symlink_to("/dev/null")
         hosts.power_on()
-        found = Nodes("systemd", nodes, shared)
+        found = Nodes("systemd", nodes, shared, lambda path: hosts[0].ok("curl", "-sS", f"http://{hosts[0].address}:2379{path}"))
         found.restore()
         yield found

@@ -10,6 +10,9 @@ from pathlib import Path
 from stores import BUILD, Cluster, free_ports
 
 WAIT_SECONDS = 30
+# The default. With a shorter one, a busy machine lets daemons expire that no test has touched.
+TTL = 30
+EXPIRY_SECONDS = TTL + WAIT_SECONDS  # for what follows from a machine's expiry
 
 
 class Machine:
@@ -143,7 +146,7 @@ def reloads(log: str) -> int:
 class Fleet:
     """A context of three store members and as many fleet daemons, which ends them all with their units."""
 
-    def __init__(self, folder: Path, count: int = 3, ttl: int = 30, supervisor: str = "embedded", metadata: list[str] | None = None,
+    def __init__(self, folder: Path, count: int = 3, ttl: int = TTL, supervisor: str = "embedded", metadata: list[str] | None = None,
                  extra: tuple[str, ...] = ()):
         """`extra`: options of every daemon; "{port}" in them is a free port."""
         self.store = Cluster(folder, 3)

@@ -2,7 +2,7 @@
 import re
 from collections import Counter
 
-from fleets import BUILD, Fleet, wait_for
+from fleets import BUILD, EXPIRY_SECONDS, Fleet, wait_for
 
 SLEEP = "[Service]\nExecStart=/bin/sleep 1000\n"
 
@@ -44,7 +44,7 @@ def test_one_command_for_many_units(tmp_path):
 def test_conflicting_units_move_when_their_machine_dies_and_a_waiting_one_takes_its_place(tmp_path):
     web = write(tmp_path, "web@.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nConflicts=web@*.service\n")
     beside = write(tmp_path, "beside@.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nMachineOf=web@%i.service\n")
-    with Fleet(tmp_path, ttl=3) as fleet:
+    with Fleet(tmp_path) as fleet:
         one = fleet.machines[0]
         one.ok("submit", web, beside)
         one.ok("start", "web@1", "web@2", "beside@1", "beside@2")
@@ -58,7 +58,7 @@ def test_conflicting_units_move_when_their_machine_dies_and_a_waiting_one_takes_
         taken = (victim.id, before["web@1.service"][0])
         after = wait_for("web@2 runs elsewhere, with what is beside it", watcher.units,
                          lambda found: found["web@2.service"][0] not in taken and found["web@2.service"][1] == "active" and
-                         found["beside@2.service"] == found["web@2.service"])
+                         found["beside@2.service"] == found["web@2.service"], EXPIRY_SECONDS)
         assert after["web@1.service"] == before["web@1.service"]  # nobody else moved
         assert victim.id not in watcher.ok("list-machines", "--full")
 

@@ -5,7 +5,7 @@ import socket
 import time
 
 import pytest
-from fleets import Fleet, wait_for
+from fleets import EXPIRY_SECONDS, Fleet, wait_for
 
 OPTIONS = [{"section": "Service", "name": "ExecStart", "value": "/bin/sleep 1000"}]
 UNITS = 200
@@ -52,7 +52,7 @@ def test_destroy_returns_when_nothing_runs(tmp_path):
 
 def test_texts_that_no_unit_has_are_removed(tmp_path):
     """7: they stayed in the store for ever."""
-    with Fleet(tmp_path, count=1, ttl=3, supervisor="fake") as fleet:
+    with Fleet(tmp_path, count=1, ttl=3, supervisor="fake") as fleet:  # texts are kept for four times as long; nothing here runs
         one = fleet.machines[0]
         for number in range(3):
             options = [{"section": "Service", "name": "ExecStart", "value": f"/bin/sleep {number}"}]
@@ -70,14 +70,15 @@ def test_texts_that_no_unit_has_are_removed(tmp_path):
 
 def test_a_machine_that_comes_back_takes_nothing_by_surprise(tmp_path):
     """6: nothing moves by itself; test_fleet_orders.py has `rebalance`."""
-    with Fleet(tmp_path, count=2, ttl=3, supervisor="fake") as fleet:
+    with Fleet(tmp_path, count=2, supervisor="fake") as fleet:
         one, two = fleet.machines
         names = [f"r{number}.service" for number in range(6)]
         for name in names:
             one.api("PUT", f"/fleet/v1/units/{name}", {"desiredState": "launched", "options": OPTIONS})
         wait_for("they run on both", one.units, lambda found: {machine for machine, _ in found.values()} == {one.id, two.id})
         two.kill()
-        settled = wait_for("all run on one", one.units, lambda found: len(found) == 6 and set(found.values()) == {(one.id, "active")})
+        settled = wait_for("all run on one", one.units, lambda found: len(found) == 6 and set(found.values()) == {(one.id, "active")},
+                           EXPIRY_SECONDS)
         two.start()
         fleet.wait_registered(two)
         one.api("PUT", "/fleet/v1/units/new.service", {"desiredState": "launched", "options": OPTIONS})

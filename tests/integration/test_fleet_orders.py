@@ -6,7 +6,7 @@ import socket
 import time
 
 import pytest
-from fleets import Fleet, wait_for
+from fleets import TTL, Fleet, wait_for
 
 SLEEP = "/bin/sleep 1000"
 
@@ -165,8 +165,7 @@ def pid_of(folder, name: str) -> int | None:
 
 def test_partition_stops_only_what_asked_for_it(tmp_path):
     """The whole store is stopped in its tracks (SIGSTOP) for longer than the machines' time to live."""
-    ttl = 6
-    with Fleet(tmp_path, count=2, ttl=ttl) as fleet:
+    with Fleet(tmp_path, count=2) as fleet:
         one = fleet.machines[0]
         for name, lines in (("single", "OnPartition=stop"), ("plain", "")):
             one.ok("start", write(tmp_path, f"{name}.service", lines, service=f"ExecStopPost=/bin/touch {tmp_path}/{name}.stopped",
@@ -177,10 +176,10 @@ def test_partition_stops_only_what_asked_for_it(tmp_path):
         for store in fleet.store.stores:
             store.process.send_signal(signal.SIGSTOP)
         try:
-            wait_for("it is stopped", (tmp_path / "single.stopped").exists, seconds=ttl)
+            wait_for("it is stopped", (tmp_path / "single.stopped").exists, seconds=TTL)
             ended = (tmp_path / "single.stopped").stat().st_mtime
-            assert ended - stopped_at < ttl * 0.99
-            time.sleep(max(0.0, stopped_at + ttl + 2 - time.time()))
+            assert ended - stopped_at < TTL * 0.99
+            time.sleep(max(0.0, stopped_at + TTL + 2 - time.time()))
         finally:
             for store in fleet.store.stores:
                 store.process.send_signal(signal.SIGCONT)

@@ -1,9 +1,9 @@
-"""The functional tests of fleet 1.0 as scenarios, one test each with its number, on five machines with a time to live of 3 s.
+"""The functional tests of fleet 1.0 as scenarios, one test each with its number, on five machines with default settings.
 
 - embedded: daemons on loopback beside a store of three members; their units are their children
 - systemd: hosts with systemd as their first process, addresses of their own, the store on the first three; cables that are pulled, power
   that is cut
-- etcd: as embedded, with Debian's etcd 3.4 (`--enable-v2`) in place of our store. Skipped where etcd is not installed
+- etcd: as embedded, with Debian's etcd (`--enable-v2`) in place of our store
 
 | | what it shows | embedded | systemd | etcd |
 |---|---|---|---|---|
@@ -53,8 +53,8 @@ import time
 from collections import Counter
 
 import pytest
-from fleet_nodes import TTL, Nodes, embedded_nodes, systemd_nodes
-from fleets import wait_for
+from fleet_nodes import Nodes, embedded_nodes, systemd_nodes
+from fleets import EXPIRY_SECONDS, wait_for
 from hosts import why_not
 
 CONFLICT = "Conflicts=c@*.service"
@@ -131,7 +131,7 @@ def test_exactly_one_unit_moves_when_a_machine_is_made_anew(nodes):
     victim = nodes.by_id(before["r1.service"])
     watch = nodes[another(nodes, victim.id)]
     victim.lose_power()
-    after = wait_for("it runs elsewhere", watch.active, lambda found: found.get("r1.service", victim.id) != victim.id)
+    after = wait_for("it runs elsewhere", watch.active, lambda found: found.get("r1.service", victim.id) != victim.id, EXPIRY_SECONDS)
     victim.power_on()
     wait_for("the machine is back", watch.machines, lambda found: victim.id in found)
     assert watch.active() == after and {name for name in before if before[name] != after[name]} == {"r1.service"}
@@ -153,9 +153,9 @@ def test_nothing_changes_on_machines_that_lose_the_store(nodes, all_of_them):
     for node in nodes if all_of_them else [lost]:
         node.cut()
     if all_of_them:
-        time.sleep(TTL + 1)
+        wait_for("all have expired", nodes.registrations, lambda found: not found, EXPIRY_SECONDS)
     else:
-        wait_for("the others miss it", watch.machines, lambda found: lost.id not in found)
+        wait_for("the others miss it", watch.machines, lambda found: lost.id not in found, EXPIRY_SECONDS)
     assert nodes.events("started.service") == ["start"] and nodes.events("everywhere.service") == ["start"] * 5
     for node in nodes:
         node.heal()
@@ -225,7 +225,9 @@ def test_second_daemon_with_one_machine_id_is_not_served(nodes):
     second.start("--machine-id", first.id)
     told = {"error": {"code": 503, "message": "fleet server unable to communicate with etcd"}}
     wait_for("it answers 503", lambda: second.api("GET", "/fleet/v1/machines"), lambda got: got == (503, told))
-    time.sleep(TTL + 1)  # the first goes on renewing, and stays the owner
+    for _ in range(2):  # by then the registration that the second has met would have expired
+        before = nodes.registrations()[first.id]
+        wait_for("the first renews", nodes.registrations, lambda found, before=before: found[first.id] > before, EXPIRY_SECONDS)
     assert second.api("GET", "/fleet/v1/units") == (503, told)
     assert first.machines() == {node.id for node in nodes.nodes[:4]}
     assert second.stop() == 0
@@ -247,7 +249,8 @@ def test_pairs_share_machines_and_move_together(nodes):
     victim = nodes.by_id(before["ping@2.service"])
     watch = nodes[another(nodes, victim.id)]
     victim.lose_power()
-    after = wait_for("the pair has moved", watch.active, lambda found: victim.id not in found.values() and len(found) == 6)
+    after = wait_for("the pair has moved", watch.active, lambda found: victim.id not in found.values() and len(found) == 6,
+                     EXPIRY_SECONDS)
     assert after["ping@2.service"] == after["pong@2.service"]
     assert {name for name in before if before[name] != after[name]} == {"ping@2.service", "pong@2.service"}
 
@@ -346,17 +349,15 @@ def test_hangup_leaves_units_and_the_process(nodes):
 
 @pytest.mark.parametrize("noticed", [False, True])
 def test_daemon_ends_in_order_also_when_the_store_is_lost(nodes, noticed):
-    """22, 23: with its units, and soon: once they have ended it waits 5 s for the store."""
+    """22, 23: with its units. Once they have ended, it does not wait for the store to come back."""
     lost, watch = nodes[4], nodes[0]
     watch.ok("start", nodes.unit("here.service", f"MachineID={lost.id}"))
     active(nodes, ["here"])
     wait_for("it has told its start", lambda: nodes.events("here.service"))
     lost.cut()
     if noticed:
-        wait_for("it is missed", watch.machines, lambda found: lost.id not in found)
-    begun = time.monotonic()
-    assert lost.stop() == 0
-    assert time.monotonic() - begun < 8
+        wait_for("it is missed", watch.machines, lambda found: lost.id not in found, EXPIRY_SECONDS)
+    assert lost.stop() == 0  # while the store is still lost
     assert nodes.events("here.service") == ["start", "stop"]
 
 

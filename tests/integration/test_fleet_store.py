@@ -1,10 +1,9 @@
 """Fleet beside a store that misbehaves."""
 import signal
 
-from fleets import Machine, wait_for
+from fleets import EXPIRY_SECONDS, TTL, Machine, wait_for
 from stores import Cluster
 
-TTL = 6
 OPTIONS = [{"section": "Service", "name": "ExecStart", "value": "/bin/sleep 1000"}]
 
 
@@ -21,7 +20,7 @@ def test_a_member_that_hangs_is_left(tmp_path):
             store.stores[0].process.send_signal(signal.SIGSTOP)
             wanted = {"desiredState": "launched", "options": OPTIONS}
             wait_for("the others have a leader", lambda: two.api("PUT", "/fleet/v1/units/a.service", wanted)[0], lambda status: status < 300)
-            wait_for("the other machine hears of it", one.units, lambda found: found.get("a.service", ("", ""))[1] == "active", seconds=2 * TTL)
+            wait_for("the other machine hears of it", one.units, lambda found: found.get("a.service", ("", ""))[1] == "active", EXPIRY_SECONDS)
         finally:
             store.stores[0].process.send_signal(signal.SIGCONT)
             for machine in (one, two):

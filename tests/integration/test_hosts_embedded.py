@@ -22,7 +22,7 @@ def host(request, tmp_path_factory) -> Iterator[Host]:
         pytest.skip("this machine has version 2 of control groups: the other parameter shows it")
     with Hosts(tmp_path_factory.mktemp("embedded"), 1, unified=unified) as hosts:
         host = hosts[0]
-        host.write("/etc/fleet/fleet.conf", "supervisor=embedded\nagent_ttl=5s\n")
+        host.write("/etc/fleet/fleet.conf", "supervisor=embedded\n")
         host.write("/etc/runs.service", UNIT)
         host.enable("faering-store.service", SERVICE)
         host.power_on()

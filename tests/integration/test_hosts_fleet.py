@@ -122,9 +122,6 @@ def test_stop_leaves_the_cluster_with_all_units(nodes, here):
 
 
 def test_units_that_run_are_adopted_after_a_crash(nodes, here):
-    # The default, which RestartSec= is made for: of 3 s only half may be left, and a machine that has expired loses its units.
-    here.host.write("/etc/fleet/fleet.conf", here.config + "agent_ttl=30s\n")
-    here.reload()
     pids, daemon = {unit: main_pid(here, unit) for unit in ("own.service", "all.service")}, here.pid()
     here.host.ok("systemctl", "kill", "--signal=KILL", "--kill-whom=main", SERVICE)
     wait_for("systemd has started it again", here.pid, lambda found: found not in (0, daemon))
