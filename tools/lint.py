@@ -2,12 +2,14 @@
 """Lints the files that are newer than commit 8773d4b: tools/lint.py [BUILD]
 
 C: clang-format and clang-tidy (settings: .clang-format, .clang-tidy), for which BUILD, a configured build folder, says how
-files are compiled. Python: pylint, and mypy for all but the tests. The versions that are called, and the messages that count,
-are the same on Debian 12 and 13.
+files are compiled. Python: pylint, and mypy for all but the tests. Shell: shellcheck's warnings and errors. The versions that are
+called, and the messages that count, are the same on Debian 12 and 13. Files that clang-tidy has passed are noted in
+~/.cache/faering/lint, so that a fresh clone does not wait for them again.
 
 tools/lint-exempt lists the older files by their paths of today. After moving one, `tools/lint.py --moved` writes the list anew
 from git's history, which only renames and removals since that commit can change.
 """
+import functools
 import hashlib
 import os
 import re
@@ -21,6 +23,9 @@ EXEMPT = ROOT / "tools/lint-exempt"
 BASE = "8773d4b"
 EXEMPT_MOST = 1138  # never to be raised
 FOLDERS = ("src", "tests", "tools", "data")
+SHELL_FOLDERS = (*FOLDERS, ".ci", "debian", "image")
+INPUTS = ("tests/cloud-config/", "tests/fuzz/corpus/")  # scripts that are test data
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "faering/lint"
 FORMAT, TIDY = "clang-format-19", "clang-tidy-19"
 # By name: what "all" means differs between pylint 2.16 (Debian 12) and 3.3 (Debian 13).
 PYLINT = ("syntax-error,undefined-variable,used-before-assignment,no-member,no-value-for-parameter,too-many-function-args,"
@@ -43,6 +48,18 @@ def find_sources() -> list[Path]:
     found = [path for folder in FOLDERS for path in sorted((ROOT / folder).rglob("*")) if path.is_file()]
     return [path.relative_to(ROOT) for path in found
             if "__pycache__" not in path.parts and (path.suffix in (".c", ".h") or is_python(path))]
+
+
+def is_shell(path: Path) -> bool:
+    with path.open("rb") as file:
+        return path.suffix == ".sh" or re.match(rb"#!.*[/ ](ba|da)?sh\b", file.readline(100)) is not None
+
+
+def find_scripts() -> list[str]:
+    """All shell scripts, relative to the project."""
+    found = [*ROOT.iterdir(), *(path for folder in SHELL_FOLDERS for path in (ROOT / folder).rglob("*"))]
+    names = [str(path.relative_to(ROOT)) for path in found if path.is_file() and not path.is_symlink() and is_shell(path)]
+    return sorted(name for name in names if not name.startswith(INPUTS))
 
 
 def git(*arguments: str) -> list[str]:
@@ -68,6 +85,14 @@ def with_headers(path: Path, seen: dict[Path, bytes]) -> None:
     seen[path] = path.read_bytes()
     for name in OWN_INCLUDE.findall(seen[path].decode(errors="replace")):
         with_headers(ROOT / "src" / name, seen)
+        with_headers((path.parent / name).resolve(), seen)
+
+
+@functools.cache
+def describe_tools() -> bytes:
+    """What else decides clang-tidy's verdict: its version, the libraries' headers, and the compiler's options."""
+    packages = subprocess.run(["dpkg-query", "--show", TIDY, "lib*-dev"], capture_output=True, check=True).stdout
+    return packages + (ROOT / "meson.build").read_bytes()
 
 
 def tidy(path: Path, build: Path, new: set[Path]) -> str:
@@ -76,7 +101,7 @@ def tidy(path: Path, build: Path, new: set[Path]) -> str:
     with_headers(ROOT / path, seen)
     names = sorted(str(one.relative_to(ROOT)) for one in seen if one.suffix == ".h" and one.relative_to(ROOT) in new)
     headers = "|".join(f"/{re.escape(name)}$" for name in names) or "^$"
-    passed = build / "lint" / hashlib.sha256(b"\0".join([headers.encode(), *seen.values()])).hexdigest()
+    passed = CACHE / hashlib.sha256(b"\0".join([describe_tools(), bytes(path), headers.encode(), *seen.values()])).hexdigest()
     if passed.exists():
         return ""
     done = subprocess.run([TIDY, "-p", str(build), "--quiet", f"--header-filter={headers}", str(path),
@@ -84,7 +109,7 @@ def tidy(path: Path, build: Path, new: set[Path]) -> str:
                           cwd=ROOT, capture_output=True, text=True, check=False)
     if done.returncode:
         return done.stdout or done.stderr
-    passed.parent.mkdir(exist_ok=True)
+    passed.parent.mkdir(parents=True, exist_ok=True)
     passed.touch()
     return ""
 
@@ -94,7 +119,7 @@ def run(*command: str) -> str:
     return done.stdout + done.stderr if done.returncode else ""
 
 
-def lint(files: list[Path], build: Path) -> list[str]:
+def lint(files: list[Path], scripts: list[str], build: Path) -> list[str]:
     c_files = [path for path in files if path.suffix in (".c", ".h")]
     python = [str(path) for path in files if path not in c_files]
     typed = [path for path in python if not path.startswith("tests/")]
@@ -102,6 +127,7 @@ def lint(files: list[Path], build: Path) -> list[str]:
         jobs = [pool.submit(tidy, path, build, set(c_files)) for path in c_files if path.suffix == ".c"]
         if c_files:
             jobs.append(pool.submit(run, FORMAT, "--dry-run", "--Werror", *map(str, c_files)))
+        jobs.append(pool.submit(run, "shellcheck", "--severity=warning", *scripts))
         if python:
             jobs.append(pool.submit(run, "/usr/bin/pylint", "--rcfile=/dev/null", "--disable=all", f"--enable={PYLINT}", "--score=n",
                                     "--max-line-length=160", "--persistent=n", *python))
@@ -121,13 +147,14 @@ def main() -> int:
         print(f"tools/lint-exempt has {len(exempt)} files: new ones are not exempt, and the older ones were {EXEMPT_MOST}")
         return 1
     files = [path for path in find_sources() if str(path) not in exempt]
-    said = lint(files, Path(sys.argv[1] if len(sys.argv) > 1 else "build").resolve())
+    scripts = find_scripts()
+    said = lint(files, scripts, Path(sys.argv[1] if len(sys.argv) > 1 else "build").resolve())
     for text in said:
         print(text)
     if said:
         print("New files must pass. Layout: clang-format-19 -i FILE. A file that is only new in its place: tools/lint.py --moved")
     else:
-        print(f"{len(files)} new files pass")
+        print(f"lint: {len(files)} new files and {len(scripts)} shell scripts pass")
     return 1 if said else 0
 
 
