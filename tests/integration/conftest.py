@@ -1,3 +1,4 @@
+import re
 import signal
 import sys
 from collections.abc import Iterator
@@ -11,7 +12,37 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
-HANGS_SECONDS = 240  # four times what the longest takes
+HANGS_SECONDS = 600  # four times what the longest takes beside the others
+# These take minutes, so they start first.
+LONG = re.compile(r"test_(host|fleet_scenarios|fleet_upgrade|kill|demo|faults)")
+LOG_TAIL = 1500
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--full", action="store_true", help="also run the tests that are marked `full`")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "full: repeats another test with more seeds, larger sizes or an older release")
+    config.addinivalue_line("markers", "in_order: the tests of this file build on each other, so none can be repeated alone")
+
+
+def group_of(item: pytest.Item) -> str:
+    """Tests of one file run in one process, in their order. A module's fixture with parameters makes one such group for each."""
+    parameters = item.callspec.indices if hasattr(item, "callspec") else {}
+    fixtures = item._fixtureinfo.name2fixturedefs
+    return "-".join([item.path.stem, *(str(index) for name, index in parameters.items() if fixtures[name][-1].scope == "module")])
+
+
+@pytest.hookimpl(tryfirst=True)  # before xdist reads the groups
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    if not config.getoption("--full", False):
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("full")])
+        items[:] = [item for item in items if not item.get_closest_marker("full")]
+    items.sort(key=lambda item: not LONG.match(item.path.name))
+    for item in items:
+        if not item.get_closest_marker("xdist_group"):
+            item.add_marker(pytest.mark.xdist_group(group_of(item)))
 
 
 def hangs(_number: int, _frame: FrameType | None) -> None:
@@ -27,8 +58,15 @@ def ends_in_time() -> Iterator[None]:
     signal.alarm(0)
 
 
-def pytest_exception_interact(report: pytest.TestReport) -> None:
-    """Hosts that a fixture keeps say what they have seen."""
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
+    """The report of a failure has the ends of the daemons' logs, and the journals of hosts that a fixture keeps."""
     from hosts import Hosts
 
+    report = (yield).get_result()
+    if not report.failed:
+        return
+    folder = (getattr(item, "funcargs", None) or {}).get("tmp_path")
+    logs = sorted(folder.glob("*.log")) if folder else []
+    report.sections += [(log.name, log.read_text(errors="replace")[-LOG_TAIL:]) for log in logs]
     report.sections += [("journals", hosts.journals()) for hosts in Hosts.running]

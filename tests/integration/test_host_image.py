@@ -10,7 +10,7 @@ from hostimage.lab import open_lab
 from hostimage.nspawn import Container
 from hosts import needs_hosts
 
-pytestmark = [needs_hosts, pytest.mark.skipif(platform.machine() != "x86_64", reason="the image is for x86-64")]
+pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.skipif(platform.machine() != "x86_64", reason="the image is for x86-64")]
 
 CONFIG = """#cloud-config
 users:

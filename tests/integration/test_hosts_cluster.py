@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.in_order]
 STRANGER = "curl -sk --max-time 5 -o /dev/null -w '%{http_code}' "
 
 

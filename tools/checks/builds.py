@@ -1,0 +1,78 @@
+"""The builds that ./check makes in build-check/, and how it makes them."""
+import json
+import os
+import re
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+from .commands import CORES, ROOT, run, shown
+from .report import Report
+
+BUILDS = ROOT / "build-check"
+# Of the release build's test programs these are always needed: by the suite `damage`, and by the integration tests on a host.
+RELEASE_TESTS = ("damage", "systemd-supervisor", "unit-manager-systemd")
+SANITIZE = ("-Db_sanitize=address,undefined", "-Db_lundef=false")
+
+
+@dataclass(frozen=True)
+class Build:
+    name: str
+    compiler: str
+    options: tuple[str, ...]
+    linker: str = "lld"  # hundreds of test programs are linked, and GNU ld takes several times as long
+
+    @property
+    def folder(self) -> Path:
+        return BUILDS / self.name
+
+
+RELEASE = Build("release", "gcc", ("--buildtype=release",), "bfd")
+# Optimising this one would take longer than it saves in the tests.
+SANITIZERS = Build("sanitizers", "clang", (*SANITIZE, "-Doptimization=0", "-Ddebug=false", "-Dc_args=-gline-tables-only -fno-sanitize-recover=all"))
+# With sanitizers and the optimiser together, gcc warns of code that it has made up itself.
+GCC_SANITIZERS = Build("gcc-sanitizers", "gcc", (*SANITIZE, "-Doptimization=1", "-Dwerror=false"))
+QUICK = Build("quick", "gcc", ("-Doptimization=0", "-Ddebug=false"))
+
+
+def configure(report: Report, build: Build) -> bool:
+    """A folder that was configured in another way is made again."""
+    # Without tests=enabled, a machine that lacks cmocka would have no unit tests, and would pass.
+    command: list[str | Path] = ["meson", "setup", "-Dtests=enabled", *build.options, build.folder]
+    env = {"CC": build.compiler, "CC_LD": build.linker}
+    line = shown([*(f"{name}={value}" for name, value in env.items()), *command])
+    record = build.folder / "configured-by"
+    if record.exists() and record.read_text() == line:
+        return True
+    shutil.rmtree(build.folder, ignore_errors=True)
+    code, output = run(command, env)
+    if code:
+        report.fail(f"configuring the build {build.name}", output, line)
+        return False
+    record.write_text(line)
+    return True
+
+
+def programs(build: Build) -> list[str]:
+    """All targets but the unit tests and fuzzers."""
+    run(["ninja", "-C", build.folder, "build.ninja"])  # the list may be older than the sources
+    targets = json.loads((build.folder / "meson-info/intro-targets.json").read_text())
+    return [os.path.relpath(name, build.folder) for target in targets for name in target["filename"]
+            if not re.match("(test|fuzz)-", target["name"]) or target["name"].endswith(RELEASE_TESTS)]
+
+
+def make(report: Report, build: Build, unit_tests: bool = True) -> bool:
+    with report.step(f"build {build.name}") as progress:
+        def take(line: str) -> bool:
+            found = re.match(r"\[(\d+/\d+)\] ", line)
+            if found:
+                progress(found[1])
+            return bool(found)
+
+        if not configure(report, build):
+            return False
+        command: list[str | Path] = ["ninja", "-C", build.folder]
+        code, output = run([*command, "-j", str(CORES), *([] if unit_tests else programs(build))], {"NINJA_STATUS": "[%f/%t] "}, take)
+        if code:
+            report.fail(f"building {build.name}", output, shown(command))
+        return not code

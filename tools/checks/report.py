@@ -1,0 +1,79 @@
+"""What ./check prints: progress while it runs, each failure at once with the command that repeats it, and the totals.
+
+Several steps run side by side, each in a thread of its own, and all of them report here."""
+import contextlib
+import shutil
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+LOG_SECONDS = 15  # between two lines of progress, where the output is not a terminal
+OUTPUT_MAX = 12000  # characters that are printed of one failure
+
+
+class Report:
+    def __init__(self) -> None:
+        self.passed = 0
+        self.failures: list[str] = []
+        self.skips: list[str] = []
+        self.begin = self.logged = time.monotonic()
+        self.running: dict[str, str] = {}  # step, and how far it is
+        self.terminal = sys.stdout.isatty()
+        self.lock = threading.RLock()
+
+    def clock(self) -> str:
+        minutes, seconds = divmod(int(time.monotonic() - self.begin), 60)
+        return f"{minutes:2}:{seconds:02}"
+
+    def say(self, text: str) -> None:
+        with self.lock:
+            print(f"\r\033[K{text}" if self.terminal else text, flush=True)
+
+    def show_progress(self) -> None:
+        line = f"{self.clock()} " + "; ".join(f"{step} {count}".strip() for step, count in self.running.items())
+        if self.terminal:
+            print(f"\r\033[K{line[:shutil.get_terminal_size().columns - 1]}", end="", flush=True)
+        elif time.monotonic() - self.logged >= LOG_SECONDS:
+            self.logged = time.monotonic()
+            print(line, flush=True)
+
+    @contextlib.contextmanager
+    def step(self, name: str) -> Iterator[Callable[[str], None]]:
+        """Gives the function by which the step says how far it is."""
+        def progress(count: str) -> None:
+            with self.lock:
+                self.running[name] = count
+                self.show_progress()
+
+        begin = time.monotonic()
+        progress("")
+        try:
+            yield progress
+        finally:
+            with self.lock:
+                del self.running[name]
+        self.say(f"{self.clock()} finished in {time.monotonic() - begin:.0f} s: {name}")
+
+    def succeed(self) -> None:
+        with self.lock:
+            self.passed += 1
+
+    def fail(self, what: str, output: str, repeat: str) -> None:
+        if len(output) > OUTPUT_MAX:
+            output = f"{output[:OUTPUT_MAX // 2]}\n…\n{output[-OUTPUT_MAX // 2:]}"
+        with self.lock:
+            self.failures.append(f"FAILED   {what}\n         repeat it with: {repeat}")
+            self.say(f"---- {what}\n{output.strip()}\n{self.failures[-1]}")
+
+    def skip(self, what: str, why: str) -> None:
+        with self.lock:
+            self.skips.append(f"skipped  {what}: {why}")
+
+    def finish(self) -> int:
+        """Prints the totals, and returns the exit code."""
+        for note in [*self.skips, *self.failures]:
+            self.say(note)
+        self.say(f"took {time.monotonic() - self.begin:.0f} s")
+        self.say(f"{self.passed} passed, {len(self.failures)} failed" + (f", {len(self.skips)} skipped" if self.skips else ""))
+        return 1 if self.failures or not self.passed else 0

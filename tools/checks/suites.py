@@ -1,0 +1,97 @@
+"""Runs each kind of test for ./check, and reports every result."""
+import json
+import re
+import shlex
+import sys
+import tempfile
+from pathlib import Path
+
+from .builds import BUILDS, RELEASE, Build
+from .commands import CORES, ROOT, run, shown
+from .report import Report
+
+STOCK = BUILDS / "stock"
+SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=1", "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
+# Integration tests mostly wait. With more of them at once, the cores are busy all the time and nothing is gained.
+WORKERS = min(4 * CORES, 16)
+EVENT = "check-event "  # see pytest_events.py
+
+
+def run_program(report: Report, what: str, command: list[str | Path], env: dict[str, str] | None = None) -> bool:
+    """One program that passes or fails as a whole."""
+    with report.step(what):
+        code, output = run(command, env)
+    if code:
+        report.fail(what, output, shown(command))
+    else:
+        report.succeed()
+    return not code
+
+
+def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int) -> None:
+    """Half of the store's seeds have an odd number of voters, as the clusters of `faering cluster` do."""
+    half = store_seeds // 2
+    for name, program, arguments in (("store", "sim/sim-store", [f"1-{half}"]),
+                                     ("store, odd voters", "sim/sim-store", [f"{half + 1}-{store_seeds}", "--odd-voters"]),
+                                     ("fleet", "sim-fleet/sim-fleet", [f"1-{fleet_seeds}"])):
+        run_program(report, f"simulation of {name} ({build.name}, seeds {arguments[0]})",
+                    [build.folder / "tests" / program, "--jobs", str(min(CORES, 64)), "--seeds", *arguments], SANITIZER_OPTIONS)
+
+
+def run_meson_tests(report: Report, build: Build, suite: str, jobs: int = CORES, env: dict[str, str] | None = None) -> None:
+    log = build.folder / f"meson-logs/{suite}.json"
+    log.unlink(missing_ok=True)
+    command: list[str | Path] = ["meson", "test", "-C", build.folder]
+    with report.step(f"{suite} tests ({build.name})") as progress:
+        def take(line: str) -> bool:
+            found = re.match(r" *(\d+/\d+) ", line)
+            if found:
+                progress(found[1])
+            return bool(found)
+
+        code, output = run([*command, "--no-rebuild", "--suite", suite, "--logbase", suite, "--num-processes", str(jobs)],
+                           {**SANITIZER_OPTIONS, **(env or {})}, take)
+    results = [json.loads(line) for line in log.read_text().splitlines()] if log.exists() else []
+    for result in results:
+        name = re.split(r" / |:", result["name"])[-1]
+        if result["result"] == "OK":
+            report.succeed()
+        elif result["result"] == "SKIP":
+            report.skip(f"{name} ({build.name})", result["stdout"].strip() or "no reason given")
+        else:
+            report.fail(f"{name} ({build.name}): {result['result']}", result["stdout"] + result.get("stderr", ""), shown([*command, "-v", name]))
+    if not results or (code and all(result["result"] in ("OK", "SKIP") for result in results)):
+        report.fail(f"running the {suite} tests ({build.name})", output, shown([*command, "--suite", suite]))
+
+
+def pytest_command(build: Build) -> tuple[list[str | Path], dict[str, str]]:
+    """Command and environment."""
+    return [sys.executable, "-m", "pytest", "-p", "no:cacheprovider"], {"FAERING_BUILD": str(build.folder), "FAERING_STOCK": str(STOCK)}
+
+
+def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers: int = WORKERS) -> None:
+    command, env = pytest_command(build)
+    repeat = "sudo ./check" if build is RELEASE else f"sudo ./check --build {build.name}"
+    failures = 0
+    with report.step(what) as progress, tempfile.TemporaryDirectory(prefix="check-") as folder:
+        def take(line: str) -> bool:
+            nonlocal failures
+            if EVENT not in line:
+                return False
+            event = json.loads(line.partition(EVENT)[2])
+            progress(event["progress"])
+            if event["outcome"] == "passed":
+                report.succeed()
+            elif event["outcome"] == "skipped":
+                report.skip(event["test"], event["text"])
+            else:
+                failures += 1
+                report.fail(event["test"], event["text"], f"{repeat} {shlex.quote(event['repeat'])}")
+            return True
+
+        side_by_side = ["--numprocesses", str(workers), "--dist", "loadgroup"] if workers > 1 else []
+        code, output = run([*command, "-p", "checks.pytest_events", "-qq", "--no-summary", f"--basetemp={folder}", *side_by_side,
+                            f"--junitxml={build.folder}/meson-logs/{what.replace(' ', '-')}.xml", *arguments],
+                           {**env, "PYTHONPATH": str(ROOT / "tools")}, take)
+    if code and not (code == 1 and failures):
+        report.fail(f"running {what}", output, f"{repeat} {arguments[0]}")
