@@ -1,7 +1,7 @@
 #cloud-config
 
-# Machines that boot with this text, in any order, found a cluster together as soon as most of them are there. Make a token of your own, on any
-# computer: faering cluster token --new. It ends when all have joined, or after a day; later boots change nothing.
+# Machines that boot with this text, in any order, create a cluster together as soon as most of them are up. Create a token of your own, on any
+# computer: faering cluster token --new. It is revoked when all have joined, or after a day; later boots change nothing.
 
 faering:
   machines: [10.66.0.11, 10.66.0.12, 10.66.0.13]
