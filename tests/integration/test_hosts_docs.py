@@ -1,22 +1,17 @@
-"""The commands of the pages below docs/ do what the pages say.
-
-A page is read as a person would: indented lines that begin with "m1# " are commands on the first machine, lines around them are what it
-prints. Any other indented block is a file, whose name the sentence before it ends with.
-"""
+"""The pages about a cluster made by `faering cluster` do what they say; pages.py tells how they are read."""
 import json
 import re
 import shutil
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
-from hosts import NET, Host, Hosts, import_image, needs_hosts, wait_until
+from hosts import Host, Hosts, import_image, needs_hosts, wait_until
+from pages import HostsReader
 from stores import ROOT
 
 pytestmark = needs_hosts
 MACHINES = 4
-PROMPT = re.compile(r"m(\d)# (.*)")
 PACKAGE_MANAGER = """#!/bin/sh
 # The hosts have the files of the packages without the packages: what is left to test are their scripts.
 set -e
@@ -48,81 +43,61 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 SECRET = ("--passphrase-file", "/srv/passphrase")
 
 
-def blocks(page: str) -> Iterator[tuple[str, list[str]]]:
-    """Indented blocks, blank lines and all, with the paragraph before each."""
-    text = (ROOT / "docs" / f"{page}.md").read_text().partition("\n## From source\n")[0]  # that is how the hosts got their files
-    for found in re.finditer(r"((?:^\S.*\n)+)\n((?:^    .*\n|^\n)+)", text, re.M):
-        lines = found.group(2).rstrip("\n").split("\n")
-        if lines[0]:
-            yield found.group(1).strip(), [line[4:] for line in lines]
-
-
-class Reader:
-    """Types what the pages say."""
-
-    def __init__(self, hosts: Hosts):
-        self.hosts, self.token = hosts, ""
-        self.pages: set[str] = set()
-
-    def translate(self, text: str) -> str:
-        text = re.sub(r"\b10\.0\.0\.(\d)\b", rf"{NET}.1\1", text)
-        return re.sub(r"FJ1-\S+…\S*", self.token, text)
-
-    def type(self, host: Host, command: str) -> None:
-        if command == "systemctl reboot":
-            host.reboot()
-            wait_until("fleet answers there again", lambda: host.run("fleetctl", "list-machines").returncode == 0)
-            return
-        script = f"cd /root; export FAERING_BACKUP_PASSPHRASE_FILE=/srv/passphrase; {self.translate(command)}"
-        done = host.run("bash", "-c", script)
-        assert done.returncode == 0, (host.name, command, done.stdout, done.stderr)
-        self.token = (re.findall(r"FJ1-\S+", done.stdout) or [self.token])[-1]
-
-    def write(self, before: str, lines: list[str]) -> None:
-        names = re.findall(r"`([^`\s]+)`", before)
-        assert before.endswith(":") and names, ("neither commands nor a file with a name", before, lines)
-        self.hosts[0].write(str(Path("/root", names[-1])), self.translate("\n".join(lines)) + "\n")
-
-    def follow(self, page: str) -> None:
-        self.pages.add(page)
-        for before, lines in blocks(page):
-            commands = [found.groups() for line in lines if (found := PROMPT.match(line))]
-            for number, command in commands:
-                self.type(self.hosts[int(number) - 1], command)
-            if not commands:
-                self.write(before, lines)
-
-
 @pytest.fixture(scope="module")
-def reader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Reader]:
+def reader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsReader]:
+    """Three machines are a cluster, as the page on installing makes it, and have an image and a unit file. The fourth belongs to none."""
     shared = tmp_path_factory.mktemp("shared")
     (shared / "passphrase").write_text("correct horse\n")
     shutil.copytree(ROOT / "debian", shared / "debian")
-    with Hosts(tmp_path_factory.mktemp("docs"), MACHINES, binds={"/srv": shared}) as hosts:
-        for number, host in enumerate(hosts, 1):
-            host.write("/etc/hostname", f"m{number}\n")
-            host.write("/usr/local/sbin/apt", PACKAGE_MANAGER, 0o755)
-        hosts.power_on()
-        yield Reader(hosts)
+    try:
+        with Hosts(tmp_path_factory.mktemp("docs"), MACHINES, binds={"/srv": shared}) as hosts:
+            made = HostsReader(hosts)
+            for host in hosts:
+                host.write("/usr/local/sbin/apt", PACKAGE_MANAGER, 0o755)
+            hosts.power_on()
+            made.follow("install")
+            for host in list(hosts)[:3]:
+                wait_until("fleet has all three", lambda host=host: host.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 3)
+                import_image(host)
+                host.ok("docker", "tag", "bb", "busybox")
+            made.follow("first-service", only_files=True)
+            yield made
+    finally:
+        shutil.rmtree(shared)
 
 
-def follow(reader: Reader, *pages: str) -> None:
-    for page in pages:
-        reader.follow(page)
+def test_the_first_service_fails_over(reader: HostsReader) -> None:
+    """The page shows that m3 answers for web@2 once the power of m2 is cut. It must not get there in any other way."""
+    reader.follow("first-service")
+    _, two, three, _ = reader.hosts
+    assert "Started web@2.service" in three.journal("web@2.service")
+    assert "Started web@2.service" not in two.journal("web@2.service")  # its journal began with its second boot
+    assert "web-2" in two.ok("docker", "ps", "--all")  # nothing had the time to remove it
 
 
-def test_a_cluster_and_its_first_service(reader: Reader) -> None:
-    follow(reader, "install")
-    for host in list(reader.hosts)[:3]:
-        wait_until("fleet has all three", lambda host=host: host.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 3)
-        import_image(host)
-        host.ok("docker", "tag", "bb", "busybox")
-    follow(reader, "first-service", "ports", "security", "troubleshooting")
+def test_units(reader: HostsReader) -> None:
+    reader.follow("units")
+    reader.follow("fleet-operation")
+    reader.follow("settings")
 
 
-def test_dashboard_uses_metrics_that_exist(reader: Reader) -> None:
+def test_keys(reader: HostsReader) -> None:
+    reader.follow("keys")
+
+
+def test_containers(reader: HostsReader) -> None:
+    reader.follow("containers")
+
+
+def test_short_pages(reader: HostsReader) -> None:
+    reader.follow("ports")
+    reader.follow("troubleshooting")
+    reader.follow("updates")
+
+
+def test_dashboard_uses_metrics_that_exist(reader: HostsReader) -> None:
     """They are reached as the page on monitoring says, while a container runs."""
-    follow(reader, "monitoring")
+    reader.follow("monitoring")
     one = reader.hosts[0]
     one.ok("docker", "run", "-d", "--name", "measured", "busybox", "sleep", "1000")
     config = one.read("/etc/prometheus/prometheus.yml")
@@ -147,13 +122,20 @@ def refused(host: Host, *words: str) -> str:
     return done.stderr
 
 
-def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: Reader) -> None:
-    one, _, three, four = reader.hosts
+@pytest.fixture(scope="module")
+def restored(reader: HostsReader) -> Host:
+    """The fourth machine, after the page on backups."""
+    one = reader.hosts[0]
     one.sh("etcdctl set /app/config blue; etcdctl set /_hidden too; etcdctl set --ttl 3600 /lease held")
     one.write("/root/hello.service", "[Service]\nExecStart=/bin/sh -c 'echo hello; exec sleep 1000'\n")
     one.ok("fleetctl", "start", "/root/hello.service")
-    one.sh("cd /srv; touch faering-early-20200101T000000Z.backup other.backup")
-    follow(reader, "backup")
+    one.sh("cd /srv; touch faering-early-20200101T000000Z.backup other.backup; faering cluster client-cert person")
+    reader.follow("backup")
+    return reader.hosts[3]
+
+
+def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: HostsReader, restored: Host) -> None:
+    one, three, four = reader.hosts[0], reader.hosts[2], restored
     names = one.sh("ls /srv").split()
     assert len([name for name in names if re.fullmatch(r"faering-[0-9a-f]{8}-\w+\.backup", name)]) == 1
     assert {"faering-early-20200101T000000Z.backup", "other.backup"} < set(names)
@@ -161,14 +143,15 @@ def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: Reader) ->
     assert four.ok("etcdctl", "get", "/app/config") == "blue\n" and four.ok("etcdctl", "get", "/_hidden") == "too\n"
     assert 3000 < int(re.search(r'"ttl":(\d+)', four.sh("curl -s http://127.0.0.1:2379/v2/keys/lease")).group(1)) <= 3600
     index = int(re.search(r"X-Etcd-Index: (\d+)", one.sh("curl -si http://127.0.0.1:2379/v2/keys/app")).group(1))
-    assert '"errorCode":401' in four.sh(f"curl -s 'http://127.0.0.1:2379/v2/keys/app?wait=true&recursive=true&waitIndex={index + 1}'")
+    answer = four.sh(f"curl -si 'http://127.0.0.1:2379/v2/keys/app?wait=true&recursive=true&waitIndex={index + 1}'")
+    assert answer.startswith("HTTP/1.1 400") and '"errorCode":401' in answer
     wait_until("the unit runs there, too", lambda: "hello" in four.run("fleetctl", "journal", "hello").stdout)
     assert four.ok("fleetctl", "list-machines", "--no-legend").count("\n") == 1
     # certificates of people still count
-    shutil.copytree(one.path("/etc/prometheus/faering"), four.path("/srv/person"))
     assert "blue" in four.sh(f"""cd /srv/person; curl -sf --cacert ca.pem --cert cert.pem --key key.pem https://{four.address}:2379/v2/keys/app/config""")
 
-    follow(reader, "upgrade", "uninstall")
+    reader.follow("upgrade")
+    reader.follow("uninstall")
     worker = re.search(r"FJ1-\S+", four.ok("faering", "cluster", "token", "--worker")).group()
     three.ok("faering", "cluster", "join", four.address, worker)
     assert three.ok("etcdctl", "get", "/app/config") == "blue\n"
@@ -176,8 +159,8 @@ def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: Reader) ->
     assert "It lacks users and roles" in three.ok("faering", "restore", "--check", *SECRET, "/root/worker.backup")
 
 
-def test_backups_that_cannot_be_read_are_refused_by_name(reader: Reader) -> None:
-    four = reader.hosts[3]
+def test_backups_that_cannot_be_read_are_refused_by_name(restored: Host) -> None:
+    four = restored
     assert "belongs to a cluster already" in refused(four, "restore", "/srv/monday.backup")
     data = four.path("/srv/monday.backup").read_bytes()
     four.path("/srv/cut").write_bytes(data[:-1])
@@ -192,7 +175,3 @@ def test_backups_that_cannot_be_read_are_refused_by_name(reader: Reader) -> None
     assert four.sh("stat -c %a /root/typed; ls -A /root | grep -c '~' || true") == "600\n0\n"
     assert "wrong passphrase for this backup" in refused(four, "restore", "--check", *SECRET, "/root/typed")
     assert "Backup of cluster" in four.ok("python3", "-c", TYPIST, "green tea", "faering", "restore", "--check", "/root/typed")
-
-
-def test_no_page_with_commands_was_left_out(reader: Reader) -> None:
-    assert reader.pages == {path.stem for path in (ROOT / "docs").glob("*.md") if re.search(r"^    m\d# ", path.read_text(), re.M)}
