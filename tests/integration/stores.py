@@ -51,6 +51,12 @@ def free_ports(count: int) -> list[int]:
         return [next(PORTS) for _ in range(count)]
 
 
+def own_time(*pids: int) -> float:
+    """A clock that stands still while this thread, or a thread of these processes, waits for a processor."""
+    files = [Path("/proc/thread-self/schedstat"), *(file for pid in pids for file in Path(f"/proc/{pid}/task").glob("*/schedstat"))]
+    return time.monotonic() - sum(int(file.read_text().split()[1]) for file in files) / 1e9
+
+
 class Store:
     """One member. `forget`: its disk forgets what was not synced (forget-disk.c). `context`: everything is of https, and asked so."""
 

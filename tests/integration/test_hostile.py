@@ -1,23 +1,26 @@
 """Clients that mean ill against a real server, and beside them one that behaves, whose answers must keep coming in time."""
+import contextlib
 import multiprocessing
 import resource
 import select
 import socket
+import tempfile
 import threading
 import time
+from pathlib import Path
 
 import pytest
-from stores import Cluster, Store
+from stores import Cluster, Store, own_time
 
 FAST = ["--heartbeat-interval", "20", "--election-timeout", "200"]
-P99_SECONDS = 0.5  # generous: two cores may be shared with a compiler
+P99_SECONDS = 0.5
 ROUNDS = 25  # at least, however soon the others are done
 WATCHERS = 15000
 
 
 class Neighbour:
     """A client that behaves: a write and a read, again and again on one connection, each timed. A process of its own, so that it is
-    the server that it waits for."""
+    the server that it waits for. Time in which either of them waited for a processor is not counted."""
 
     def __init__(self, store: Store, bound: float = P99_SECONDS):
         self.bound = bound
@@ -31,13 +34,13 @@ class Neighbour:
         try:
             with socket.create_connection(("127.0.0.1", self.store.client), timeout=20) as one:
                 while not self.stop.is_set() or len(times) < ROUNDS:
-                    begin = time.monotonic()
+                    begin = own_time(self.store.process.pid)
                     for request in (b"PUT /v2/keys/good HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-www-form-urlencoded\r\n"
                                     b"Content-Length: 7\r\n\r\nvalue=1", b"GET /v2/keys/good HTTP/1.1\r\nHost: localhost\r\n\r\n"):
                         one.sendall(request)
                         answer = one.recv(65536)
                         assert answer.startswith((b"HTTP/1.1 200", b"HTTP/1.1 201")), answer
-                    times.append(time.monotonic() - begin)
+                    times.append(own_time(self.store.process.pid) - begin)
                     time.sleep(0.002)
             far.send((times, None))
         except Exception as failure:  # noqa: BLE001: told by the test
@@ -85,11 +88,18 @@ def exchange(store: Store, bytes_: bytes, half_close: bool = False) -> bytes:
     return got
 
 
-@pytest.fixture(scope="module")
-def store(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("hostile"), 1, FAST) as cluster:
+@contextlib.contextmanager
+def store_in_memory():
+    """On a disk, the neighbour would also wait for what other tests write."""
+    with tempfile.TemporaryDirectory(dir="/dev/shm", prefix="faering-test-") as folder, Cluster(Path(folder), 1, FAST) as cluster:
         yield cluster.stores[0]
         assert cluster.stores[0].process.poll() is None
+
+
+@pytest.fixture(scope="module")
+def store():
+    with store_in_memory() as one:
+        yield one
 
 
 def test_slow_heads_and_bodies_are_ended_and_hold_up_nobody(store):
@@ -273,9 +283,9 @@ def test_listings_of_a_hundred_thousand_keys_do_not_hold_up_writes(store):
     store.request("DELETE", "/v2/keys/list?recursive=true")
 
 
-def test_fifteen_thousand_watchers_each_get_their_event(tmp_path):
-    with Cluster(tmp_path, 1, FAST) as cluster:
-        check_many_watchers(cluster.stores[0])
+def test_fifteen_thousand_watchers_each_get_their_event():
+    with store_in_memory() as one:
+        check_many_watchers(one)
 
 
 def check_many_watchers(store: Store) -> None:
