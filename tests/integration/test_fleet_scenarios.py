@@ -44,7 +44,7 @@
 afterwards, too. Its other units have been taken from it, and are placed anew when it is back: one that no other machine could take
 (`MachineID=`) is stopped and started there.
 
-7: docs/fleet.md says what the embedded supervisor makes of units that act on each other.
+7: docs/fleet-operation.md says what the embedded supervisor makes of units that act on each other.
 
 17: in fleet's test only one of them was launched. A ring of `Replaces=` counts as none here, as fleet's source has it for a pair.
 """
@@ -54,7 +54,7 @@ from collections import Counter
 
 import pytest
 from fleet_nodes import Nodes, embedded_nodes, systemd_nodes
-from fleets import EXPIRY_SECONDS, wait_for
+from fleets import EXPIRY_SECONDS, TTL, wait_for
 from hosts import why_not
 
 CONFLICT = "Conflicts=c@*.service"
@@ -357,7 +357,10 @@ def test_daemon_ends_in_order_also_when_the_store_is_lost(nodes, noticed):
     lost.cut()
     if noticed:
         wait_for("it is missed", watch.machines, lambda found: lost.id not in found, EXPIRY_SECONDS)
+    begun = time.monotonic()
     assert lost.stop() == 0  # while the store is still lost
+    assert time.monotonic() - begun < TTL, "it has waited for its registration to expire"
+    assert "some units did not stop in time" not in lost.log()
     assert nodes.events("here.service") == ["start", "stop"]
 
 
