@@ -2,7 +2,7 @@
 /*
  * What the verbs of `faering store` (and etcdctl) share: the global flags, the loop, a client whose requests are waited for, and
  * two voices. `old` says that the program was called as etcdctl: then texts and exit codes are that program's to the letter
- * (docs/etcdctl.md names the exceptions).
+ * (docs/coming-from.md names the exceptions).
  */
 #include <jansson.h>
 #include <uv.h>

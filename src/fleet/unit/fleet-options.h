@@ -1,5 +1,5 @@
 #pragma once
-/* What a unit's [X-Fleet] section asks of the machine that it runs on. The rules are those of fleet 1.0; docs/fleet.md has the options of our own. */
+/* What a unit's [X-Fleet] section asks of the machine that it runs on. The rules are those of fleet 1.0; docs/units.md has the options of our own. */
 #include "base/clock.h"
 #include "unitfile/unitfile.h"
 
@@ -26,7 +26,7 @@ typedef struct UnitRequirements {
         MetadataRule *metadata; /* all rules must hold */
         size_t n_metadata;
 
-        /* keys of our own (docs/fleet.md) */
+        /* keys of our own (docs/units.md) */
         StringList avoids;       /* Avoids=: globs; as conflicts, but only a wish */
         char *spread;            /* Spread=: a metadata key whose values share the group; NULL */
         char *spread_group;      /* its second word, or the template, or the unit's name; NULL without spread */
