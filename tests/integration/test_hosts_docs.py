@@ -10,7 +10,7 @@ from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 from pages import HostsReader
 from stores import ROOT
 
-pytestmark = needs_hosts
+pytestmark = [needs_hosts, pytest.mark.in_order]
 MACHINES = 4
 PACKAGE_MANAGER = """#!/bin/sh
 # The hosts have the files of the packages without the packages: what is left to test are their scripts.
