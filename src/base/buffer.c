@@ -84,7 +84,7 @@ static int buffer_grow(Buffer *buffer, size_t length) {
 }
 
 void *buffer_reserve(Buffer *buffer, size_t length) {
-        if (buffer_grow(buffer, length) < 0)
+        if (buffer_grow(buffer, buffer->memory || length ? length : 1) < 0) /* NULL would look like a failure */
                 return NULL;
         return buffer->memory + buffer->end;
 }

@@ -91,8 +91,17 @@ static void test_texts_and_numbers(void **state) {
         assert_int_equal(buffer_length(&buffer), 10 * 2 + 90 * 3 + 900 * 4 + 1000 * 5);
 }
 
+static void test_room_for_nothing_is_no_failure(void **state) {
+        _cleanup_buffer_ Buffer buffer = BUFFER_INIT;
+
+        (void)state;
+        assert_non_null(buffer_reserve(&buffer, 0));
+        assert_int_equal(buffer_length(&buffer), 0);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_room_for_nothing_is_no_failure),
                 cmocka_unit_test(test_appends_and_consumes_as_a_queue),
                 cmocka_unit_test(test_the_limit_refuses_and_is_remembered),
                 cmocka_unit_test(test_sizes_that_overflow_are_refused),

@@ -203,7 +203,8 @@ int addresses_substitute(const Addresses *addresses, Slice text, Buffer *to, uns
                 if (buffer_length(to) - before > CONFIG_TEXT_MAX)
                         return -EMSGSIZE;
         }
-        (void)buffer_append(to, text.data + plain, text.length - plain);
+        if (plain < text.length)
+                (void)buffer_append(to, text.data + plain, text.length - plain);
         if (buffer_failed(to) < 0)
                 return buffer_failed(to);
         if (buffer_length(to) - before > CONFIG_TEXT_MAX)

@@ -155,9 +155,12 @@ static int replay_batch(Reading *reading, uint64_t offset, Slice records) {
 /* The batch at `offset`, if it is whole, sound and the one that is due. */
 static bool reading_batch_at(const Reading *reading, uint64_t offset, LogBatchHeader *ret_header) {
         size_t length = buffer_length(&reading->bytes);
-        const char *at = buffer_data(&reading->bytes) + offset;
+        const char *at;
 
-        if (offset + LOG_BATCH_HEADER > length || log_batch_parse(at, ret_header) < 0)
+        if (offset + LOG_BATCH_HEADER > length)
+                return false;
+        at = buffer_data(&reading->bytes) + offset;
+        if (log_batch_parse(at, ret_header) < 0)
                 return false;
         if ((uint64_t)LOG_BATCH_HEADER + ret_header->length > length - offset)
                 return false;
