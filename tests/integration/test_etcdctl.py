@@ -2,6 +2,7 @@
 import json
 import os
 import pty
+import re
 import signal
 import socket
 import subprocess
@@ -9,8 +10,6 @@ import sys
 import termios
 import threading
 import time
-import urllib.error
-import urllib.request
 from pathlib import Path
 
 import pytest
@@ -41,12 +40,12 @@ def run(*words: str, **more) -> subprocess.CompletedProcess:
     return subprocess.run(words, capture_output=True, text=True, timeout=SECONDS, env=clean_environment(), **more)
 
 
-def has_auth(store: Store) -> bool:
-    try:
-        urllib.request.urlopen(f"{store.url}/v2/auth/enable", timeout=SECONDS).close()
-    except urllib.error.HTTPError as error:
-        return error.code != 404
-    return True
+def agrees(said: object, wanted: object, elapsed: float) -> bool:
+    """What remains of a TTL depends on how long the session has run. The transcripts have it in steps of ten seconds."""
+    ttl = re.compile(r'(?:(?<="ttl":)|(?<=TTL: ))\d+')
+    said, wanted = repr(sorted(said.items()) if isinstance(said, dict) else said), repr(sorted(wanted.items()) if isinstance(wanted, dict) else wanted)
+    return ttl.sub("", said) == ttl.sub("", wanted) and all(
+        0 <= int(whole) - int(left) <= elapsed + 5 for left, whole in zip(ttl.findall(said), ttl.findall(wanted)))
 
 
 @pytest.mark.parametrize("name", SESSIONS)
@@ -55,14 +54,12 @@ def test_says_what_etcdctl_says(name: str, tmp_path: Path, etcdctl: str):
     assert [step["step"] for step in recorded["steps"]] == SESSIONS[name], "tests/etcdctl/record.py has to record it anew"
     with Cluster(tmp_path, 1) as cluster:
         store = cluster.stores[0]
-        if name == "auth" and not has_auth(store):
-            pytest.skip("this server has no /v2/auth")
         player = Player([etcdctl], store.url, f"http://127.0.0.1:{store.peer}", f"http://127.0.0.1:{free_ports(1)[0]}")
-        problems = []
+        problems, begun = [], time.monotonic()
         try:
             for step in recorded["steps"]:
                 said = player.step(step["step"])
-                if said != step["said"]:
+                if not agrees(said, step["said"], time.monotonic() - begun):
                     problems.append(f"{shown(step['step'])}\n  wanted {step['said']}\n  said   {said}")
         finally:
             player.close()

@@ -80,7 +80,7 @@ class Watch:
 
 class Player:
     def __init__(self, store: Store, case: str):
-        self.store, self.case = store, case
+        self.store, self.case, self.begun = store, case, time.monotonic()
         _, headers, _ = store.request("GET", "/v2/keys/?quorum=true")
         self.base = int(headers["x-etcd-index"])
         self.variables: dict[str, int] = {"BASE": self.base}
@@ -198,7 +198,7 @@ class Player:
             for one, other in zip(wanted, got):
                 self.match(one, other, text)
         elif key == "ttl" and isinstance(wanted, int):
-            assert abs(got - wanted) <= 2, where  # what remains of it depends on how long the case has run
+            assert -2 <= wanted - got <= 2 + time.monotonic() - self.begun, where  # what remains of it depends on how long the case has run
         elif key in INDEX_KEYS:
             assert int(got) == (self.base + int(wanted) if isinstance(wanted, str) else wanted), where
         elif key == "cause" and "!causeidx" in text:
