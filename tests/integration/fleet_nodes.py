@@ -7,7 +7,6 @@ written there, and units made by `Nodes.unit()` note their starts and stops in i
 import asyncio
 import contextlib
 import json
-import os
 import shutil
 import signal
 import subprocess
@@ -15,8 +14,8 @@ import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from fleets import TTL, WAIT_SECONDS, Machine, reloads, wait_for
-from hosts import Host, Hosts, group_folders
+from fleets import TTL, WAIT_SECONDS, Machine, end_group, reloads, wait_for
+from hosts import Host, Hosts
 from stock import stock_etcd
 from stores import Cluster, free_ports
 
@@ -149,17 +148,6 @@ class EmbeddedNode(Node):
             self.machine.kill()
         end_group(f"faering-{self.id}")
         self.wire.close()
-
-
-def end_group(name: str) -> None:
-    """All processes of a daemon's units."""
-    for top in group_folders():
-        for folder, _, files in os.walk(top):
-            if f"/{name}" not in folder or "cgroup.procs" not in files:
-                continue
-            with contextlib.suppress(OSError):
-                for pid in Path(folder, "cgroup.procs").read_text().split():
-                    os.kill(int(pid), signal.SIGKILL)
 
 
 class Wire:

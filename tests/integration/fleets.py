@@ -1,5 +1,6 @@
 """Real faering-fleet processes beside a store of three members, for the tests in this folder. Each machine's units are children
 of its daemon (the embedded supervisor)."""
+import contextlib
 import json
 import os
 import signal
@@ -7,6 +8,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from hosts import group_folders, remove_group
 from stores import BUILD, Cluster, free_ports
 
 WAIT_SECONDS = 30
@@ -79,6 +81,7 @@ class Machine:
                         os.kill(pid, signal.SIGKILL)
                     except ProcessLookupError:
                         pass
+        end_group(f"faering-{self.id}")
 
     def curl(self, *arguments: str) -> str:
         done = subprocess.run(["curl", "-sS", *arguments], capture_output=True, text=True, timeout=WAIT_SECONDS)
@@ -121,6 +124,17 @@ class Machine:
         """Unit → machine ID and active state."""
         rows = self.ok("list-units", "--no-legend", "--full", "--fields", "unit,machine,active").splitlines()
         return {unit: (machine.split("/")[0], active) for unit, machine, active in (row.split() for row in rows)}
+
+
+def end_group(name: str) -> None:
+    """All processes of a daemon's units, and their control groups."""
+    groups = [Path(folder) for top in group_folders() for folder, _, _ in os.walk(top) if os.path.basename(folder) == name]
+    for folder in (folder for group in groups for folder, _, _ in os.walk(group)):
+        with contextlib.suppress(OSError):
+            for pid in Path(folder, "cgroup.procs").read_text().split():
+                os.kill(int(pid), signal.SIGKILL)
+    for group in groups:
+        remove_group(group)
 
 
 def wait_for(what: str, get, accept=bool, seconds: float = WAIT_SECONDS):

@@ -118,15 +118,19 @@ def make_groups(name: str) -> list[Path]:
     return made
 
 
-def remove_groups(name: str) -> None:
+def remove_group(folder: Path) -> None:
     """The last process of a group ends a moment after its namespace."""
+    def gone() -> bool:
+        for path, _, _ in os.walk(folder, topdown=False):
+            with contextlib.suppress(OSError):
+                os.rmdir(path)
+        return not folder.exists()
+    wait_until(f"the control group {folder} goes", gone, 10, 0.02)
+
+
+def remove_groups(name: str) -> None:
     for top in group_folders():
-        def gone(folder: Path = top / name) -> bool:
-            for path, _, _ in os.walk(folder, topdown=False):
-                with contextlib.suppress(OSError):
-                    os.rmdir(path)
-            return not folder.exists()
-        wait_until(f"the control group {top / name} goes", gone, 10, 0.02)
+        remove_group(top / name)
 
 
 def remove_groups_of_the_dead() -> None:
