@@ -1,6 +1,8 @@
+import contextlib
 import re
 import signal
 import sys
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from types import FrameType
@@ -15,6 +17,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 HANGS_SECONDS = 600  # four times what the longest takes beside the others
 # These take minutes, so they start first.
 LONG = re.compile(r"test_(host|fleet_scenarios|fleet_upgrade|kill|demo|faults)")
+# These run daemons that must sync within a time limit. Their files are in memory, because a sync on a disk also waits for what the builds
+# and the other tests write there. The others, among them test_store.py and those of containers and images, use a real disk.
+IN_MEMORY = re.compile(r"test_(auth|cluster_key|demo|discovery|docs_local|etcdctl|faults|fleet|guard|hostile|hosts|kill|machines|members|proxy|v2)")
 LOG_TAIL = 1500
 
 
@@ -25,6 +30,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "full: repeats another test with more seeds, larger sizes or an older release")
     config.addinivalue_line("markers", "in_order: the tests of this file build on each other, so none can be repeated alone")
+
+
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    """All engines share one control group. The kernel keeps it if somebody still uses it."""
+    from hosts import group_folders
+
+    if hasattr(session.config, "workerinput"):  # other workers may still start containers
+        return
+    for top in group_folders():
+        with contextlib.suppress(OSError):
+            (top / "faering-containers").rmdir()
 
 
 def group_of(item: pytest.Item) -> str:
@@ -43,6 +59,28 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     for item in items:
         if not item.get_closest_marker("xdist_group"):
             item.add_marker(pytest.mark.xdist_group(group_of(item)))
+
+
+class Folders:
+    """Takes the place of pytest's tmp_path_factory, whose folders stay when the tests have ended."""
+
+    def __init__(self, top: Path):
+        self.top = top
+
+    def mktemp(self, name: str) -> Path:
+        return Path(tempfile.mkdtemp(prefix=f"{name}-", dir=self.top))
+
+
+@pytest.fixture(scope="module")
+def tmp_path_factory(request: pytest.FixtureRequest) -> Iterator[Folders]:
+    with tempfile.TemporaryDirectory(prefix="faering-test-", dir="/dev/shm" if IN_MEMORY.match(request.path.name) else None) as top:
+        yield Folders(Path(top))
+
+
+@pytest.fixture
+def tmp_path(tmp_path_factory: Folders) -> Iterator[Path]:
+    with tempfile.TemporaryDirectory(dir=tmp_path_factory.top) as folder:
+        yield Path(folder)
 
 
 def hangs(_number: int, _frame: FrameType | None) -> None:

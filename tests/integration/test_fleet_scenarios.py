@@ -153,7 +153,7 @@ def test_nothing_changes_on_machines_that_lose_the_store(nodes, all_of_them):
     for node in nodes if all_of_them else [lost]:
         node.cut()
     if all_of_them:
-        wait_for("all have expired", nodes.registrations, lambda found: not found, EXPIRY_SECONDS)
+        time.sleep(TTL + 1)  # the length of the fault: on hosts the store is in pieces, too, and nothing expires
     else:
         wait_for("the others miss it", watch.machines, lambda found: lost.id not in found, EXPIRY_SECONDS)
     assert nodes.events("started.service") == ["start"] and nodes.events("everywhere.service") == ["start"] * 5

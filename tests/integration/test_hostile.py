@@ -1,13 +1,10 @@
 """Clients that mean ill against a real server, and beside them one that behaves, whose answers must keep coming in time."""
-import contextlib
 import multiprocessing
 import resource
 import select
 import socket
-import tempfile
 import threading
 import time
-from pathlib import Path
 
 import pytest
 from stores import Cluster, Store, own_time
@@ -88,18 +85,11 @@ def exchange(store: Store, bytes_: bytes, half_close: bool = False) -> bytes:
     return got
 
 
-@contextlib.contextmanager
-def store_in_memory():
-    """On a disk, the neighbour would also wait for what other tests write."""
-    with tempfile.TemporaryDirectory(dir="/dev/shm", prefix="faering-test-") as folder, Cluster(Path(folder), 1, FAST) as cluster:
+@pytest.fixture(scope="module")
+def store(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("hostile"), 1, FAST) as cluster:
         yield cluster.stores[0]
         assert cluster.stores[0].process.poll() is None
-
-
-@pytest.fixture(scope="module")
-def store():
-    with store_in_memory() as one:
-        yield one
 
 
 def test_slow_heads_and_bodies_are_ended_and_hold_up_nobody(store):
@@ -283,9 +273,9 @@ def test_listings_of_a_hundred_thousand_keys_do_not_hold_up_writes(store):
     store.request("DELETE", "/v2/keys/list?recursive=true")
 
 
-def test_fifteen_thousand_watchers_each_get_their_event():
-    with store_in_memory() as one:
-        check_many_watchers(one)
+def test_fifteen_thousand_watchers_each_get_their_event(tmp_path):
+    with Cluster(tmp_path, 1, FAST) as cluster:
+        check_many_watchers(cluster.stores[0])
 
 
 def check_many_watchers(store: Store) -> None:
