@@ -23,10 +23,9 @@ from checks.report import Report
 from checks.suites import STOCK, pytest_command, run_meson_tests, run_program, run_pytest, simulate
 
 
-def side_by_side(*jobs: Callable[[], object]) -> None:
+def side_by_side(*jobs: Callable[[], object]) -> list[object]:
     with ThreadPoolExecutor(len(jobs)) as pool:
-        for job in [pool.submit(job) for job in jobs]:
-            job.result()
+        return [job.result() for job in [pool.submit(job) for job in jobs]]
 
 
 def check_quick(report: Report) -> None:
@@ -34,13 +33,13 @@ def check_quick(report: Report) -> None:
         run_meson_tests(report, QUICK, "unit", 4 * CORES, {"FUZZ_MUTATIONS": "200"})  # the tests of the supervisor mostly wait
 
 
-def check_without_root(report: Report, full: bool) -> None:
-    """What keeps the cores busy while the integration tests wait."""
-    if make(report, SANITIZERS):
-        run_meson_tests(report, SANITIZERS, "unit")
+def build_and_simulate(report: Report, full: bool) -> bool:
+    """What has no time limit, and so can use the cores while the integration tests wait. False: the build has failed."""
+    built = make(report, SANITIZERS)
+    if built:
         simulate(report, SANITIZERS, *((100, 100) if full else (20, 30)))
-    run_meson_tests(report, RELEASE, "damage")
     simulate(report, RELEASE, *((2000, 5000) if full else (1000, 1000)))
+    return built
 
 
 def check_more(report: Report) -> None:
@@ -58,8 +57,11 @@ def check_all(report: Report, full: bool) -> None:
                  lambda: run_program(report, "unpacking etcd and Docker's clients", [ROOT / "tools/stock-programs", STOCK]))
     if report.failures:
         return
-    side_by_side(lambda: run_pytest(report, "integration tests", RELEASE, "tests/integration", *(["--full"] if full else [])),
-                 lambda: check_without_root(report, full))
+    built, _ = side_by_side(lambda: build_and_simulate(report, full),
+                            lambda: run_pytest(report, "integration tests", RELEASE, "tests/integration", *(["--full"] if full else [])))
+    if not built:
+        return
+    side_by_side(lambda: run_meson_tests(report, SANITIZERS, "unit", CORES + 1), lambda: run_meson_tests(report, RELEASE, "damage"))
     if full:
         check_more(report)
 
