@@ -1,0 +1,217 @@
+"""The real packages on three Debian hosts: those of the last release are installed and make a cluster, which is upgraded under load to
+those of HEAD. Then one host removes them, purges them, and joins again."""
+import functools
+import gzip
+import json
+import re
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+from debian_hosts import DebianHost, DebianHosts
+from debs import NAMES, RELEASED, deb, packages_of, root_for
+from hostimage.common import ROOT, run
+from hosts import import_image, needs_hosts, wait_until
+
+pytestmark = needs_hosts
+
+DAEMONS = ["faering-store", "faering-containers", "faering-fleet"]
+UNITS = {
+    "everywhere.service": "[Service]\nExecStart=/bin/sleep 100000\n[X-Fleet]\nGlobal=true\n",
+    "boxed@.service": "[Unit]\nRequires=docker.service\nAfter=docker.service\n"
+                      "[Service]\nExecStart=/usr/bin/docker run --rm --init --name boxed bb sleep 100000\nExecStop=/usr/bin/docker stop boxed\n"
+                      "[X-Fleet]\nConflicts=boxed@*.service\n",
+}
+# Writes without a pause, and notes each key whose write was acknowledged.
+WRITER = """
+n=0
+until [ -e /root/enough ]; do
+    n=$((n + 1))
+    if etcdctl set /load/$1-$n $n >/dev/null 2>&1; then echo /load/$1-$n >>/root/acknowledged; fi
+done
+"""
+
+
+@dataclass
+class Seen:
+    """On one host."""
+    work: dict[str, str]  # the processes of units and containers
+    programs: dict[str, int]  # the inode of the program that each daemon runs
+
+
+def look(host: DebianHost) -> Seen:
+    units = host.ok("systemctl", "list-units", "--plain", "--no-legend", "--state=active", "everywhere.service", "boxed@*")
+    work = {line.split()[0]: host.ok("systemctl", "show", "-p", "MainPID", "-p", "InvocationID", line.split()[0]) for line in units.splitlines()}
+    for one in json.loads(host.ok("docker", "inspect", "boxed", "plain")):
+        assert host.path(f"/proc/{one['State']['Pid']}/cmdline").read_text().endswith("sleep\0" "100000\0")
+        work[one["Name"]] = f"{one['State']['Pid']} since {one['State']['StartedAt']}"
+    return Seen(work, {name: program_of(host, name).stat().st_ino for name in DAEMONS})
+
+
+def program_of(host: DebianHost, daemon: str) -> Path:
+    return host.path(f"/proc/{host.show(daemon, 'MainPID')['MainPID']}/exe")
+
+
+def runs_inode(host: DebianHost, daemon: str, inode: int) -> bool:
+    return program_of(host, daemon).stat().st_ino == inode
+
+
+def install(host: DebianHost, repository: str) -> None:
+    """From the signed repository, with the line that tools/package prints."""
+    host.write("/etc/apt/sources.list.d/faering.list", f"deb [signed-by={repository}/faering.asc] file:{repository} ./\n")
+    host.apt("update --error-on=any")
+    host.apt(f"install {' '.join(NAMES)}")
+    assert daemons_running(host) == [], "nothing starts by being installed"
+
+
+def upgrade(host: DebianHost) -> None:
+    """The version may still be that of the release. So apt forgets the release's files, and is told to install again."""
+    host.sh("rm /etc/apt/sources.list.d/faering.list")
+    host.apt("update")
+    host.apt(f"install --reinstall {' '.join(f'/new/{name}_*.deb' for name in NAMES)}")
+
+
+def daemons_running(host: DebianHost) -> list[str]:
+    return [name for name in DAEMONS if host.is_active(name)]
+
+
+def join(host: DebianHost, voter: DebianHost) -> None:
+    host.sh(re.search(r"faering cluster join \S+ FJ1-\S+", voter.ok("faering", "cluster", "token"))[0])
+
+
+def wait_whole(hosts: DebianHosts) -> None:
+    """Three voters answer, and each host runs its two units."""
+    def voters() -> bool:
+        done = hosts[0].run("faering", "cluster", "status")
+        return done.returncode == 0 and len(re.findall(r" (?:leader|voter) +answers", done.stdout)) == 3
+
+    wait_until("all three vote", voters)
+    wait_until("all units run", lambda: hosts[0].run("fleetctl", "list-units", "--no-legend", "--fields=sub").stdout.split() == ["running"] * 6)
+
+
+def acknowledged(host: DebianHost) -> list[str]:
+    return host.read("/root/acknowledged").split()
+
+
+def wait_for_writes(hosts: DebianHosts) -> None:
+    for host in hosts:
+        wanted = len(acknowledged(host)) + 20
+        wait_until(f"{host.name} writes", lambda host=host, wanted=wanted: len(acknowledged(host)) >= wanted)
+
+
+@pytest.fixture(name="new", scope="module")
+def new_packages() -> Path:
+    return packages_of("HEAD")
+
+
+@pytest.fixture(name="hosts", scope="module")
+def old_cluster(tmp_path_factory: pytest.TempPathFactory, new: Path) -> Iterator[DebianHosts]:
+    old = packages_of(RELEASED)
+    with DebianHosts(tmp_path_factory.mktemp("packages"), 3, root_for([old, new], ["busybox-static"]), {"/old": old, "/new": new}) as hosts:
+        hosts.power_on()
+        for host in hosts:
+            install(host, "/old")
+        first, *others = hosts
+        first.ok("faering", "cluster", "init")
+        for host in others:
+            join(host, first)
+        for host in hosts:
+            import_image(host)
+            host.sh("docker run --rm -v data:/data bb sh -c 'echo kept >/data/note'; docker run -d --init --name plain -v data:/data bb sleep 100000")
+        for name, text in UNITS.items():
+            first.write(f"/root/{name}", text)
+        first.sh("cd /root; fleetctl submit boxed@.service; fleetctl start --no-block everywhere.service boxed@1 boxed@2 boxed@3")
+        wait_whole(hosts)
+        for host in hosts:
+            wait_until("the unit's container runs", lambda host=host: "sleep 100000" in host.run("docker", "top", "boxed").stdout)
+        yield hosts
+
+
+@pytest.fixture(name="upgraded", scope="module")
+def upgrade_under_load(hosts: DebianHosts) -> list[Seen]:
+    """One host first, so that both versions work together, then the two others at once. Returns what ran before."""
+    before = [look(host) for host in hosts]
+    for host in hosts:
+        host.write("/root/acknowledged", "")
+        host.write("/root/writer", WRITER)
+        host.ok("systemd-run", "--unit=writer", "sh", "/root/writer", host.name)
+    wait_for_writes(hosts)
+    upgrade(hosts[0])
+    wait_for_writes(hosts)
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(upgrade, hosts.hosts[1:]))
+    wait_for_writes(hosts)
+    for host in hosts:
+        host.write("/root/enough", "")
+        wait_until("the writer has ended", lambda host=host: not host.is_active("writer"))
+    wait_whole(hosts)
+    return before
+
+
+def test_the_files_are_replaced_and_the_daemons_run_them(hosts: DebianHosts, upgraded: list[Seen], new: Path):
+    for host, before in zip(hosts, upgraded):
+        for name in NAMES:
+            host.sh(f"cd /; dpkg-deb --info /new/{deb(new, name).name} md5sums | md5sum --check --quiet")
+        for name in DAEMONS:
+            installed = host.path(f"/usr/sbin/{name}").stat().st_ino
+            assert installed != before.programs[name]
+            wait_until(f"{name} on {host.name} runs the new file", functools.partial(runs_inode, host, name, installed))
+        assert host.failed_units() == "" and host.ok("dpkg", "--audit") == ""
+
+
+@pytest.mark.usefixtures("upgraded")
+def test_each_acknowledged_write_is_on_each_host(hosts: DebianHosts):
+    keys = [key for host in hosts for key in acknowledged(host)]
+    for host in hosts:
+        nodes = json.loads(host.ok("busybox", "wget", "-qO-", "http://127.0.0.1:2379/v2/keys/load?quorum=true"))["node"]["nodes"]
+        values = {node["key"]: node["value"] for node in nodes}
+        assert [key for key in keys if values.get(key) != key.rpartition("-")[2]] == []
+
+
+def test_units_and_containers_keep_their_processes(hosts: DebianHosts, upgraded: list[Seen]):
+    hosts[0].write("/root/later.service", UNITS["everywhere.service"])
+    hosts[0].ok("fleetctl", "start", "--no-block", "/root/later.service")
+    for host, before in zip(hosts, upgraded):
+        wait_until("the new fleet has done its work", lambda host=host: host.is_active("later.service"))
+        assert len(before.work) == 4 and look(host).work == before.work
+        assert host.ok("docker", "exec", "plain", "busybox", "cat", "/data/note") == "kept\n"
+    hosts[0].ok("fleetctl", "destroy", "later.service")
+
+
+@pytest.mark.usefixtures("upgraded")
+def test_the_manual_is_installed(hosts: DebianHosts):
+    pages = [Path(name) for name in run("git", "ls-tree", "--name-only", "HEAD", "docs/", cwd=ROOT).split() if re.fullmatch(r"docs/[a-z-]+\.md", name)]
+    files = [path for path in hosts[0].path("/usr/share/doc/faering").rglob("*") if path.is_file()]
+    installed = {(path.name.removesuffix(".gz"), gzip.decompress(path.read_bytes()) if path.suffix == ".gz" else path.read_bytes()) for path in files}
+    assert pages and [page.name for page in pages if (page.name, run("git", "show", f"HEAD:{page}", cwd=ROOT).encode()) not in installed] == []
+    assert hosts[0].path("/usr/share/man/man1/faering.1.gz").exists()
+
+
+@pytest.mark.usefixtures("upgraded")
+def test_remove_keeps_the_data_purge_only_the_volumes_and_the_host_can_join_again(hosts: DebianHosts):
+    first, _, host = hosts
+    files = [path for path in host.ok("dpkg", "--listfiles", *NAMES).splitlines() if path.startswith("/") and not host.path(path).is_dir()]
+
+    def left() -> list[str]:
+        return [path for path in files if host.path(path).is_symlink() or host.path(path).exists()]
+
+    host.apt("remove faering")
+    assert daemons_running(host) == [] and [path for path in left() if not path.startswith("/etc/")] == []
+    wait_until("units, containers and shims have ended", lambda: not re.search("faering|100000", host.ok("busybox", "ps", "-o", "args")))
+    assert any(host.path("/var/lib/faering/store").iterdir()) and host.path("/etc/faering/cluster/machine.pem").exists()
+
+    assert f"faering cluster remove {host.name}" in host.apt(f"purge {' '.join(NAMES)}")
+    assert left() == [] and not host.path("/etc/faering").exists()
+    assert host.sh("find /var/lib/faering -path /var/lib/faering/containers/volumes -prune -o ! -type d -print") == ""
+    assert host.sh("find /var/lib/faering/containers/volumes -name note -exec cat {} +") == "kept\n"
+    assert host.sh("find /etc/systemd -xtype l -lname '*faering*'") == ""
+
+    first.ok("faering", "cluster", "remove", host.name)
+    install(host, "/new")
+    join(host, first)
+    host.sh("rm -r /tmp/image")
+    import_image(host)
+    assert host.ok("docker", "run", "--rm", "-v", "data:/data", "bb", "busybox", "cat", "/data/note") == "kept\n"
+    wait_until("it runs the cluster's units again", lambda: host.is_active("everywhere.service"))
