@@ -1,0 +1,123 @@
+"""The packages on Debian's own kernel, with cgroup v2, AppArmor and ufw: what the kernel of the testing machine may not be able to show."""
+import platform
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+
+import pytest
+from debs import packages_of
+from host_images import busybox_archive
+from hostimage.common import run
+from hostimage.lab import GATEWAY
+from stock_guest import StockGuest, stock_guest
+
+pytestmark = pytest.mark.skipif(platform.machine() != "x86_64", reason="the guest is for x86-64")
+
+PORT = 8000  # at the gateway
+# Tells each client the address that it came from.
+MIRROR = f"""
+import socket
+server = socket.create_server(("{GATEWAY}", {PORT}))
+print("ready", flush=True)
+while True:
+    client, (address, _) = server.accept()
+    client.sendall(address.encode())
+    client.close()
+"""
+SERVER = "bb sh -c 'mkdir /www; echo page >/www/index.html; httpd -h /www; echo ready; exec sleep 100000'"
+
+
+@pytest.fixture(name="guest", scope="module")
+def one_machine_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StockGuest]:
+    """ufw is on before Faering comes, and lets only ssh in."""
+    with stock_guest(tmp_path_factory.mktemp("guest"), packages_of("HEAD")) as guest:
+        guest.sh("ufw allow 22/tcp; ufw --force enable")
+        guest.sh("DEBIAN_FRONTEND=noninteractive apt-get --yes install /root/*.deb")
+        guest.sh("faering cluster init")
+        guest.sh("docker import - bb", busybox_archive())
+        yield guest
+
+
+def fetch(guest: StockGuest, port: int) -> str:
+    """From outside the guest."""
+    return run(*guest.lab.inside("curl", "-sS", "--noproxy", "*", "--max-time", str(guest.lab.seconds), f"http://{guest.address}:{port}/"))
+
+
+def test_the_machine_is_as_debian_makes_it_and_the_cluster_runs(guest: StockGuest):
+    assert guest.sh("dpkg-query -W -f '${db:Status-Status}' linux-image-$(uname -r)") == "installed"
+    assert guest.sh("stat -f -c %T /sys/fs/cgroup; cat /sys/module/apparmor/parameters/enabled").split() == ["cgroup2fs", "Y"]
+    assert re.search(r"Status: active.*deny \(incoming\).*deny \(routed\)", guest.sh("ufw status verbose"), re.S)
+    guest.sh("faering cluster status")
+    assert guest.sh("etcdctl set /key value >/dev/null; etcdctl get /key") == "value"
+    assert guest.sh("systemctl list-units --failed --plain --no-legend") == ""
+
+
+def test_a_unit_runs_a_container_and_stops_it(guest: StockGuest):
+    unit = "[Service]\nExecStart=/usr/bin/docker run --rm --init --name boxed bb sh -c 'echo hello; exec sleep 100000'\nExecStop=/usr/bin/docker stop boxed\n"
+    guest.sh("cat >boxed.service; fleetctl start --no-block boxed.service", unit.encode())
+    guest.wait_for("fleetctl journal boxed | grep -q ': hello$'")
+    guest.wait_for("fleetctl list-units --no-legend --fields=sub | grep -qx running")
+    guest.sh("fleetctl destroy boxed")
+    guest.wait_for("names=$(docker ps -aq --filter name=boxed); test -z $names")
+
+
+def test_a_container_above_its_memory_is_killed(guest: StockGuest):
+    fill = "bb busybox dd if=/dev/zero of=/dev/null count=1 bs="
+    guest.sh(f"docker run --rm --memory 32m {fill}8M")
+    assert guest.ssh(f"docker run --name greedy --memory 32m {fill}64M").returncode == 137
+    assert guest.sh("docker inspect -f '{{.State.OOMKilled}}' greedy") == "true"
+
+
+def test_a_container_gets_no_more_processes_than_its_limit(guest: StockGuest):
+    done = guest.ssh("docker run --rm --pids-limit 5 bb sh -c 'for n in 1 2 3 4 5 6; do sleep 100000 & echo $n; done'")
+    assert done.stdout.split() == ["1", "2", "3", "4"] and "can't fork" in done.stderr
+
+
+def test_a_busy_container_is_throttled_and_its_limits_are_changed(guest: StockGuest):
+    files = "docker exec busy sh -c 'cd /sys/fs/cgroup; cat cpu.max memory.max pids.max'"
+    guest.sh("docker run -d --name busy --cpus 0.2 --memory 32m --pids-limit 50 bb sh -c 'while :; do :; done'")
+    try:
+        assert guest.sh(files).splitlines() == ["20000 100000", str(32 << 20), "50"]
+        guest.wait_for("docker exec busy cat /sys/fs/cgroup/cpu.stat | grep -q '^nr_throttled [1-9]'")
+        guest.sh("docker update --cpus 0.3 --memory 48m --pids-limit 60 busy")
+        assert guest.sh(files).splitlines() == ["30000 100000", str(48 << 20), "60"]
+        assert guest.sh("docker stats --no-stream --format '{{.MemUsage}}' busy").endswith(" / 48MiB")
+        assert "Read-only file system" in guest.ssh("docker exec busy sh -c 'echo max >/sys/fs/cgroup/memory.max'").stderr
+        guest.sh("docker pause busy; grep -qx 'frozen 1' /sys/fs/cgroup$(cut -d: -f3 /proc/$(docker inspect -f '{{.State.Pid}}' busy)/cgroup)/cgroup.events")
+    finally:
+        guest.sh("docker rm -f busy")
+
+
+def test_the_apparmor_profile_is_loaded_and_enforced(guest: StockGuest):
+    """The capability allows a mount, so that only the profile can refuse it."""
+    mount = "--cap-add SYS_ADMIN bb sh -c 'mkdir /scratch; busybox mount -t tmpfs tmpfs /scratch'"
+    assert guest.sh("docker run --rm bb cat /proc/self/attr/current") == "faering-default (enforce)"
+    assert "faering-default (enforce)" in guest.sh("cat /sys/kernel/security/apparmor/profiles").splitlines()
+    assert "Permission denied" in guest.ssh(f"docker run --rm {mount}").stderr
+    guest.sh(f"docker run --rm --security-opt apparmor=unconfined {mount}")
+
+
+def test_exec_is_confined_and_signals_pass_the_profile(guest: StockGuest):
+    guest.sh("""docker run -d --name polite bb sh -c 'trap "exit 9" TERM; echo ready; sleep 100000 & wait'""")
+    guest.wait_for("docker logs polite | grep -qx ready")
+    assert guest.sh("docker exec polite cat /proc/self/attr/current") == "faering-default (enforce)"
+    assert guest.sh("docker kill -s TERM polite >/dev/null; docker wait polite") == "9"
+
+
+@pytest.mark.parametrize(("network", "port"), [("bridge", 8081), ("own", 8082)])
+def test_published_ports_and_outgoing_traffic_pass_ufw(guest: StockGuest, network: str, port: int):
+    if network != "bridge":
+        guest.sh(f"docker network create {network}")
+    guest.sh(f"docker run -d --name web{port} --network {network} -p {port}:80 {SERVER}")
+    guest.wait_for(f"docker logs web{port} | grep -qx ready")
+    with subprocess.Popen(["nsenter", "-t", str(guest.lab.keeper), "-n", sys.executable, "-c", MIRROR], stdout=subprocess.PIPE, text=True) as mirror:
+        try:
+            assert mirror.stdout.readline() == "ready\n"
+            for change in ("true", "ufw reload"):
+                guest.sh(change)
+                assert fetch(guest, port) == "page\n"
+                assert guest.sh(f"docker exec web{port} busybox nc {GATEWAY} {PORT}") == guest.address
+        finally:
+            mirror.kill()
+    assert guest.sh(f"busybox wget -qO- http://127.0.0.1:{port}/") == "page"
