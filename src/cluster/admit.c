@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/fleet-keys.h"
 #include "base/random.h"
 #include "net/worker.h"
 
@@ -87,9 +88,9 @@ int worker_remove(StoreLink *store, const char *name, Error *error) {
         return key ? store_link_ask(store, &(StoreRequest){.verb = STORE_DELETE, .key = key}, NULL, error) : -ENOMEM;
 }
 
-/* Two machines with one ID would overwrite each other's state, and a worker could write that of others. */
-static int check_machine(StoreLink *store, const JoinRequest *request, Error *error) {
-        _cleanup_free_ char *key = str_printf("/_coreos.com/fleet/machines/%s/object", request->machine);
+static int check_machine_below(StoreLink *store, const char *prefix, const JoinRequest *request, Error *error) {
+        _cleanup_free_ char *key =
+                str_printf("%s%smachines/%s/object", prefix, str_ends_with(prefix, "/") ? "" : "/", request->machine);
         _cleanup_store_node_ StoreNode *record = NULL;
         json_auto_t *machine = NULL;
         int r = key ? store_link_get(store, key, &record, error) : -ENOMEM;
@@ -104,6 +105,24 @@ static int check_machine(StoreLink *store, const JoinRequest *request, Error *er
                         "and run systemd-machine-id-setup; if it is the same one, try again in a minute",
                         json_text(machine, "PublicIP"));
         return 0;
+}
+
+/* Two machines with one ID would overwrite each other's state, and a worker could write that of others: the guard lets it
+ * write below every prefix of fleet's. */
+static int check_machine(StoreLink *store, const JoinRequest *request, Error *error) {
+        _cleanup_store_node_ StoreNode *prefixes = NULL;
+        int r = store_link_get(store, FLEET_PREFIXES_KEY, &prefixes, error);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; prefixes && i < prefixes->node_count; i++) {
+                const char *prefix = prefixes->nodes[i].value;
+
+                r = prefix ? check_machine_below(store, prefix, request, error) : 0;
+                if (r < 0)
+                        return r;
+        }
+        return check_machine_below(store, FLEET_PREFIX_DEFAULT, request, error);
 }
 
 /* At the same address, the record is left from an earlier join of this machine. At another one, this machine may be a

@@ -2,9 +2,8 @@
 
 #include <stdlib.h>
 
+#include "base/fleet-keys.h"
 #include "fleet/registry/registry.h"
-
-#define GUARDED_FOLDER "/_faering/guarded/"
 
 static void on_replied(void *userdata, const StoreReply *reply) {
         (void)userdata;
@@ -19,7 +18,8 @@ void guarded_prefix_tell(StoreClient *client, const char *prefix) {
         for (char *at = name; *at; at++) /* one key for each prefix */
                 if (*at == '/')
                         *at = '.';
-        key = str_printf(GUARDED_FOLDER "%s", name);
+        /* Others list the folder, which would not show a name that begins with "_". "." is no name at all. */
+        key = str_printf(FLEET_PREFIXES_KEY "/%s%s", *name == '_' || str_equals(name, ".") ? "fleet." : "", name);
         if (key)
                 (void)storeclient_send(
                         client,

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/fleet-keys.h"
 #include "base/json-write.h"
 #include "cli/store/new-member.h"
 #include "cli/store/store.h"
@@ -52,6 +53,30 @@ static int take_key(StoreGroup *group, const char *url, const char *key, Tree *t
         return r < 0 ? r : etcd_answer_load((Slice){answer.body, answer.length}, tree, error);
 }
 
+/* A fleet with another etcd_key_prefix has announced it. A server that hides the announcements from us has none for us. */
+static int take_fleet_prefixes(StoreGroup *group, const char *url, Tree *tree, Error *error) {
+        _cleanup_store_answer_ StoreAnswer answer = {0};
+        json_auto_t *json = NULL;
+        const json_t *node;
+        size_t i;
+        int r = ask(group, url, "/v2/keys" FLEET_PREFIXES_KEY "?quorum=true", &answer, error);
+
+        if (r < 0 || answer.status != HTTP_OK)
+                return r;
+        json = json_loadb(answer.body, answer.length, 0, NULL);
+        json_array_foreach (json_object_get(json_object_get(json, "node"), "nodes"), i, node) {
+                const char *prefix = json_string_value(json_object_get(node, "value")) ?: "";
+                _cleanup_free_ char *key = str_printf("/%s", prefix + strspn(prefix, "/"));
+
+                if (!key)
+                        return -ENOMEM;
+                r = strstr(key, "/_") ? take_key(group, url, key, tree, false, error) : 0; /* others came with "/" */
+                if (r < 0)
+                        return r;
+        }
+        return etcd_answer_load((Slice){answer.body, answer.length}, tree, error); /* for the new store's guard */
+}
+
 /* What the API keeps for itself. */
 static void tell_left_out(StoreGroup *group, const char *url) {
         _cleanup_store_answer_ StoreAnswer users = {0};
@@ -59,7 +84,8 @@ static void tell_left_out(StoreGroup *group, const char *url) {
         json_t *json;
 
         printf("Not copied, because the API does not show it:\n  hidden keys (with a part that starts with \"_\"), "
-               "except /_coreos.com and those given after the URL\n  the event history: watches with waitIndex start "
+               "except /_coreos.com, fleet's and those given after the URL\n  the event history: watches with "
+               "waitIndex start "
                "now\n");
         if (ask(group, url, "/v2/auth/users", &users, &error) < 0)
                 return;
@@ -78,6 +104,8 @@ static int read_server(StoreGroup *group, const StoreArguments *arguments, Tree 
                 r = take_key(group, url, "/", tree, true, error);
         if (r >= 0)
                 r = take_key(group, url, "/_coreos.com", tree, false, error);
+        if (r >= 0)
+                r = take_fleet_prefixes(group, url, tree, error);
         for (size_t i = 1; r >= 0 && i < arguments->words.length; i++)
                 r = take_key(group, url, arguments->words.items[i], tree, false, error);
         return r < 0 ? r : etcd_answer_end(tree);

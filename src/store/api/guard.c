@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-static const char *const own_keys[] = {TREE_KEYS "/_faering", TREE_KEYS "/_coreos.com/fleet"};
+static const char *const own_keys[] = {TREE_KEYS "/_faering", TREE_KEYS FLEET_PREFIX_DEFAULT};
 static const char *const mode_names[] = {
         [GUARD_OPEN] = "open", [GUARD_MACHINES] = "machines", [GUARD_CLOSED] = "closed", [GUARD_TLS] = "tls"};
 
@@ -87,7 +87,7 @@ void guard_refresh(Guard *guard, const Tree *tree) {
         if (guard->was_read && guard->index == tree->index)
                 return;
         guard->mode = read_mode(tree, guard->fallback);
-        if (tree_find(tree, slice_from(TREE_KEYS GUARD_PREFIXES_KEY), &folder, NULL) != 0)
+        if (tree_find(tree, slice_from(TREE_KEYS FLEET_PREFIXES_KEY), &folder, NULL) != 0)
                 folder = NULL;
         guard->index = tree->index;
         guard->was_read = true;

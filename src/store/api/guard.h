@@ -3,14 +3,12 @@
  * The keys through which programs are run as root on every machine: fleet's, and what Faering's daemons tell each other. Not everybody who
  * reaches the store may use them. How strict a cluster is stands in its tree, so that all members judge alike. Pure.
  */
+#include "base/fleet-keys.h"
 #include "net/worker.h"
 #include "store/tree/tree.h"
 
 /* Where the cluster's mode stands: "machines", "closed" or "tls". A cluster that 0.1.0 founded has no such key. */
 #define GUARD_MODE_PATH TREE_SYSTEM "/guard"
-
-/* A key below it for each further prefix that fleet was given (etcd_key_prefix); its value is the prefix. */
-#define GUARD_PREFIXES_KEY "/_faering/guarded"
 
 #define GUARD_PREFIXES_MAX ((size_t)32)
 

@@ -188,8 +188,8 @@ static void test_another_prefix_of_fleet_is_guarded_too(void **state) {
 
         write_mode(fixture, "closed");
         exchange(fixture, "PUT /v2/keys/mine/fleet/job/x?value=secret" END, 201, "secret");
-        exchange(fixture, "PUT /v2/keys" GUARD_PREFIXES_KEY "/a?value=%2Fmine%2Ffleet%2F" END, 201, "mine");
-        exchange(fixture, "PUT /v2/keys" GUARD_PREFIXES_KEY "/b?value=%2F" END, 201,
+        exchange(fixture, "PUT /v2/keys" FLEET_PREFIXES_KEY "/a?value=%2Fmine%2Ffleet%2F" END, 201, "mine");
+        exchange(fixture, "PUT /v2/keys" FLEET_PREFIXES_KEY "/b?value=%2F" END, 201,
                  "guarded"); /* all keys: passed over */
         origin = GUARD_STRANGER;
         refused(fixture, "GET /v2/keys/mine/fleet/job/x" END);
