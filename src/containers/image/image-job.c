@@ -10,7 +10,6 @@
 
 #include "base/list.h"
 #include "containers/image/layer.h"
-#include "containers/image/libcurl.h"
 #include "containers/image/parallel.h"
 #include "os/file.h"
 
@@ -251,8 +250,6 @@ static void job_free(ImageJob *job) {
 static void on_closed(uv_handle_t *handle) {
         job_free(handle->data);
         (void)malloc_trim(0); /* its buffers leave holes in the heap, which free() does not give back */
-        if (atomic_load(&jobs_running) == 0)
-                libcurl_release_pages();
 }
 
 static int note_transfer(ImageJob *job, const char *id, const char *name, const char *digest) {

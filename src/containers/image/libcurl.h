@@ -21,7 +21,3 @@ extern struct LibCurl {
 
 /* For any thread whose root directory is the machine's. */
 int libcurl_load(Error *error);
-
-/* After transfers. One over TLS touches 8 MB of code and tables in libraries, some of which cannot be unloaded. This
- * unmaps the read-only pages of all libraries; those that are still needed come back from the page cache. */
-void libcurl_release_pages(void);
