@@ -2,13 +2,14 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <http_parser.h>
 #include <strings.h>
 
 #include "base/array.h"
+#include "net/http-library.h"
 
 struct HttpParser {
-        http_parser parser;
+        HttpLibrary *library;
+        HttpParseKind kind;
         HttpHead head;
         size_t head_limit;
         bool in_value;      /* the last bytes of the head were a value's */
@@ -19,10 +20,6 @@ struct HttpParser {
         int failure; /* of a callback */
         const char *fault; /* with failure -EBADMSG; NULL: the library says it */
 };
-
-static HttpParser *from_library(http_parser *library) {
-        return library->data;
-}
 
 static int parser_fail(HttpParser *parser, int r) {
         parser->failure = r;
@@ -41,18 +38,16 @@ static int parser_head_append(HttpParser *parser, const char *at, size_t length,
         return 0;
 }
 
-static int on_message_begin(http_parser *library) {
-        from_library(library)->in_message = true;
-        return 0;
+void http_parser_on_begin(HttpParser *parser) {
+        parser->in_message = true;
 }
 
-static int on_url(http_parser *library, const char *at, size_t length) {
-        HttpParser *parser = from_library(library);
+int http_parser_on_target(HttpParser *parser, Slice piece) {
         uint32_t unused;
 
-        if (parser_head_append(parser, at, length, &unused) < 0)
+        if (parser_head_append(parser, piece.data, piece.length, &unused) < 0)
                 return -1;
-        parser->head.target_length += (uint32_t)length;
+        parser->head.target_length += (uint32_t)piece.length;
         return 0;
 }
 
@@ -67,8 +62,7 @@ static int parser_add_field(HttpParser *parser) {
         return 0;
 }
 
-static int on_header_field(http_parser *library, const char *at, size_t length) {
-        HttpParser *parser = from_library(library);
+int http_parser_on_name(HttpParser *parser, Slice piece) {
         HttpField *field;
         uint32_t position;
 
@@ -79,17 +73,16 @@ static int on_header_field(http_parser *library, const char *at, size_t length) 
                         return -1;
                 parser->in_value = false;
         }
-        if (parser_head_append(parser, at, length, &position) < 0)
+        if (parser_head_append(parser, piece.data, piece.length, &position) < 0)
                 return -1;
         field = &parser->head.fields[parser->head.length - 1];
         if (field->name_length == 0)
                 field->name_at = position;
-        field->name_length += (uint32_t)length;
+        field->name_length += (uint32_t)piece.length;
         return 0;
 }
 
-static int on_header_value(http_parser *library, const char *at, size_t length) {
-        HttpParser *parser = from_library(library);
+int http_parser_on_value(HttpParser *parser, Slice piece) {
         HttpField *field;
         uint32_t position;
 
@@ -97,12 +90,12 @@ static int on_header_value(http_parser *library, const char *at, size_t length) 
                 return 0;
         if (parser->head.length == 0)
                 return parser_fail(parser, -EBADMSG);
-        if (parser_head_append(parser, at, length, &position) < 0)
+        if (parser_head_append(parser, piece.data, piece.length, &position) < 0)
                 return -1;
         field = &parser->head.fields[parser->head.length - 1];
         if (field->value_length == 0)
                 field->value_at = position;
-        field->value_length += (uint32_t)length;
+        field->value_length += (uint32_t)piece.length;
         parser->in_value = true;
         return 0;
 }
@@ -114,9 +107,10 @@ static bool is_field(const HttpHead *head, const HttpField *field, const char *n
 /* What the library lets pass and a proxy may read otherwise, which is how requests are smuggled: RFC 9112, 3.2, 5.1 and 6.1. */
 static const char *find_request_fault(const HttpParser *parser) {
         const HttpHead *head = &parser->head;
+        const HttpFacts facts = http_library_facts(parser->library);
         size_t hosts = 0;
 
-        if (parser->parser.http_major != 1)
+        if (facts.major != 1)
                 return "only HTTP/1 is served here";
         for (size_t i = 0; i < head->length; i++) {
                 const HttpField *field = &head->fields[i];
@@ -126,59 +120,40 @@ static const char *find_request_fault(const HttpParser *parser) {
                         return "a field's name ends with a blank";
                 if (is_field(head, field, "Host") && ++hosts > 1)
                         return "there is more than one Host field";
-                if (parser->parser.http_minor == 0 && is_field(head, field, "Transfer-Encoding"))
+                if (facts.minor == 0 && is_field(head, field, "Transfer-Encoding"))
                         return "HTTP/1.0 has no Transfer-Encoding";
         }
         return NULL;
 }
 
-static int on_headers_complete(http_parser *library) {
-        HttpParser *parser = from_library(library);
-
-        parser->fault = library->type == HTTP_REQUEST ? find_request_fault(parser) : NULL;
+int http_parser_on_head(HttpParser *parser) {
+        parser->fault = parser->kind == HTTP_PARSE_REQUEST ? find_request_fault(parser) : NULL;
         if (parser->fault)
                 return parser_fail(parser, -EBADMSG);
         parser->head_complete = true;
         parser->event = HTTP_PARSE_HEAD;
-        http_parser_pause(library, 1);
         return 0;
 }
 
-static int on_body(http_parser *library, const char *at, size_t length) {
-        HttpParser *parser = from_library(library);
-
-        parser->piece = (Slice){at, length};
+void http_parser_on_body(HttpParser *parser, Slice piece) {
+        parser->piece = piece;
         parser->event = HTTP_PARSE_BODY;
-        http_parser_pause(library, 1);
-        return 0;
 }
 
-static int on_message_complete(http_parser *library) {
-        HttpParser *parser = from_library(library);
-
+void http_parser_on_message(HttpParser *parser) {
         parser->event = HTTP_PARSE_MESSAGE;
         parser->in_message = false;
-        http_parser_pause(library, 1);
-        return 0;
 }
-
-static const http_parser_settings settings = {
-        .on_message_begin = on_message_begin,
-        .on_url = on_url,
-        .on_header_field = on_header_field,
-        .on_header_value = on_header_value,
-        .on_headers_complete = on_headers_complete,
-        .on_body = on_body,
-        .on_message_complete = on_message_complete,
-};
 
 HttpParser *http_parser_new(HttpParseKind kind, size_t head_limit) {
         HttpParser *parser = calloc(1, sizeof(*parser));
 
         if (!parser)
                 return NULL;
-        http_parser_init(&parser->parser, kind == HTTP_PARSE_REQUEST ? HTTP_REQUEST : HTTP_RESPONSE);
-        parser->parser.data = parser;
+        parser->library = http_library_new(kind, parser);
+        if (!parser->library)
+                return http_parser_free(parser);
+        parser->kind = kind;
         parser->head_limit = head_limit;
         return parser;
 }
@@ -187,33 +162,28 @@ HttpParser *http_parser_free(HttpParser *parser) {
         if (!parser)
                 return NULL;
         http_head_deinit(&parser->head);
+        free(parser->library);
         free(parser);
         return NULL;
 }
 
 void http_parser_reset(HttpParser *parser) {
-        enum http_parser_type type = parser->parser.type;
-
         http_head_clear(&parser->head);
         parser->in_value = parser->head_complete = parser->in_message = false;
         parser->failure = 0;
-        http_parser_init(&parser->parser, type);
+        http_library_reset(parser->library);
 }
 
 int http_parser_feed(HttpParser *parser, const char *bytes, size_t length, size_t *ret_used, HttpParseEvent *ret_event) {
-        enum http_errno problem;
-        size_t used;
+        size_t used = 0;
+        int r;
 
         parser->event = HTTP_PARSE_MORE;
-        http_parser_pause(&parser->parser, 0);
-        used = length ? http_parser_execute(&parser->parser, &settings, bytes, length) : 0;
-        problem = HTTP_PARSER_ERRNO(&parser->parser);
+        r = length ? http_library_feed(parser->library, (Slice){bytes, length}, &used) : 0;
         if (parser->failure)
                 return parser->failure;
-        if (problem == HPE_HEADER_OVERFLOW)
-                return -EMSGSIZE;
-        if (problem != HPE_OK && problem != HPE_PAUSED)
-                return -EBADMSG;
+        if (r < 0)
+                return r;
         assert(parser->event != HTTP_PARSE_MORE || used == length);
         *ret_used = used;
         *ret_event = parser->event;
@@ -222,8 +192,7 @@ int http_parser_feed(HttpParser *parser, const char *bytes, size_t length, size_
 
 int http_parser_feed_end(HttpParser *parser, HttpParseEvent *ret_event) {
         parser->event = HTTP_PARSE_MORE;
-        http_parser_pause(&parser->parser, 0);
-        (void)http_parser_execute(&parser->parser, &settings, NULL, 0);
+        http_library_feed_end(parser->library);
         if (parser->event != HTTP_PARSE_MESSAGE && parser->in_message)
                 return -EBADMSG;
         *ret_event = parser->event;
@@ -231,7 +200,7 @@ int http_parser_feed_end(HttpParser *parser, HttpParseEvent *ret_event) {
 }
 
 const char *http_parser_problem(const HttpParser *parser) {
-        return parser->fault ?: http_errno_description(HTTP_PARSER_ERRNO(&parser->parser));
+        return parser->fault ?: http_library_problem(parser->library);
 }
 
 Slice http_parser_piece(const HttpParser *parser) {
@@ -243,28 +212,22 @@ const HttpHead *http_parser_head(const HttpParser *parser) {
 }
 
 HttpMethod http_parser_method(const HttpParser *parser) {
-        switch (parser->parser.method) {
-        case HTTP_GET:
-                return HTTP_METHOD_GET;
-        case HTTP_HEAD:
-                return HTTP_METHOD_HEAD;
-        case HTTP_PUT:
-                return HTTP_METHOD_PUT;
-        case HTTP_POST:
-                return HTTP_METHOD_POST;
-        case HTTP_DELETE:
-                return HTTP_METHOD_DELETE;
-        case HTTP_PATCH:
-                return HTTP_METHOD_PATCH;
-        case HTTP_OPTIONS:
-                return HTTP_METHOD_OPTIONS;
-        default:
-                return HTTP_METHOD_OTHER;
-        }
+        static const struct {
+                const char *text;
+                HttpMethod method;
+        } known[] = {{"GET", HTTP_METHOD_GET},       {"PUT", HTTP_METHOD_PUT},   {"POST", HTTP_METHOD_POST},
+                     {"DELETE", HTTP_METHOD_DELETE}, {"HEAD", HTTP_METHOD_HEAD}, {"PATCH", HTTP_METHOD_PATCH},
+                     {"OPTIONS", HTTP_METHOD_OPTIONS}};
+        const char *text = http_parser_method_text(parser);
+
+        for (size_t i = 0; i < ARRAY_SIZE(known); i++)
+                if (str_equals(text, known[i].text))
+                        return known[i].method;
+        return HTTP_METHOD_OTHER;
 }
 
 const char *http_parser_method_text(const HttpParser *parser) {
-        return http_method_str(parser->parser.method);
+        return http_library_facts(parser->library).method;
 }
 
 Slice http_parser_target(const HttpParser *parser) {
@@ -272,32 +235,35 @@ Slice http_parser_target(const HttpParser *parser) {
 }
 
 unsigned http_parser_status(const HttpParser *parser) {
-        return parser->parser.status_code;
+        return http_library_facts(parser->library).status;
 }
 
 bool http_parser_is_http10(const HttpParser *parser) {
-        return parser->parser.http_major < 1 || (parser->parser.http_major == 1 && parser->parser.http_minor == 0);
+        const HttpFacts facts = http_library_facts(parser->library);
+
+        return facts.major < 1 || (facts.major == 1 && facts.minor == 0);
 }
 
 bool http_parser_keeps_alive(const HttpParser *parser) {
-        return http_should_keep_alive(&parser->parser);
+        return http_library_facts(parser->library).keeps_alive;
 }
 
 bool http_parser_wants_upgrade(const HttpParser *parser) {
-        return parser->parser.upgrade;
+        return http_library_facts(parser->library).upgrade;
 }
 
 bool http_parser_has_body(const HttpParser *parser) {
-        return parser->parser.flags & F_CHUNKED ||
-               (parser->parser.content_length > 0 && parser->parser.content_length != UINT64_MAX);
+        const HttpFacts facts = http_library_facts(parser->library);
+
+        return facts.chunked || (facts.content_length > 0 && facts.content_length != UINT64_MAX);
 }
 
 uint64_t http_parser_content_length(const HttpParser *parser) {
-        return parser->parser.content_length;
+        return http_library_facts(parser->library).content_length;
 }
 
 void http_parser_skip_body(HttpParser *parser) {
-        parser->parser.flags |= F_SKIPBODY;
+        http_library_skip_body(parser->library);
 }
 
 void http_parser_trim(HttpParser *parser) {

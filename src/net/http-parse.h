@@ -1,6 +1,6 @@
 #pragma once
 /*
- * The HTTP/1 parser, behind this one file pair so that another parser library can take its place. It is fed bytes and
+ * The HTTP/1 parser, on whichever library the build has found (http-library.h). It is fed bytes and
  * fills an HttpHead; it stops after the head (so that a decision can be made before the body) and after each message.
  */
 #include "net/http.h"
@@ -29,6 +29,8 @@ void http_parser_reset(HttpParser *parser);
 
 /*
  * Parses from the front of `bytes` until something is found; *ret_used says how far it came. Call again with the rest.
+ * The last byte of a head, and of a body with a Content-Length, is not used until the next call, so that a caller who
+ * feeds while it has bytes also hears of the message's end. After HTTP_PARSE_MESSAGE, http_parser_reset() must come first.
  * Errors: -EBADMSG malformed (http_parser_problem() says how), -EMSGSIZE the head is over its limit, -ENOMEM.
  */
 int http_parser_feed(HttpParser *parser, const char *bytes, size_t length, size_t *ret_used, HttpParseEvent *ret_event);

@@ -1,5 +1,11 @@
 libuv = dependency('libuv')
-libhttp_parser = compiler.find_library('http_parser')
+# llhttp where it is installed (Debian 13), else http-parser (Debian 12): see http-library.h.
+http_library = dependency('libllhttp', version: '>=9.2', required: false)
+http_library_source = 'http-library-llhttp.c'
+if not http_library.found()
+  http_library = compiler.find_library('http_parser')
+  http_library_source = 'http-library-http-parser.c'
+endif
 jansson = dependency('jansson')
 openssl = dependency('openssl', version: '>=3.0')
 
@@ -9,6 +15,7 @@ net_sources = files(
   'http-connection.c',
   'http-file.c',
   'http-keep.c',
+  http_library_source,
   'http-parse.c',
   'http-request.c',
   'http-server.c',
@@ -25,8 +32,8 @@ net_sources = files(
   'url.c',
 )
 libnet = static_library('net', net_sources, include_directories: source_root,
-                        dependencies: [base_dep, libuv, libhttp_parser, jansson, openssl])
-net_dep = declare_dependency(link_with: libnet, dependencies: [base_dep, libuv, libhttp_parser, jansson, openssl])
+                        dependencies: [base_dep, libuv, http_library, jansson, openssl])
+net_dep = declare_dependency(link_with: libnet, dependencies: [base_dep, libuv, http_library, jansson, openssl])
 
-unit_tests += [{'folder': 'net', 'dependencies': [net_dep], 'names': ['http-client', 'http-server', 'http-tls', 'tls', 'url']}]
+unit_tests += [{'folder': 'net', 'dependencies': [net_dep], 'names': ['http-client', 'http-parse', 'http-server', 'http-tls', 'tls', 'url']}]
 fuzzers += [{'name': 'http', 'dependencies': [net_dep]}, {'name': 'tls', 'dependencies': [net_dep]}]
