@@ -15,12 +15,12 @@ def listed(*kinds: str) -> list[str]:
     return [name for kind, *names in read_rows(IMAGE / "packages") if kind in kinds for name in names]
 
 
-def find_sources() -> str:
-    """This machine's sources of Debian itself, with the image's release in place of its own."""
+def find_sources(suite: str = SUITE) -> str:
+    """This machine's sources of Debian itself, with the release `suite` in place of its own."""
     lines = set()
     for line in run("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Origin: Debian", "Component: main").splitlines():
         if found := re.fullmatch(r"(\S+) [a-z]+(|-updates|-security)", line):
-            lines.add(f"deb [signed-by={KEYRING}] {found[1]} {SUITE}{found[2]} main\n")
+            lines.add(f"deb [signed-by={KEYRING}] {found[1]} {suite}{found[2]} main\n")
     if not lines:
         raise Failure("apt knows no source of Debian's packages on this machine: run apt-get update, or give --packages")
     return "".join(sorted(lines))

@@ -1,0 +1,8 @@
+"""Tests that take too long for every run. As root: FAERING_BUILD=$PWD/build python3 -m pytest tests/full
+
+They import the modules of tests/integration and tools/hostimage."""
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tools")]
