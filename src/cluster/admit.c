@@ -70,10 +70,12 @@ int workers_list(StoreLink *store, StoreNode **ret, Error *error) {
         StoreNode *workers = NULL;
         int r = store_link_get(store, WORKERS_KEY, &workers, error);
 
+        if (r == -EREMOTEIO)
+                (void)error_prefix(error, r, "the store does not list the workers");
         if (r < 0)
-                return r == -EREMOTEIO ? error_prefix(error, r, "the store does not list the workers") : r;
+                return r;
         *ret = workers ?: calloc(1, sizeof(**ret));
-        return *ret ? 0 : error_set_errno(error, -ENOMEM, "cannot list the workers");
+        return *ret ? 0 : -ENOMEM;
 }
 
 const char *worker_address(const StoreNode *worker) {

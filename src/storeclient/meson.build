@@ -12,6 +12,6 @@ libstoreclient = static_library('storeclient', storeclient_sources, include_dire
                                 dependencies: [net_dep])
 storeclient_dep = declare_dependency(link_with: libstoreclient, dependencies: [net_dep])
 
-unit_tests += [{'folder': 'storeclient', 'dependencies': [storeclient_dep], 'names': ['event-split', 'http-stream', 'node-walk']}]
+unit_tests += [{'folder': 'storeclient', 'dependencies': [storeclient_dep], 'names': ['event-split', 'http-stream', 'node-walk', 'wait']}]
 fuzzers += [{'name': 'event-split', 'dependencies': [storeclient_dep]},
             {'name': 'store-reply', 'dependencies': [storeclient_dep]}]

@@ -60,12 +60,15 @@ def join_server(folder: Path, store: Store) -> Iterator[Callable[[str, str], tup
             assert server.stderr and any("can join at" in line for line in server.stderr)
             yield join
         finally:
-            server.kill()
+            server.terminate()
+        assert server.wait() == 0, server.stderr.read()
 
 
 @pytest.mark.parametrize("prefix", PREFIXES)
 def test_a_copy_of_a_machine_is_not_admitted(tmp_path: Path, prefix: str) -> None:
-    with store_with_fleet(tmp_path, prefix) as (store, machine, _), join_server(tmp_path, store) as join:
+    with contextlib.ExitStack() as stack:
+        store, machine, _ = stack.enter_context(store_with_fleet(tmp_path, prefix))
+        join = stack.enter_context(join_server(tmp_path, store))
         status, answer = join("copy", machine)
         assert status == 409 and "has the same /etc/machine-id" in answer["message"]
         status, answer = join("other", "f" * 32)
