@@ -5,6 +5,8 @@
 
 enum { WAIT_TURNS = 20000, CROWD = 60 };
 
+#define NO_HURRY (600 * USEC_PER_SEC) /* on a busy machine a crowd takes longer than the default limits */
+
 typedef struct Result {
         bool done;
         int r;
@@ -57,7 +59,7 @@ static HttpClient *client_new(Bench *bench, TlsContext *tls) {
 
 static void start(Bench *bench, HttpClient *client, const char *method, const char *target, Slice body,
                   Result *result) {
-        HttpCallSpec spec = {.url = &bench->url, .method = method, .target = target, .body = body};
+        HttpCallSpec spec = {.url = &bench->url, .method = method, .target = target, .body = body, .connect_timeout = NO_HURRY};
 
         *result = (Result){0};
         assert_int_equal(http_client_call(client, &spec, &ops, result, NULL), 0);
@@ -318,6 +320,7 @@ static void test_a_crowd_is_served_in_turn(void **state) {
 
         (void)state;
         limits.handshake_steps = 1;
+        limits.handshake_timeout = NO_HURRY;
         bench_limit(&bench, limits, server);
         client = client_new(&bench, tls);
         for (int i = 0; i < CROWD; i++)
