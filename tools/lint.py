@@ -114,6 +114,14 @@ def tidy(path: Path, build: Path, new: set[Path]) -> str:
     return ""
 
 
+def can_compile(path: Path, build: Path) -> bool:
+    """Of the files for the two HTTP libraries, a build has one. The other library's header may be missing."""
+    if not path.match("src/net/http-library-*.c") or str(path) in (build / "compile_commands.json").read_text(encoding="utf-8"):
+        return True
+    print(f"clang-tidy leaves out {path}: this release of Debian builds with the other HTTP library")
+    return False
+
+
 def run(*command: str) -> str:
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     return done.stdout + done.stderr if done.returncode else ""
@@ -124,7 +132,7 @@ def lint(files: list[Path], scripts: list[str], build: Path) -> list[str]:
     python = [str(path) for path in files if path not in c_files]
     typed = [path for path in python if not path.startswith("tests/")]
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        jobs = [pool.submit(tidy, path, build, set(c_files)) for path in c_files if path.suffix == ".c"]
+        jobs = [pool.submit(tidy, path, build, set(c_files)) for path in c_files if path.suffix == ".c" and can_compile(path, build)]
         if c_files:
             jobs.append(pool.submit(run, FORMAT, "--dry-run", "--Werror", *map(str, c_files)))
         jobs.append(pool.submit(run, "shellcheck", "--severity=warning", *scripts))
