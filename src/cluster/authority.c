@@ -108,7 +108,7 @@ static EVP_PKEY *read_key(Slice text, Error *error) {
         EVP_PKEY *key = memory ? PEM_read_bio_PrivateKey(memory, NULL, no_passphrase, NULL) : NULL;
 
         if (!key)
-                (void)fail(error, -EINVAL, "the authority's key cannot be read");
+                (void)fail(error, -EINVAL, "the CA's key cannot be read");
         return key;
 }
 
@@ -189,7 +189,7 @@ static int make_authority(const char *name, EVP_PKEY *key, Buffer *ret_certifica
                 r = end_certificate(certificate, certificate, key, ret_certificate);
         if (r >= 0)
                 r = write_key(key, ret_key);
-        return r < 0 ? fail(error, r, "cannot make a certificate authority") : 0;
+        return r < 0 ? fail(error, r, "cannot make a CA") : 0;
 }
 
 int authority_make(const char *name, Buffer *ret_certificate, Buffer *ret_key, Error *error) {
@@ -328,7 +328,7 @@ static int sign(const Authority *authority, EVP_PKEY *asked, const Identity *ide
         if (!own)
                 return -EINVAL;
         if (X509_check_private_key(issuer, own) != 1)
-                return fail(error, -EINVAL, "the authority's key does not belong to its certificate");
+                return fail(error, -EINVAL, "the CA's key does not belong to its certificate");
         r = check_identity(identity, error);
         if (r < 0)
                 return r;
@@ -390,7 +390,7 @@ int authority_seal(Slice certificate, Slice text, Buffer *ret_sealed, Error *err
         if (sealed && PEM_write_bio_CMS(out, sealed) == 1)
                 r = take_text(out, ret_sealed);
         sk_X509_free(receivers);
-        return !receiver ? -EINVAL : r < 0 ? fail(error, r, "cannot encrypt the authority's key") : 0;
+        return !receiver ? -EINVAL : r < 0 ? fail(error, r, "cannot encrypt the CA's key") : 0;
 }
 
 int authority_unseal(Slice certificate, Slice key, Slice sealed, Buffer *ret_text, Error *error) {
@@ -404,7 +404,7 @@ int authority_unseal(Slice certificate, Slice key, Slice sealed, Buffer *ret_tex
         if (!own)
                 return -EINVAL;
         if (!read || !out || CMS_decrypt(read, own, receiver, NULL, out, 0) != 1)
-                return fail(error, -EINVAL, "cannot decrypt the authority's key");
+                return fail(error, -EINVAL, "cannot decrypt the CA's key");
         return take_text(out, ret_text);
 }
 
@@ -424,7 +424,7 @@ int authority_read_name(Slice certificate, char ret[static MACHINE_NAME_MAX + 1]
                 return -EINVAL;
         read_name(read, NID_commonName, name, sizeof(name));
         if (X509_check_ca(read) != 1 || machine_name_check(name, NULL) < 0)
-                return error_set(error, -EINVAL, "the certificate is not that of a Faering cluster's authority");
+                return error_set(error, -EINVAL, "the certificate is not that of a Faering cluster's CA");
         memcpy(ret, name, sizeof(name));
         return 0;
 }

@@ -263,7 +263,7 @@ static const Option *join_options(JoinSettings *s) {
                  "where machines join, such as https://10.0.0.1:2378", &s->listen, NULL},
                 {"store", 0, OPTION_STRING, "URL", "FAERING_JOIN_STORE",
                  "the store, where this program may change the members (default: " STORE_DEFAULT ")", &s->store, NULL},
-                {"ca-file", 0, OPTION_STRING, "FILE", NULL, "certificate of the cluster's authority", &s->ca_file,
+                {"ca-file", 0, OPTION_STRING, "FILE", NULL, "certificate of the cluster's CA", &s->ca_file,
                  NULL},
                 {"ca-key-file", 0, OPTION_STRING, "FILE", NULL, "its key", &s->ca_key_file, NULL},
                 {"cert-file", 0, OPTION_STRING, "FILE", NULL, "certificate of this machine", &s->cert_file, NULL},

@@ -190,7 +190,7 @@ static int wait_for_all(const Renewal *renewal, StoreLink *store, Slice trusted,
                 if (clock_monotonic() >= end)
                         return r < 0 ? r
                                      : error_set(error, -ETIMEDOUT,
-                                                 "these machines do not take part: %s. The old authority stays "
+                                                 "these machines do not take part: %s. The old CA stays "
                                                  "trusted. \"journalctl -u faering-renew\" there may say why. Run "
                                                  "\"faering cluster "
                                                  "renew\" again when they run, or remove them",

@@ -322,7 +322,7 @@ static void test_clients_that_may_not_in_are_refused(void **state) {
                               "showed no certificate; it must show one that --trusted-ca-file");
         server.ca_file = certificates_path(&certificates, "ca.pem");
         assert_client_refused(client_of("stranger"), server,
-                              "is signed by an authority (CN=other authority) that --trusted-ca-file");
+                              "is signed by a CA (CN=other authority) that --trusted-ca-file");
         assert_client_refused(client_of("not-client"), server, "is not for clients");
         server = server_settings();
         server.ca_file = certificates_path(&certificates, "ca.pem");

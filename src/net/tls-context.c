@@ -103,7 +103,7 @@ static int load_authorities(SSL_CTX *ssl, const char *path, bool is_server, Erro
                 return 0;
         names = SSL_load_client_CA_file(path); /* what a client's certificate may be signed by: it chooses by that */
         if (!names)
-                return error_set(error, -EINVAL, "the authorities %s: %s", path, tls_text_reason());
+                return error_set(error, -EINVAL, "the CAs %s: %s", path, tls_text_reason());
         SSL_CTX_set_client_CA_list(ssl, names);
         return 0;
 }
@@ -140,7 +140,7 @@ static int load_all(TlsContext *context, SSL_CTX *ssl, Error *error) {
                 r = load_authorities(ssl, settings->ca_file, settings->want_client_cert || settings->need_client_cert,
                                      error);
         else if (r >= 0 && (SSL_CTX_set_default_verify_file(ssl) != 1 || SSL_CTX_set_default_verify_dir(ssl) != 1))
-                r = error_set(error, -EINVAL, "the system's authorities: %s", tls_text_reason());
+                r = error_set(error, -EINVAL, "the system's CAs: %s", tls_text_reason());
         if (r >= 0 && settings->crl_file)
                 r = load_revoked(ssl, settings->crl_file, error);
         return r;

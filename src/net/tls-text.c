@@ -115,13 +115,13 @@ static void tell_unknown_authority(const TlsFilter *filter, const char *name, X5
         tls_text_name(X509_get_issuer_name(certificate), issuer, sizeof(issuer));
         if (settings->ca_file)
                 (void)error_set(error, -EPROTO,
-                                "the %s's certificate (%s) is signed by an authority (%s) that %s%s%s does not know",
+                                "the %s's certificate (%s) is signed by a CA (%s) that %s%s%s does not know",
                                 whose(filter), name, issuer, settings->ca_option ?: "", settings->ca_option ? " " : "",
                                 settings->ca_file);
         else
                 (void)error_set(
                         error, -EPROTO,
-                        "the %s's certificate (%s) is signed by an authority (%s) that this system does not know%s%s%s",
+                        "the %s's certificate (%s) is signed by a CA (%s) that this system does not know%s%s%s",
                         whose(filter), name, issuer, settings->ca_option ? ": " : "", settings->ca_option ?: "",
                         settings->ca_option ? " names a file with others" : "");
 }
@@ -164,7 +164,7 @@ void tls_text_verdict(const TlsFilter *filter, X509_STORE_CTX *store, Error *err
         case X509_V_ERR_CRL_HAS_EXPIRED:
         case X509_V_ERR_UNABLE_TO_GET_CRL:
                 (void)error_set(error, -EPROTO,
-                                "%s has no valid revocation list for the authority of %s: %s; renew it",
+                                "%s has no valid revocation list for the CA of %s: %s; renew it",
                                 filter->context->settings.crl_file, name, X509_verify_cert_error_string(verdict));
                 break;
         case X509_V_ERR_INVALID_PURPOSE:
@@ -196,7 +196,7 @@ static int tell_alert(const TlsFilter *filter, int alert, Error *error) {
                                          : "; perhaps it wants a client's certificate, and this side has none");
         case ALERT_UNKNOWN_CA:
                 return error_set(error, -EPROTO,
-                                 "the %s does not know the authority that signed this side's certificate%s%s", peer,
+                                 "the %s does not know the CA that signed this side's certificate%s%s", peer,
                                  own ? ", " : "", own ?: "");
         case ALERT_BAD_CERTIFICATE:
         case ALERT_UNSUPPORTED_CERTIFICATE:
@@ -230,7 +230,7 @@ int tls_text_failure(TlsFilter *filter, Error *error) {
                 return error_set(
                         error, -EPROTO, "the client showed no certificate; it must show one that %s%s%s has signed",
                         filter->context->settings.ca_option ?: "", filter->context->settings.ca_option ? " " : "",
-                        filter->context->settings.ca_file ?: "an authority of this system");
+                        filter->context->settings.ca_file ?: "a CA of this system");
         case SSL_R_WRONG_VERSION_NUMBER:
         case SSL_R_UNKNOWN_PROTOCOL:
         case SSL_R_BAD_PROTOCOL_VERSION_NUMBER:

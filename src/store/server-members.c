@@ -89,7 +89,7 @@ static void server_log_members(Server *server) {
         server->standbys = state->learners.length;
         log_info("the cluster has %zu voting member%s%s", server->voters, server->voters == 1 ? "" : "s",
                  !server->standbys               ? ""
-                 : server->settings->odd_voters ? ", and others that keep a copy"
+                 : server->settings->odd_voters ? ", and non-voting members"
                                                 : ", and others that will vote once they have caught up");
 }
 

@@ -137,7 +137,7 @@ static void server_consider_end(Server *server) {
                 server_close(server);
         } else if (peers_are_founded_anew(server->peers)) {
                 server->failed = error_set(&server->failure, -ESTALE,
-                                           "the other members have founded a new cluster, without this member's "
+                                           "the other members have created a new cluster, without this member's "
                                            "data, which stays in %s as it is. To keep this data, stop them and start "
                                            "this one with --force-new-cluster; to keep theirs, move it away and "
                                            "replace this member (faering store member remove, member add)",

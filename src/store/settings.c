@@ -52,7 +52,7 @@ const Option *settings_options(Settings *s) {
                 {"strict-reconfig-check", 0, OPTION_SWITCH, NULL, "ETCD_STRICT_RECONFIG_CHECK",
                  "refuse to remove a member if the rest could not write any more (default: true)", &s->strict_reconfig_check, NULL},
                 {"odd-voters", 0, OPTION_SWITCH, NULL, "FAERING_STORE_ODD_VOTERS",
-                 "only 1, 3 or 5 members vote, and the others keep a copy until they are needed (default: all vote)", &s->odd_voters, NULL},
+                 "only 1, 3 or 5 members vote, and the others are non-voting members until they are needed (default: all vote)", &s->odd_voters, NULL},
                 {"heartbeat-interval", 0, OPTION_U64, "MSEC", "ETCD_HEARTBEAT_INTERVAL",
                  "time between a leader's heartbeats (default: 100)", &s->heartbeat_msec, NULL},
                 {"election-timeout", 0, OPTION_U64, "MSEC", "ETCD_ELECTION_TIMEOUT",

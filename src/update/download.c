@@ -79,7 +79,7 @@ static int fetch(const UpdateSettings *settings, const char *url, Sink *sink, Er
                 return error_set(error, -EHOSTUNREACH, "cannot fetch %s: %s; %s", url,
                                  reason[0] ? reason : curl_easy_strerror(code),
                                  code == CURLE_PEER_FAILED_VERIFICATION
-                                         ? "FAERING_UPDATE_CA_FILE names a private authority"
+                                         ? "FAERING_UPDATE_CA_FILE names a private CA"
                                          : "check the network and coreos.update");
         return 0;
 }

@@ -61,11 +61,11 @@ def test_three_meet_by_url_and_a_fourth_comes_too_late(tmp_path: Path, token_ser
     ending += stores
     for store in stores[:2]:
         store.start()
-    wait_log(stores[0], "2 of 3 founders have registered")
+    wait_log(stores[0], "2 of 3 initial members have registered")
     stores[1].kill()  # before the cluster stands: its registration is found again
     stores[1].log.unlink()  # the next line is the second life's
     stores[1].start()
-    wait_log(stores[1], "2 of 3 founders have registered")
+    wait_log(stores[1], "2 of 3 initial members have registered")
     stores[2].start()
     for store in stores:
         store.wait_ready()

@@ -155,7 +155,7 @@ def test_a_cluster_goes_on_from_its_backup_on_another_machine(reader: HostsReade
     worker = re.search(r"FJ1-\S+", four.ok("faering", "cluster", "token", "--worker")).group()
     three.ok("faering", "cluster", "join", four.address, worker)
     assert three.ok("etcdctl", "get", "/app/config") == "blue\n"
-    assert "m3 is a worker: the backup lacks the cluster's users, roles and authority" in three.ok("faering", "backup", *SECRET, "/root/worker.backup")
+    assert "m3 is a worker: the backup lacks the cluster's users, roles and CA" in three.ok("faering", "backup", *SECRET, "/root/worker.backup")
     assert "It lacks users and roles" in three.ok("faering", "restore", "--check", *SECRET, "/root/worker.backup")
 
 

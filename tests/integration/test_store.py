@@ -151,7 +151,7 @@ def test_a_member_with_data_does_not_join_a_cluster_founded_anew(tmp_path):
         before = {file.name for file in old.data.iterdir()}
         old.start()
         assert old.wait_end() == 1
-        assert "founded a new cluster, without this member's data" in old.log.read_text()
+        assert "created a new cluster, without this member's data" in old.log.read_text()
         assert {name for name in before if name.startswith("snapshot-")} <= {file.name for file in old.data.iterdir()}
         assert [node["key"] for node in others[1].tree()["nodes"]] == ["/new"]
         for store in others:

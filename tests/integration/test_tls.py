@@ -136,7 +136,7 @@ def test_clients_must_show_a_certificate(tmp_path, ca, server, alice):
         time.sleep(1.1)  # one refusal a second is logged
         foreign = curl(f"{store.url}/version", "--cacert", str(ca.cert), "--cert", str(stranger.cert), "--key", str(stranger.key))
         assert foreign.returncode == 56 and "unknown ca" in foreign.stderr.lower()
-        wait_log(store.log, "signed by an authority (CN=other) that --trusted-ca-file")
+        wait_log(store.log, "signed by a CA (CN=other) that --trusted-ca-file")
 
 
 def test_etcdctl_takes_certificates(tmp_path, ca, server, alice):
@@ -223,8 +223,8 @@ def test_a_member_with_a_foreign_certificate_stays_outside(tmp_path, ca, server)
             store.wait_ready()
         assert inside[0].request("PUT", "/v2/keys/a", {"value": "b"})[0] == 201
         wait_log(inside[0].log, "a member at 127.0.0.1")
-        wait_log(inside[0].log, "the client's certificate (CN=stranger) is signed by an authority (CN=other) that --peer-trusted-ca-file")
-        wait_log(outside.log, f"by TLS: {inside[0].peer_url}: the server does not know the authority that signed this side's certificate")
+        wait_log(inside[0].log, "the client's certificate (CN=stranger) is signed by a CA (CN=other) that --peer-trusted-ca-file")
+        wait_log(outside.log, f"by TLS: {inside[0].peer_url}: the server does not know the CA that signed this side's certificate")
         line = wait_log(inside[0].log, f"by TLS: {outside.peer_url}: the server's certificate (CN=stranger)")
         assert inside[0].log.read_text().count(line) == 1  # said once, not at each try
         assert outside.request("GET", "/v2/stats/self")[2]["leaderInfo"]["leader"] == "0"

@@ -163,14 +163,14 @@ static void print_done(const Backup *backup) {
         if (backup->is_worker)
                 (void)fprintf(
                         to,
-                        "%s is a worker: the backup lacks the cluster's users, roles and authority. One made on a "
+                        "%s is a worker: the backup lacks the cluster's users, roles and CA. One made on a "
                         "voter has them.\n",
                         backup->head.machine);
         else if (backup->head.without_users)
                 (void)fprintf(to,
                               "The backup lacks users and roles, as this machine has no certificate of the cluster.\n");
         else if (backup->without_key)
-                (void)fprintf(to, "The backup lacks the key of the cluster's authority, which only root can read.\n");
+                (void)fprintf(to, "The backup lacks the key of the cluster's CA, which only root can read.\n");
 }
 
 static int save(Backup *backup, const char *path, const char *passphrase_file, Error *error) {

@@ -168,7 +168,7 @@ static void print_contents(const Restored *restored) {
         if (restored->head.without_users)
                 printf("It lacks users and roles: if the cluster had some, create them again.\n");
         if (!*restored->head.authority_key)
-                printf("It lacks the key of the cluster's authority, so a new one is made: certificates of \"faering "
+                printf("It lacks the key of the cluster's CA, so a new one is made: certificates of \"faering "
                        "cluster "
                        "client-cert\" have to be made again.\n");
 }

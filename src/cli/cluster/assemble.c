@@ -407,9 +407,9 @@ int cluster_verb_assemble(void *userdata, int argc, char **argv) {
         _cleanup_(assembly_deinit) Assembly assembly = {.group = group};
         const Option options[] = {
                 {"machines", 0, OPTION_STRING, "ADDRESSES", "FAERING_CLUSTER_MACHINES",
-                 "addresses of the founding machines, or of some members", &machines, NULL},
+                 "addresses of the machines that create the cluster, or of some members", &machines, NULL},
                 {"token", 0, OPTION_STRING, "TOKEN", "FAERING_CLUSTER_TOKEN",
-                 "of \"token --new\" for founding, of \"token\" for joining", &token, NULL},
+                 "of \"token --new\" to create a cluster, of \"token\" to join one", &token, NULL},
                 {0},
         };
         Error error = ERROR_NONE;

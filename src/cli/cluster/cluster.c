@@ -7,7 +7,7 @@ const Verb cluster_verbs[] = {
         {"join", "MACHINE TOKEN", "add this machine to the cluster that MACHINE, an address, belongs to",
          cluster_verb_join, "join 10.0.0.1 FJ1-7c1e…-9b02…"},
         {"token", "", "print the command that adds a machine", cluster_verb_token, "token --worker --ttl 24h"},
-        {"assemble", "", "found or join the cluster that this machine's cloud-config describes", cluster_verb_assemble,
+        {"assemble", "", "create or join the cluster that this machine's cloud-config describes", cluster_verb_assemble,
          "assemble"},
         {"status", "", "list the machines of the cluster, and whether they answer", cluster_verb_status, "status"},
         {"leave", "", "take this machine out of its cluster", cluster_verb_leave, "leave"},

@@ -180,7 +180,7 @@ int cluster_join(const ClusterGroup *group, const Invitation *invitation, Error 
 
         if (r >= 0 && token_is_founding(&joining.token))
                 r = error_set(error, -EINVAL,
-                              "the token is for the cloud-configs of machines that found a cluster: \"faering cluster "
+                              "the token is for the cloud-configs of machines that create a cluster: \"faering cluster "
                               "token\" on a machine of the cluster prints one for others");
         if (r >= 0)
                 r = this_machine_host(&host, error);

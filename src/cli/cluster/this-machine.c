@@ -20,7 +20,7 @@ int this_machine_file(const char *path, Buffer *ret, Error *error) {
 
         if (r == -ENOENT)
                 return error_set(error, r,
-                                 "this machine belongs to no cluster: \"faering cluster init\" founds one, \"faering "
+                                 "this machine belongs to no cluster: \"faering cluster init\" creates one, \"faering "
                                  "cluster join\" joins one");
         return r;
 }

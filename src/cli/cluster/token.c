@@ -72,13 +72,13 @@ int cluster_verb_token(void *userdata, int argc, char **argv) {
         TokenOffer offer = {.lifetime = TOKEN_LIFETIME};
         bool worker = false, founding = false;
         const Option options[] = {
-                {"worker", 0, OPTION_SWITCH, NULL, NULL, "for machines that run units and keep no copy of the store",
+                {"worker", 0, OPTION_SWITCH, NULL, NULL, "for machines that run units and are not members of the store",
                  &worker, NULL},
                 {"ttl", 0, OPTION_DURATION, "TIME", NULL, "how long it can be used, from 1m to 168h (default: 1h)",
                  &offer.lifetime, NULL},
                 {"rotate", 0, OPTION_SWITCH, NULL, NULL, "revoke all earlier tokens", &offer.others_end, NULL},
                 {"new", 0, OPTION_SWITCH, NULL, NULL,
-                 "for the cloud-configs of machines that will found a cluster; can be run on any computer", &founding,
+                 "for the cloud-configs of machines that will create a cluster; can be run on any computer", &founding,
                  NULL},
                 {0},
         };

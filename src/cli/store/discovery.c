@@ -38,7 +38,7 @@ static void print_url(const char *endpoint, const char *token) {
             (str_equals(url.host, "localhost") || str_equals(url.host, "::1") || str_starts_with(url.host, "127.")))
                 (void)fprintf(stderr,
                               "%s can be reached only from this machine; use --endpoints with an address that all "
-                              "founding members can reach.\n",
+                              "initial members can reach.\n",
                               url.host);
 }
 
@@ -67,7 +67,7 @@ static int run_new(StoreGroup *group, const StoreArguments *arguments) {
 }
 
 static const StoreFlag flags[] = {
-        {"size", NULL, STORE_FLAG_NUMBER, STORE_AT(size), "N", "number of founding members (default: 3)", NULL,
+        {"size", NULL, STORE_FLAG_NUMBER, STORE_AT(size), "N", "number of initial members (default: 3)", NULL,
          NULL, NULL},
         {0},
 };

@@ -11,7 +11,7 @@
 #define HOW_TO_BE_TRUSTED                                                                                              \
         "ask as root of a machine of the cluster (unix:///run/faering/store/client.sock, or 127.0.0.1 outside of "     \
         "containers), "                                                                                                \
-        "with a certificate of the cluster's authority, or as a user of the store whose role allows it"
+        "with a certificate of the cluster's CA, or as a user of the store whose role allows it"
 
 #define GUARD_PATH "/faering/v1/guard"
 

@@ -42,7 +42,7 @@ static int begin_new(uv_loop_t *loop, TlsContext *tls, const BeginningOptions *o
                 return r;
         if (bootstrap_find(options->bootstrap, ""))
                 return error_set(error, -EINVAL,
-                                 "--initial-cluster has a URL without a name: write NAME=URL for each founder");
+                                 "--initial-cluster has a URL without a name: write NAME=URL for each initial member");
         r = -EHOSTUNREACH;
         if (options->bootstrap->count > 1) {
                 r = ask_members(loop, tls, options->bootstrap, self, is_founded, options, &view, NULL);

@@ -123,7 +123,7 @@ static void log_progress(const Discovery *discovery, uint64_t *last) {
         if (discovery->step != DISCOVERY_STEP_WAIT || discovery->registered == *last)
                 return;
         *last = discovery->registered;
-        log_info("discovery: %" PRIu64 " of %" PRIu64 " founders have registered at %s; waiting for the others", discovery->registered,
+        log_info("discovery: %" PRIu64 " of %" PRIu64 " initial members have registered at %s; waiting for the others", discovery->registered,
                  discovery->size, discovery->url);
 }
 
@@ -165,7 +165,7 @@ static int take_met(const Discovery *discovery, bool full, Bootstrap *ret, Error
                 return r;
         if (ret->count != discovery->size)
                 return error_set(error, -EINVAL,
-                                 "%s: two of the %" PRIu64 " founders have the same name (%s): give each its own --name, and use a new token",
+                                 "%s: two of the %" PRIu64 " initial members have the same name (%s): give each its own --name, and use a new token",
                                  discovery->url, discovery->size, discovery->cluster);
         log_info("discovery: the cluster is complete: %s", discovery->cluster);
         ret->used = discovery->used;
@@ -291,7 +291,7 @@ static int find_by_srv(const FounderSearch *search, Bootstrap *ret, Error *error
                                  "--discovery-srv: none of the SRV records of %s (%s) is this member's --initial-advertise-peer-urls (%s): "
                                  "correct one of them",
                                  search->srv, buffer_string(&cluster), search->advertise_peer_urls);
-        log_info("discovery: DNS names these founders: %s", buffer_string(&cluster));
+        log_info("discovery: DNS names these initial members: %s", buffer_string(&cluster));
         return parse_found(buffer_string(&cluster), search->token, search->srv, ret, error);
 }
 

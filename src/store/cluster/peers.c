@@ -210,7 +210,7 @@ static void peer_log_trouble(Peer *peer, const char *how, const char *why) {
 
 static void peer_note_founding(Peer *peer) {
         if (!peer->other_founding)
-                log_warning("member %" PRIx64 " belongs to a newly founded cluster without this member's data, or "
+                log_warning("member %" PRIx64 " belongs to a newly created cluster without this member's data, or "
                             "this member does: they refuse each other's connections", peer->id);
         peer->other_founding = true;
 }
@@ -693,7 +693,7 @@ void peers_handle(Peers *peers, HttpRequest *request) {
                 http_respond_text(request, 412, "the cluster uses commands that this version does not know: start a later one\n");
         } else if (founding_differs(peers, founding)) {
                 check_founding(peers, connection.from);
-                http_respond_text(request, PEERS_STATUS_OTHER_FOUNDING, "this member belongs to a cluster that was founded separately with the same settings\n");
+                http_respond_text(request, PEERS_STATUS_OTHER_FOUNDING, "this member belongs to a cluster that was created separately with the same settings\n");
         } else if (peers->closing || !make_room(peers))
                 http_respond_text(request, 503, "try later\n");
         else {
