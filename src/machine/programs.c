@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 
 #include "os/file.h"
@@ -24,7 +25,7 @@ static int copy_file(const char *from, const char *to, mode_t mode) {
         out = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode & 0777);
         if (out < 0)
                 return -errno;
-        while ((n = copy_file_range(in, NULL, out, NULL, COPY_PIECE, 0)) > 0)
+        while ((n = sendfile(out, in, NULL, COPY_PIECE)) > 0) /* copy_file_range() fails between file systems */
                 ;
         if (n < 0)
                 return -errno;
