@@ -423,3 +423,14 @@ def test_the_daemon_does_not_start_for_a_word_that_it_does_not_know(tmp_path):
     daemon = FAERING.parent.parent / "machine/faering-machines"
     done = subprocess.run([str(daemon), "--dir", str(tmp_path / "none"), "version"], capture_output=True, text=True, timeout=30)
     assert done.returncode == 2 and "version" in done.stderr
+
+
+def test_up_says_why_its_daemon_could_not_start(tmp_path):
+    machines = Machines(tmp_path, 1)
+    (tmp_path / "programs").mkdir()
+    (tmp_path / "programs/usr").touch()
+    try:
+        done = machines.faering("up", "--programs", str(tmp_path / "programs"), "1")
+    finally:
+        machines.faering("down")
+    assert done.returncode == 1 and "faering-machines: error: " in done.stderr, done.stderr

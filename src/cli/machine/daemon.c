@@ -58,12 +58,13 @@ static int launch(const char *path, char *const *argv, int log, int socket, Erro
                            : error_set(error, -EAGAIN, "cannot start faering-machines: there are too many processes");
 }
 
-/* The daemon's last words, of its log. */
-static void last_words(const char *log, Error *error) {
+/* The daemon's last words, of its log. A daemon that could not start has removed that file, so it is read by its descriptor. */
+static void last_words(int log_fd, Error *error) {
+        _cleanup_free_ char *log = str_printf("/proc/self/fd/%d", log_fd);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         Slice rest, line, last = {"it exited without reporting why", strlen("it exited without reporting why")};
 
-        if (file_read(log, LOG_MAX, &text, NULL) >= 0 && buffer_length(&text) > 0) {
+        if (log && file_read(log, LOG_MAX, &text, NULL) >= 0 && buffer_length(&text) > 0) {
                 rest = buffer_slice(&text);
                 while (slice_split(&rest, '\n', &line))
                         if (line.length > 0)
@@ -112,7 +113,7 @@ static int start(const char *directory, const char *programs, const char *log_pa
         (void)close(take_fd(theirs));
         r = wait_until_ready(ours);
         if (r < 0) {
-                last_words(log_path, error);
+                last_words(log, error);
                 return r;
         }
         *ret_starter = take_fd(ours);
