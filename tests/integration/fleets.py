@@ -1,6 +1,7 @@
 """Real faering-fleet processes beside a store of three members, for the tests in this folder. Each machine's units are children
 of its daemon (the embedded supervisor)."""
 import contextlib
+import hashlib
 import json
 import os
 import signal
@@ -8,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from hosts import group_folders, remove_group
+from hosts import group_folders, pause, remove_group
 from stores import BUILD, Cluster, free_ports
 
 WAIT_SECONDS = 30
@@ -22,7 +23,7 @@ class Machine:
 
     def __init__(self, folder: Path, number: int, store_url: str, ttl: int, supervisor: str = "embedded",
                  metadata: str | None = None, extra: tuple[str, ...] = ()):
-        self.id = f"{number}{number}{number}{number}{os.getpid() % 10000:04d}" + "f1ee7" + "0" * 18 + f"{number}"
+        self.id = f"{number}{number}{number}{number}f1ee" + hashlib.sha1(bytes(folder)).hexdigest()[:23] + f"{number}"  # names its control group
         self.address = f"10.77.0.{number}"
         self.socket = folder / f"fleet{number}.sock"
         self.log = folder / f"fleet{number}.log"
@@ -148,7 +149,7 @@ def wait_for(what: str, get, accept=bool, seconds: float = WAIT_SECONDS):
                 return value
         except (AssertionError, ValueError, KeyError) as error:
             value = error
-        time.sleep(0.1)
+        pause(end - seconds, 0.1)
     raise AssertionError(f"{what}: still {value!r} after {seconds} s")
 
 
