@@ -1,4 +1,5 @@
 import contextlib
+import os
 import re
 import signal
 import sys
@@ -13,6 +14,8 @@ import pytest
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
+
+import sanitizers
 
 HANGS_SECONDS = 600  # four times what the longest takes beside the others
 # These take minutes, so they start first.
@@ -32,15 +35,24 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "in_order: the tests of this file build on each other, so none can be repeated alone")
 
 
-def pytest_sessionfinish(session: pytest.Session) -> None:
-    """All engines share one control group. The kernel keeps it if somebody still uses it."""
+def groups_of_engines() -> set[str]:
     from hosts import group_folders
 
-    if hasattr(session.config, "workerinput"):  # other workers may still start containers
+    return {folder for top in group_folders() for folder, _, _ in os.walk(top / "faering-containers")}
+
+
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """All engines share one control group, and those that tests kill leave theirs in it. So these go when all workers have ended."""
+    if hasattr(session.config, "workerinput"):
         return
-    for top in group_folders():
-        with contextlib.suppress(OSError):
-            (top / "faering-containers").rmdir()
+    before = groups_of_engines()
+
+    def remove_new() -> None:
+        for folder in sorted(groups_of_engines() - before, reverse=True):
+            with contextlib.suppress(OSError):  # somebody else uses it
+                os.rmdir(folder)
+
+    session.config.add_cleanup(remove_new)
 
 
 def group_of(item: pytest.Item) -> str:
@@ -81,6 +93,36 @@ def tmp_path_factory(request: pytest.FixtureRequest) -> Iterator[Folders]:
 def tmp_path(tmp_path_factory: Folders) -> Iterator[Path]:
     with tempfile.TemporaryDirectory(dir=tmp_path_factory.top) as folder:
         yield Path(folder)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def sanitizer_reports() -> Iterator[Path | None]:
+    """The folder to which the programs of a build with sanitizers report."""
+    if not sanitizers.SANITIZED:
+        yield None
+        return
+    with tempfile.TemporaryDirectory(prefix="faering-test-") as folder, pytest.MonkeyPatch.context() as patch:
+        Path(folder).chmod(0o777)
+        for name, value in sanitizers.environment(f"{folder}/report").items():
+            patch.setenv(name, value)
+        yield Path(folder)
+        fail_on_reports(Path(folder))
+
+
+@pytest.fixture(autouse=True)
+def sanitizers_find_nothing(sanitizer_reports: Path | None) -> Iterator[None]:
+    yield
+    if sanitizer_reports:
+        fail_on_reports(sanitizer_reports)
+
+
+def fail_on_reports(folder: Path) -> None:
+    found = ""
+    for report in folder.iterdir():
+        found = found or sanitizers.findings(report.read_text(errors="replace"))
+        report.unlink()
+    if found:
+        pytest.fail(found, pytrace=False)
 
 
 def hangs(_number: int, _frame: FrameType | None) -> None:

@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import ClassVar
 
 import pytest
+from sanitizers import IN_HOSTS, SANITIZED, findings
 from stores import BUILD
 
 NET = "10.77.0"
@@ -79,6 +80,11 @@ def import_image(host: "Host") -> None:
         tar -C /tmp/image -c . | docker import - bb""")
 
 
+def pause(begun: float, step: float) -> None:
+    """Between two looks at a condition. Most looks start programs, so a long wait looks less often."""
+    time.sleep(max(step, min((time.monotonic() - begun) / 8, 1)))
+
+
 def wait_until(what: str, condition: Callable[[], object], seconds: float = RUN_SECONDS, step: float = 0.05) -> object:
     """What `condition` says once it is true."""
     end = time.monotonic() + seconds
@@ -87,7 +93,7 @@ def wait_until(what: str, condition: Callable[[], object], seconds: float = RUN_
         if found:
             return found
         assert time.monotonic() < end, f"waited {seconds} s in vain: {what}"
-        time.sleep(step)
+        pause(end - seconds, step)
 
 
 def run(*command: str, **more: object) -> subprocess.CompletedProcess:
@@ -171,6 +177,7 @@ def make_etc(etc: Path, names: str) -> None:
         (units / name).symlink_to("/dev/null")
     (units / "default.target").symlink_to("/lib/systemd/system/multi-user.target")
     (etc / "systemd/journald.conf").write_text("[Journal]\nStorage=volatile\nRateLimitBurst=0\n")
+    (etc / "systemd/system.conf").write_text(f"[Manager]\nDefaultEnvironment={' '.join(IN_HOSTS)}\n")
     (etc / "hosts").write_text(f"127.0.0.1 localhost\n{names}")
     for name in ("environment", "fstab", "resolv.conf"):
         (etc / name).touch()
@@ -179,7 +186,7 @@ def make_etc(etc: Path, names: str) -> None:
 def install_build(base: Path) -> None:
     """As `meson install` does it; with the old names, also where the build was configured without."""
     run("meson", "install", "-C", str(BUILD), "--no-rebuild", "--quiet", "--destdir", str(base))
-    options = {one["name"]: one["value"] for one in json.loads(run("meson", "introspect", "--buildoptions", str(BUILD)).stdout)}
+    options = {one["name"]: one["value"] for one in json.loads((BUILD / "meson-info/intro-buildoptions.json").read_text())}
     prefix = base / options["prefix"].lstrip("/")
     if options["old_names"]:
         return
@@ -357,7 +364,7 @@ class Host:
         """For subprocess: the command, inside, in the group of the host's first process."""
         enter = "".join(f"echo $$ >{group}/cgroup.procs; " for group in self.groups()) + 'exec "$@"'
         return ["sh", "-c", enter, "sh", "nsenter", "-t", str(self.leader), "-a", "-r", "-w", "env", "-i", "TERM=dumb", "HOME=/root",
-                "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", *command]
+                "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", *IN_HOSTS, *command]
 
     def groups(self) -> list[Path]:
         """Where a process enters: that of systemd itself, so that a namespace of groups is entered, too."""
@@ -525,6 +532,7 @@ class Hosts:
         """The namespaces' first process ends, and the kernel ends with it all that is in them."""
         if failure:
             print(self.journals())
+        found = [findings(host.run("journalctl", "--no-pager", "-o", "cat").stdout) for host in self.hosts if host.leader and SANITIZED]
         if self in Hosts.running:
             Hosts.running.remove(self)
         if self.keeper:
@@ -537,3 +545,4 @@ class Hosts:
                 host.process.wait(timeout=RUN_SECONDS)
             remove_groups(host.group)
         shutil.rmtree(self.folder, ignore_errors=True)
+        assert not any(found), "\n".join(found)
