@@ -102,6 +102,7 @@ static int run(const Settings *settings) {
         if (r < 0) {
                 log_error("%s", error.text);
                 (void)machines_free(program.machines);
+                (void)uv_loop_close(&loop);
                 return EXIT_FAILED;
         }
         stop_signals_init(&signals, &loop, on_stop, &program);

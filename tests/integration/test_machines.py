@@ -405,7 +405,7 @@ def test_directory_on_an_overlay_is_refused_with_the_way_out(tmp_path):
         assert done.returncode == 1 and "overlay" in done.stderr and "--dir" in done.stderr
         assert not (tmp_path / "merged/local").exists()
     finally:
-        subprocess.run(["umount", f"{tmp_path}/merged"], check=True)
+        subprocess.run(["umount", "--lazy", f"{tmp_path}/merged"], check=True)  # the daemon may still be ending
 
 
 def test_status_without_machines_is_of_this_host(tmp_path):
@@ -426,11 +426,12 @@ def test_the_daemon_does_not_start_for_a_word_that_it_does_not_know(tmp_path):
 
 
 def test_up_says_why_its_daemon_could_not_start(tmp_path):
+    """This fails late, when the daemon owns the directory and so removes its own log."""
     machines = Machines(tmp_path, 1)
-    (tmp_path / "programs").mkdir()
-    (tmp_path / "programs/usr").touch()
+    machines.directory.mkdir()
+    (machines.directory / "programs").touch()
     try:
-        done = machines.faering("up", "--programs", str(tmp_path / "programs"), "1")
+        done = machines.faering("up", "1")
     finally:
         machines.faering("down")
-    assert done.returncode == 1 and "faering-machines: error: " in done.stderr, done.stderr
+    assert done.returncode == 1 and f"{machines.directory}/programs" in done.stderr, done.stderr
