@@ -9,6 +9,7 @@ from host_images import EXTENSION, TOOLS, build_image, busybox_archive, make_upd
 from hostimage.lab import open_lab
 from hostimage.nspawn import Container
 from hosts import needs_hosts
+from sanitizers import SANITIZED
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.skipif(platform.machine() != "x86_64", reason="the image is for x86-64")]
 
@@ -70,7 +71,7 @@ def test_usr_is_small_read_only_and_without_a_package_manager(host, out):
     assert "Read-only" in host.ssh("sudo touch /usr/x").stderr
     assert host.ssh("command -v apt-get dpkg perl").stdout == ""
     sizes = {name: float(size) for size, _, name in (line.split(None, 2) for line in (out / "sizes_7.txt").read_text().splitlines())}
-    assert 1 < sizes["faering"] < sizes["/usr, unpacked"] < 150
+    assert 1 < sizes["faering"] < sizes["/usr, unpacked"] < 150 + (sizes["faering"] if SANITIZED else 0)
 
 
 def test_it_has_all_update_keys(host, out):
