@@ -54,7 +54,7 @@ with_tests = cmocka.found()
 
 # Each folder adds to these: test programs test-NAME.c beside the module, and fuzzers tests/fuzz/fuzz-NAME.c. Suite 'hosts':
 # needs a machine with systemd as its first process. 'parts': the program runs once with each of these arguments. 'priority':
-# programs that mostly wait start first.
+# long ones start first.
 unit_tests = []
 fuzzers = []
 

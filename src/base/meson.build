@@ -13,7 +13,6 @@ base_sources = files(
   'pass-files.c',
   'process-figures.c',
   'protobuf.c',
-  'random.c',
   'rate.c',
   'str.c',
   'suggest.c',
@@ -24,8 +23,8 @@ base_sources = files(
 base_commit = fs.read('commit').strip()
 base_sources += vcs_tag(command: ['git', '--git-dir=' + meson.project_source_root() / '.git', 'rev-parse', '--short=7', 'HEAD'],
                         fallback: base_commit.startswith('$') ? 'unknown' : base_commit, input: 'version.c.in', output: 'version.c')
-# Tests and simulations hash whole trees after each step. Unoptimised, that takes most of their time.
-libbase_hashes = static_library('base-hashes', 'crc32c.c', 'siphash.c', include_directories: source_root,
+# Tests and simulations hash whole trees after each step, and draw many numbers. Unoptimised, that takes most of their time.
+libbase_hashes = static_library('base-hashes', 'crc32c.c', 'random.c', 'siphash.c', include_directories: source_root,
                                 override_options: get_option('optimization') == '0' ? ['optimization=2'] : [])
 libbase = static_library('base', base_sources, include_directories: source_root, link_with: libbase_hashes,
                          dependencies: compiler.find_library('m', required: false))

@@ -35,5 +35,5 @@ libnet = static_library('net', net_sources, include_directories: source_root,
                         dependencies: [base_dep, libuv, http_library, jansson, openssl])
 net_dep = declare_dependency(link_with: libnet, dependencies: [base_dep, libuv, http_library, jansson, openssl])
 
-unit_tests += [{'folder': 'net', 'dependencies': [net_dep], 'names': ['http-client', 'http-parse', 'http-server', 'http-tls', 'tls', 'url']}]
+unit_tests += [{'folder': 'net', 'priority': 1, 'dependencies': [net_dep], 'names': ['http-client', 'http-parse', 'http-server', 'http-tls', 'tls', 'url']}]
 fuzzers += [{'name': 'http', 'dependencies': [net_dep]}, {'name': 'tls', 'dependencies': [net_dep]}]

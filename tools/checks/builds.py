@@ -13,6 +13,7 @@ BUILDS = ROOT / "build-check"
 # Of the release build's test programs these are always needed: by the suite `damage`, and by the integration tests on a host.
 RELEASE_TESTS = ("damage", "systemd-supervisor", "unit-manager-systemd")
 SANITIZE = ("-Db_sanitize=address,undefined", "-Db_lundef=false")
+ONE_THREAD = "-Dc_link_args=-Wl,--threads=1"  # for lld, as ninja keeps the cores busy
 
 
 @dataclass(frozen=True)
@@ -29,10 +30,11 @@ class Build:
 
 RELEASE = Build("release", "gcc", ("--buildtype=release",), "bfd")
 # Optimising this one would take longer than it saves in the tests.
-SANITIZERS = Build("sanitizers", "clang", (*SANITIZE, "-Doptimization=0", "-Ddebug=false", "-Dc_args=-gline-tables-only -fno-sanitize-recover=all"))
+SANITIZERS = Build("sanitizers", "clang", (*SANITIZE, "-Doptimization=0", "-Ddebug=false", ONE_THREAD,
+                                           "-Dc_args=-gline-tables-only -fno-sanitize-recover=all"))
 # With sanitizers and the optimiser together, gcc warns of code that it has made up itself.
 GCC_SANITIZERS = Build("gcc-sanitizers", "gcc", (*SANITIZE, "-Doptimization=1", "-Dwerror=false"))
-QUICK = Build("quick", "gcc", ("-Doptimization=0", "-Ddebug=false"))
+QUICK = Build("quick", "gcc", ("-Doptimization=0", "-Ddebug=false", ONE_THREAD))
 
 
 def configure(report: Report, build: Build) -> bool:

@@ -41,7 +41,7 @@ store_api_fake_dep = declare_dependency(link_with: libstore_api_fake, dependenci
 executable('store-fake-server', 'fake-server.c', include_directories: source_root, dependencies: [store_api_fake_dep],
            install: false)
 
-unit_tests += [{'folder': 'store/api', 'dependencies': [store_api_fake_dep], 'names': [
+unit_tests += [{'folder': 'store/api', 'priority': 1, 'dependencies': [store_api_fake_dep], 'names': [
   'access', 'admin', 'auth', 'auth-json', 'auth-rules', 'form', 'guard', 'keys', 'keys-request', 'keys-response',
 ]}]
 fuzzers += [

@@ -13,7 +13,7 @@ store_log_dep = declare_dependency(link_with: libstore_log, dependencies: [raft_
 libfake_disk = static_library('fake-disk', 'fake-disk.c', include_directories: source_root, dependencies: base_dep)
 fake_disk_dep = declare_dependency(link_with: libfake_disk, dependencies: base_dep)
 
-unit_tests += [{'folder': 'store/log', 'dependencies': [store_log_dep, fake_disk_dep], 'names': ['data-directory', 'log', 'snapshot-file']}]
+unit_tests += [{'folder': 'store/log', 'priority': 1, 'dependencies': [store_log_dep, fake_disk_dep], 'names': ['data-directory', 'log', 'snapshot-file']}]
 fuzzers += [
   {'name': 'log', 'dependencies': [store_log_dep, fake_disk_dep]},
   {'name': 'snapshot-file', 'dependencies': [store_log_dep, fake_disk_dep]},

@@ -24,7 +24,7 @@ tree_dep = declare_dependency(link_with: libtree, include_directories: source_ro
 tree_scripts_dep = declare_dependency(
   compile_args: '-DTREE_SCRIPTS="@0@"'.format(meson.project_source_root() / 'tests' / 'tree'))
 
-unit_tests += [{'folder': 'store/tree', 'dependencies': [tree_dep, tree_scripts_dep], 'names': [
+unit_tests += [{'folder': 'store/tree', 'priority': 1, 'dependencies': [tree_dep, tree_scripts_dep], 'names': [
   'children', 'command', 'export', 'history', 'hub', 'path', 'scripts', 'snapshot', 'tree', 'view',
 ]}]
 
