@@ -78,9 +78,8 @@ static int fetch(const UpdateSettings *settings, const char *url, Sink *sink, Er
         if (code != CURLE_OK)
                 return error_set(error, -EHOSTUNREACH, "cannot fetch %s: %s; %s", url,
                                  reason[0] ? reason : curl_easy_strerror(code),
-                                 code == CURLE_PEER_FAILED_VERIFICATION
-                                         ? "FAERING_UPDATE_CA_FILE names a private CA"
-                                         : "check the network and coreos.update");
+                                 code == CURLE_PEER_FAILED_VERIFICATION ? "FAERING_UPDATE_CA_FILE names a private CA"
+                                                                        : "check the network and coreos.update");
         return 0;
 }
 

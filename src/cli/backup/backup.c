@@ -161,11 +161,10 @@ static void print_done(const Backup *backup) {
                       *cluster ? "\" " : "", (unsigned long long)backup->index, backup->target.path ? " in " : "",
                       backup->target.path ?: "", (unsigned long long)(backup->target.written + 1023) / 1024);
         if (backup->is_worker)
-                (void)fprintf(
-                        to,
-                        "%s is a worker: the backup lacks the cluster's users, roles and CA. One made on a "
-                        "voter has them.\n",
-                        backup->head.machine);
+                (void)fprintf(to,
+                              "%s is a worker: the backup lacks the cluster's users, roles and CA. One made on a "
+                              "voter has them.\n",
+                              backup->head.machine);
         else if (backup->head.without_users)
                 (void)fprintf(to,
                               "The backup lacks users and roles, as this machine has no certificate of the cluster.\n");

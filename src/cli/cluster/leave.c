@@ -151,8 +151,7 @@ static int remove_machine(const char *name, const ThisMachine *machine, Removal 
 static int lock_out(const ClusterGroup *group, const char *name) {
         Error error = ERROR_NONE;
 
-        printf("%s is removed. As it has the key of the cluster's CA, all machines get new certificates now.\n",
-               name);
+        printf("%s is removed. As it has the key of the cluster's CA, all machines get new certificates now.\n", name);
         cli_flush();
         if (cluster_renew(&error) >= 0)
                 return CLI_OK;
