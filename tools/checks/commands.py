@@ -1,4 +1,6 @@
 """Runs the programs of ./check from the project's root, and ends them when ./check is interrupted."""
+import contextlib
+import math
 import os
 import shlex
 import signal
@@ -20,14 +22,24 @@ def shown(command: Sequence[str | Path]) -> str:
     return shlex.join(os.path.relpath(word, ROOT) if isinstance(word, Path) else word for word in command)
 
 
-def run(command: Sequence[str | Path], env: dict[str, str] | None = None, take: Callable[[str], bool] | None = None) -> tuple[int, str]:
-    """Exit code and output. `env` is added to the environment. `take` sees each line as it comes; those that it takes are left out."""
+def weigh(session: int, jobs: int) -> None:
+    """Linux shares the processors equally among sessions and control groups. Each test host is a group, but all of pytest's workers with their
+    daemons are one session, and would starve. So a session weighs as much as one for each of its jobs. A step of niceness is a factor of 1.25."""
+    with contextlib.suppress(OSError):  # not root, or a kernel that does not group by session
+        Path(f"/proc/{session}/autogroup").write_text(str(-min(round(math.log(jobs, 1.25)), 20)), encoding="ascii")
+
+
+def run(command: Sequence[str | Path], env: dict[str, str] | None = None, take: Callable[[str], bool] | None = None,
+        jobs: int = CORES) -> tuple[int, str]:
+    """Exit code and output. `env` is added to the environment. `take` sees each line as it comes; those that it takes are left out.
+    `jobs`: how much the command does at once."""
     with LOCK:
         if INTERRUPTED.is_set():
             raise KeyboardInterrupt
         process = subprocess.Popen(command, cwd=ROOT, env={**os.environ, "PYTHONUNBUFFERED": "1", **(env or {})}, stdin=subprocess.DEVNULL,
                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", start_new_session=True)
         RUNNING.add(process)
+    weigh(process.pid, jobs)
     with process:
         assert process.stdout
         output = "".join(line for line in process.stdout if not (take and take(line)))

@@ -1,10 +1,7 @@
 """The pytest plugin of ./check. It prints one line of JSON for each test as soon as it has ended. suites.py reads them."""
-import contextlib
 import json
-import math
 import os
 import re
-from pathlib import Path
 from typing import Any
 
 from .suites import EVENT
@@ -46,15 +43,6 @@ class Events:
             self.send(test, "passed")
 
 
-def weigh_as(workers: int) -> None:
-    """Linux shares the processors equally among sessions and control groups. Each test host is a group, but all workers with their daemons
-    are one session, and would starve. So this session weighs as much as one for each worker. A step of niceness is a factor of 1.25."""
-    with contextlib.suppress(OSError):  # not root, or a kernel that does not group by session
-        Path("/proc/self/autogroup").write_text(str(-round(math.log(workers, 1.25))), encoding="ascii")
-
-
 def pytest_configure(config: Any) -> None:
-    if "PYTEST_XDIST_WORKER" in os.environ:  # workers send their reports to the first process
-        return
-    config.pluginmanager.register(Events())
-    weigh_as(config.getoption("numprocesses") or 1)
+    if "PYTEST_XDIST_WORKER" not in os.environ:  # workers send their reports to the first process
+        config.pluginmanager.register(Events())

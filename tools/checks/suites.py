@@ -50,7 +50,7 @@ def run_meson_tests(report: Report, build: Build, suite: str, jobs: int = CORES,
             return bool(found)
 
         code, output = run([*command, "--no-rebuild", "--suite", suite, "--logbase", suite, "--num-processes", str(jobs)],
-                           {**SANITIZER_OPTIONS, **(env or {})}, take)
+                           {**SANITIZER_OPTIONS, **(env or {})}, take, jobs)
     results = [json.loads(line) for line in log.read_text().splitlines()] if log.exists() else []
     for result in results:
         name = re.split(r" / |:", result["name"])[-1]
@@ -92,6 +92,6 @@ def run_pytest(report: Report, what: str, build: Build, *arguments: str, workers
         side_by_side = ["--numprocesses", str(workers), "--dist", "loadgroup"] if workers > 1 else []
         code, output = run([*command, "-p", "checks.pytest_events", "-qq", "--no-summary", f"--basetemp={folder}", *side_by_side,
                             f"--junitxml={build.folder}/meson-logs/{what.replace(' ', '-')}.xml", *arguments],
-                           {**env, "PYTHONPATH": str(ROOT / "tools")}, take)
+                           {**env, "PYTHONPATH": str(ROOT / "tools")}, take, workers)
     if code and not (code == 1 and failures):
         report.fail(f"running {what}", output, f"{repeat} {arguments[0]}")
