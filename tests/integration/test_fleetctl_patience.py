@@ -75,7 +75,13 @@ def test_time_in_the_queue_does_not_count_while_answers_come(one, tmp_path):
 
 def test_silence_ends_the_command_which_can_then_be_repeated(one, tmp_path):
     files, over, allowed = write_units(tmp_path, "silent", UNITS), threading.Event(), threading.Semaphore(3)
-    with delayed(one, tmp_path / "silent.sock", lambda: allowed.acquire(blocking=False) or over.wait()) as endpoint:
+
+    def swallow() -> None:
+        if not allowed.acquire(blocking=False):
+            over.wait()
+            raise ConnectionAbortedError
+
+    with delayed(one, tmp_path / "silent.sock", swallow) as endpoint:
         try:
             done = one.fleetctl("--request-timeout=6s", "start", *files, endpoint=endpoint)
         finally:
