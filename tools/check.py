@@ -109,4 +109,5 @@ if __name__ == "__main__":
     try:
         sys.exit(main())
     except KeyboardInterrupt:
+        print("\n./check: interrupted", file=sys.stderr)
         sys.exit(128 + signal.SIGINT)
