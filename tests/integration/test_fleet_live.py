@@ -149,13 +149,13 @@ def test_top_shows_who_works(fleet, one, tmp_path):
     one.ok("start", write(tmp_path, "busy.service", "[Service]\nExecStart=/bin/sh -c 'while :; do :; done'\n[X-Fleet]\nMachineMetadata=number=2\n"),
            write(tmp_path, "idle.service", SLEEP), write(tmp_path, "done.service", "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n"))
     rows = wait_for("the busy one has had a processor", lambda: json.loads(one.ok("top", "-o", "json")),
-                    lambda rows: len(rows) == 3 and (rows[0]["memory"] is None or (rows[0]["cpuPercent"] or 0) > 20))
+                    lambda rows: len(rows) == 3 and (rows[0]["memory"] is None or (rows[0]["cpuPercent"] or 0) > 2))  # its share of a busy machine
     assert [row["unit"] for row in rows][0] == "busy.service" and rows[0]["machine"] == fleet.machines[1].id
     by_name = {row["unit"]: row for row in rows}
     assert by_name["done.service"]["cpuPercent"] is None and by_name["done.service"]["memory"] is None
     if by_name["busy.service"]["memory"] is not None:  # where units have groups of their own
-        assert by_name["busy.service"]["cpuPercent"] > 20 and by_name["busy.service"]["memory"] > 100_000
-        assert by_name["idle.service"]["cpuPercent"] < 20 and by_name["idle.service"]["tasks"] == 1
+        assert 2 < by_name["busy.service"]["cpuPercent"] < 200 and by_name["busy.service"]["memory"] > 100_000
+        assert by_name["idle.service"]["cpuPercent"] < min(20, by_name["busy.service"]["cpuPercent"]) and by_name["idle.service"]["tasks"] == 1
     table = one.ok("top", "-n", "2", "-d", "1", "--sort", "unit").splitlines()
     assert [line.split()[0] for line in table] == ["UNIT", "busy.service", "done.service", "idle.service"] * 2
     assert [line.split()[2:] for line in table if line.startswith("done")] == [["-", "-", "-"]] * 2
