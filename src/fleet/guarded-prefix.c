@@ -18,7 +18,8 @@ void guarded_prefix_tell(StoreClient *client, const char *prefix) {
         for (char *at = name; *at; at++) /* one key for each prefix */
                 if (*at == '/')
                         *at = '.';
-        /* Others list the folder, which would not show a name that begins with "_". "." is no name at all. */
+        /* Other programs find this key by listing its directory. A listing hides names that begin with "_", and "."
+         * is not a valid name, so these two get a word in front. */
         key = str_printf(FLEET_PREFIXES_KEY "/%s%s", *name == '_' || str_equals(name, ".") ? "fleet." : "", name);
         if (key)
                 (void)storeclient_send(
