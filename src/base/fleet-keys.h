@@ -8,3 +8,11 @@
 
 /* fleet announces any other prefix as the value of a key in this directory. Slashes at either end of it are optional. */
 #define FLEET_PREFIXES_KEY "/_faering/guarded"
+
+/* Below a prefix: a directory with one key for each volume that has a home. Its value is a JSON object with at least
+ * "name", and "machine", which is the ID of the home. */
+#define FLEET_VOLUMES_KEY "volume"
+
+/* Below a prefix: "faering restore" and "faering cluster recover" set it to a new random text before any fleet sees the
+ * store. The store may then lack changes that machines have acted on. */
+#define FLEET_REWOUND_KEY "rewound"

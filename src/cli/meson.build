@@ -1,4 +1,5 @@
 cli_sources = files(
+  'confirm.c',
   'request.c',
   'table.c',
   'verb.c',
