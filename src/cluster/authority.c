@@ -1,4 +1,4 @@
-#include "cluster/authority.h"
+#include "cluster/rules/authority.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -5,7 +5,7 @@
 #include "base/json-write.h"
 #include "base/list.h"
 #include "base/log.h"
-#include "cluster/admit.h"
+#include "cluster/rules/admit.h"
 #include "net/http-server.h"
 #include "os/file.h"
 

@@ -1,12 +1,12 @@
 cluster_sources = files(
-  'admit.c',
+  'rules/admit.c',
   'authority.c',
-  'board.c',
-  'conversion.c',
+  'rules/board.c',
+  'rules/conversion.c',
   'join-server.c',
-  'join.c',
-  'machine.c',
-  'renewal.c',
+  'rules/join.c',
+  'rules/machine.c',
+  'rules/renewal.c',
   'services.c',
   'http-link.c',
 )
@@ -17,5 +17,6 @@ cluster_dep = declare_dependency(link_with: libcluster, dependencies: cluster_de
 faering_join = executable('faering-join', 'main.c', include_directories: source_root, dependencies: cluster_dep, install: true,
            install_dir: get_option('sbindir'))
 
-unit_tests += [{'folder': 'cluster', 'dependencies': [cluster_dep], 'names': ['authority', 'join', 'machine']}]
+unit_tests += [{'folder': 'cluster', 'dependencies': [cluster_dep], 'names': ['authority', 'machine']},
+               {'folder': 'cluster/rules', 'dependencies': [cluster_dep], 'names': ['join']}]
 fuzzers += [{'name': 'cluster-join', 'dependencies': [cluster_dep]}]

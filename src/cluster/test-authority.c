@@ -8,7 +8,7 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
-#include "cluster/authority.h"
+#include "cluster/rules/authority.h"
 
 static Buffer certificate, key, request, machine_key;
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "cluster/machine.h"
+#include "cluster/rules/machine.h"
 #include "os/file.h"
 
 typedef struct Bench {

@@ -2,7 +2,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "cluster/join.h"
+#include "cluster/rules/join.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

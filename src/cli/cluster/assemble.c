@@ -6,7 +6,7 @@
 #include "cli/cluster/cluster-link.h"
 #include "cli/cluster/this-machine.h"
 #include "cluster/invitation/founding.h"
-#include "cluster/join.h"
+#include "cluster/rules/join.h"
 
 /* Whoever has it ends the token. It expires, since its holder may crash. */
 #define LOCK "/_faering/founding"

@@ -3,7 +3,7 @@
  * Speaks to a voter, by whatever address it is reached, with certificates that are in memory only: workers have certificates of the same authority,
  * and must not be told a token.
  */
-#include "cluster/authority.h"
+#include "cluster/rules/authority.h"
 #include "cluster/http-link.h"
 #include "storeclient/store-link.h"
 

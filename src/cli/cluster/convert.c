@@ -4,7 +4,7 @@
 
 #include "cli/cluster/everywhere.h"
 #include "cli/cluster/this-machine.h"
-#include "cluster/conversion.h"
+#include "cluster/rules/conversion.h"
 
 static const Everywhere follower = {.unit = "faering-secure.service",
                                     .description = "Gets certificates for this machine's store",

@@ -4,7 +4,7 @@
 
 #include "cli/cluster/cluster-link.h"
 #include "cli/cluster/this-machine.h"
-#include "cluster/join.h"
+#include "cluster/rules/join.h"
 #include "os/file.h"
 
 /* The store of the machine that is asked, for taking back. */

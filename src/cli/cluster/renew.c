@@ -4,7 +4,7 @@
 
 #include "cli/cluster/everywhere.h"
 #include "cli/cluster/this-machine.h"
-#include "cluster/renewal.h"
+#include "cluster/rules/renewal.h"
 
 static const Everywhere follower = {.unit = "faering-renew.service",
                                     .description = "Follows the renewal of the cluster's certificates",

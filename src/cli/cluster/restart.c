@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "cli/cluster/this-machine.h"
-#include "cluster/board.h"
+#include "cluster/rules/board.h"
 #include "os/run-program.h"
 
 /* The machine that wrote it restarts. It expires, since that machine may be switched off meanwhile. */

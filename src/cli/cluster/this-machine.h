@@ -1,8 +1,8 @@
 #pragma once
 /* What the verbs of `faering cluster` know of the machine that they are run on. */
 #include "cli/cluster/cluster.h"
-#include "cluster/admit.h"
-#include "cluster/machine.h"
+#include "cluster/rules/admit.h"
+#include "cluster/rules/machine.h"
 
 /* Its place in a cluster, from /etc/faering/cluster. */
 typedef struct ThisMachine {

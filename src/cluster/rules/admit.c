@@ -1,4 +1,4 @@
-#include "cluster/admit.h"
+#include "cluster/rules/admit.h"
 
 #include <assert.h>
 #include <errno.h>

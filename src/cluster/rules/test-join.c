@@ -5,7 +5,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "cluster/join.h"
+#include "cluster/rules/join.h"
 
 #define MACHINE "00112233445566778899aabbccddeeff"
 

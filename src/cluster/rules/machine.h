@@ -5,7 +5,7 @@
  */
 #include <sys/types.h>
 
-#include "cluster/authority.h"
+#include "cluster/rules/authority.h"
 #include "cluster/services.h"
 #include "net/url.h"
 

@@ -3,7 +3,7 @@
  * What a machine that joins and a voter say to each other at the join port, as JSON over TLS (docs/formats/cluster-join.md). The
  * newcomer knows the authority by its token and speaks first. Pure.
  */
-#include "cluster/authority.h"
+#include "cluster/rules/authority.h"
 
 #define JOIN_PORT 2378
 #define JOIN_AUTHORITY_PATH "/v1/authority" /* GET: the authority's certificate, which is public */

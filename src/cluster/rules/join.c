@@ -1,4 +1,4 @@
-#include "cluster/join.h"
+#include "cluster/rules/join.h"
 
 #include <errno.h>
 #include <jansson.h>

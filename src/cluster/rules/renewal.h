@@ -4,8 +4,8 @@
  * get certificates of the next for the keys that they have, and then nobody trusts the old one any more. The steps stand in the store
  * (docs/formats/cluster-join.md), and each machine follows them for the seconds that this takes.
  */
-#include "cluster/admit.h"
-#include "cluster/machine.h"
+#include "cluster/rules/admit.h"
+#include "cluster/rules/machine.h"
 
 /* Begins: from now on machines can follow. `authority`: MACHINE_AUTHORITY as it is. */
 typedef struct Renewal {

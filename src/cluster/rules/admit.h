@@ -3,8 +3,8 @@
  * Admits a machine that asks with a token: signs its certificate and makes it a member of the store. Also keeps the list of
  * tokens, which is in the store, without their secrets.
  */
-#include "cluster/join.h"
-#include "cluster/json-text.h"
+#include "cluster/rules/join.h"
+#include "cluster/rules/json-text.h"
 #include "storeclient/store-link.h"
 
 #define TOKEN_LIFETIME ((Usec)3600 * USEC_PER_SEC)

@@ -1,10 +1,10 @@
-#include "cluster/machine.h"
+#include "cluster/rules/machine.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "cluster/join.h"
+#include "cluster/rules/join.h"
 #include "net/url.h"
 #include "os/file.h"
 

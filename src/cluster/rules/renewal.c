@@ -1,11 +1,11 @@
-#include "cluster/renewal.h"
+#include "cluster/rules/renewal.h"
 
 #include <errno.h>
 #include <openssl/sha.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "cluster/board.h"
+#include "cluster/rules/board.h"
 #include "os/file.h"
 
 enum {

@@ -4,8 +4,8 @@
  * certificate, and then start their stores again, one after the other. From then on each takes TLS beside plain HTTP. What they tell each other stands
  * in the store, where in such a cluster everybody can write: it is as safe as the network.
  */
-#include "cluster/admit.h"
-#include "cluster/machine.h"
+#include "cluster/rules/admit.h"
+#include "cluster/rules/machine.h"
 
 /* `addresses`: of the members, as conversion_address() has them. After an error it can be begun again. `told` hears of each machine that is through. */
 int conversion_lead(StoreLink *store, const StringList *addresses, void (*told)(const char *address), Error *error);

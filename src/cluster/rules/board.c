@@ -1,4 +1,4 @@
-#include "cluster/board.h"
+#include "cluster/rules/board.h"
 
 #include <errno.h>
 #include <time.h>

@@ -1,10 +1,10 @@
-#include "cluster/conversion.h"
+#include "cluster/rules/conversion.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "base/random.h"
-#include "cluster/board.h"
+#include "cluster/rules/board.h"
 
 #define BOARD "/_faering/conversion"
 
