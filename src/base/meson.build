@@ -5,6 +5,7 @@ base_sources = files(
   'error.c',
   'heap.c',
   'histogram.c',
+  'json-count.c',
   'json-write.c',
   'log.c',
   'map.c',
@@ -31,6 +32,6 @@ libbase = static_library('base', base_sources, include_directories: source_root,
 base_dep = declare_dependency(link_with: libbase, include_directories: source_root)
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
-  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-write', 'map', 'options', 'pass-files', 'protobuf', 'random', 'str',
-  'suggest', 'wire', 'words',
+  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-count', 'json-write', 'map', 'options', 'pass-files', 'protobuf',
+  'random', 'str', 'suggest', 'wire', 'words',
 ]}]

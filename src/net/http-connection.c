@@ -1,8 +1,10 @@
 /* One connection of the server: parsing, the request's life, answers, upgrade. */
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 
+#include "base/json-count.h"
 #include "net/http-server-internal.h"
 
 enum {
@@ -11,6 +13,8 @@ enum {
         SMALL_MAX = 65536,       /* bodies and answers up to here are taken whatever all clients together hold */
         OUTPUT_FULL = 256 << 10, /* with more output on its way to a client its next request is not begun */
         LINGER_MAX = 1 << 20,    /* bytes behind the last answer; then the connection ends, read or not */
+        LINGER_BODY_MAX = 32 << 20, /* the same after a refused body: many clients read only when they have sent all of it */
+        SHOWN_PATH_MAX = 100,
 };
 
 static void connection_answered(HttpConnection *connection);
@@ -118,6 +122,32 @@ static void connection_refuse(HttpConnection *connection, unsigned status, const
         http_respond_text(&connection->request, status, text);
 }
 
+static HttpBodyLimit connection_body_limit(const HttpConnection *connection) {
+        const HttpServer *server = connection->server;
+
+        if (server->ops->body_limit && http_parser_has_body(connection->parser))
+                return server->ops->body_limit(server->userdata, &connection->request);
+        return (HttpBodyLimit){.bytes = connection->request.body_taken ? UINT64_MAX : server->limits.body_bytes};
+}
+
+/* `unit`: what the body has more than `most` of. */
+static void connection_refuse_body(HttpConnection *connection, uint64_t most, const char *unit) {
+        HttpRequest *request = &connection->request;
+        const Slice method = http_request_method_text(request), path = http_request_path(request);
+        const uint64_t length = http_parser_content_length(connection->parser);
+        char text[320];
+
+        (void)snprintf(text, sizeof(text), "the request body is too large: %.*s %.*s takes at most %" PRIu64 " %s", (int)method.length,
+                       method.data, (int)min_of(path.length, (size_t)SHOWN_PATH_MAX), path.data, most, unit);
+        buffer_deinit(&request->body);
+        request_release_body(request);
+        connection->state = CONNECTION_ANSWER;
+        connection->awaits_body = length == UINT64_MAX || length <= LINGER_BODY_MAX;
+        request->active = request->close_after = true;
+        request->gone = request->drained = NULL;
+        (request->body_limit.refuse ?: http_respond_text)(request, 413, text);
+}
+
 static void connection_got_head(HttpConnection *connection) {
         HttpServer *server = connection->server;
         HttpRequest *request = &connection->request;
@@ -149,8 +179,9 @@ static void connection_got_head(HttpConnection *connection) {
                         return; /* answered already */
                 request->active = request->body_taken;
         }
-        if (!request->body_taken && length != UINT64_MAX && length > server->limits.body_bytes) {
-                connection_refuse(connection, 413, "413 Request Entity Too Large");
+        request->body_limit = connection_body_limit(connection);
+        if (length != UINT64_MAX && length > request->body_limit.bytes) {
+                connection_refuse_body(connection, request->body_limit.bytes, "bytes");
                 return;
         }
         if (expect.data && http_parser_has_body(parser) && !http_parser_is_http10(parser))
@@ -178,9 +209,7 @@ static void connection_gather_body(HttpConnection *connection, Slice piece) {
                 request->body_recent = 0;
                 http_server_set_timeout(connection->server, connection, TIMEOUT_BODY);
         }
-        if (piece.length > connection->server->limits.body_bytes - buffer_length(&request->body))
-                connection_refuse(connection, 413, "413 Request Entity Too Large");
-        else if (!connection_may_gather(connection, piece.length))
+        if (!connection_may_gather(connection, piece.length))
                 connection_refuse(connection, 503, "503 Service Unavailable: the requests of all clients need too much memory, try later");
         else if (buffer_append(&request->body, piece.data, piece.length) < 0)
                 connection_refuse(connection, 503, "503 Service Unavailable: out of memory");
@@ -194,6 +223,16 @@ static void connection_got_body(HttpConnection *connection) {
         HttpRequest *request = &connection->request;
         Slice piece = http_parser_piece(connection->parser);
 
+        request->body_received += piece.length;
+        if (request->body_received > request->body_limit.bytes) {
+                if (request->begun) { /* another answer is on its way */
+                        http_connection_close(connection);
+                        return;
+                }
+                request_lose(request);
+                connection_refuse_body(connection, request->body_limit.bytes, "bytes");
+                return;
+        }
         if (!request->body_taken) {
                 connection_gather_body(connection, piece);
                 return;
@@ -211,12 +250,17 @@ static void connection_got_message(HttpConnection *connection) {
         connection->served = true;
         connection->state = CONNECTION_ANSWER;
         http_server_set_timeout(server, connection, TIMEOUT_NONE);
-        if (!request->body_taken) {
-                request->active = true;
-                server->ops->handle(server->userdata, request);
-        } else if (request->body_end) {
-                request->body_end(request);
+        if (request->body_taken) {
+                if (request->body_end)
+                        request->body_end(request);
+                return;
         }
+        if (request->body_limit.json_values > 0 && json_count_values(http_request_body(request)) > request->body_limit.json_values) {
+                connection_refuse_body(connection, request->body_limit.json_values, "JSON values");
+                return;
+        }
+        request->active = true;
+        server->ops->handle(server->userdata, request);
 }
 
 static void connection_parse_failed(HttpConnection *connection, int r) {
@@ -331,7 +375,7 @@ static void on_input(Stream *stream, const char *bytes, size_t length) {
         }
         if (connection->state == CONNECTION_CLOSING) {
                 connection->lingered += length;
-                if (connection->lingered > LINGER_MAX && stream_queued(stream) == 0)
+                if (connection->lingered > (connection->awaits_body ? LINGER_BODY_MAX : LINGER_MAX) && stream_queued(stream) == 0)
                         http_connection_close(connection);
                 return;
         }

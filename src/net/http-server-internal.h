@@ -68,6 +68,8 @@ struct HttpRequest {
         bool close_after;   /* the connection ends with this answer */
         bool no_body;       /* HEAD, 1xx, 204, 304 */
         uint64_t content_left;
+        HttpBodyLimit body_limit;
+        uint64_t body_received;
         Buffer body;
         size_t body_held;
         size_t body_recent; /* bytes of the body since its time was last set */
@@ -89,6 +91,7 @@ struct HttpConnection {
         size_t queued_seen;    /* output when its time last ran out */
         size_t output_held;    /* memory for output, until all of it is out */
         size_t lingered;       /* bytes that came, and were dropped, behind the last answer */
+        bool awaits_body;      /* a refused body may be short enough to drop all of it, so that its sender gets the answer */
         bool may_be_tls;       /* no byte has come yet, and TLS may begin with the first */
         bool served;           /* a request of it has been with the handler */
         bool output_full;      /* the next request waits until the output is out */

@@ -13,7 +13,7 @@ enum { LISTEN_BACKLOG = 1024 };
 
 const HttpServerLimits http_server_limits_default = {
         .head_bytes = 64 << 10,
-        .body_bytes = 64 << 20,
+        .body_bytes = HTTP_BODY_SMALL,
         .connections = 20000,
         .pipelined_bytes = 64 << 10,
         .output_bytes = 16 << 20,

@@ -21,7 +21,7 @@ typedef struct HttpRequest HttpRequest;
 
 typedef struct HttpServerLimits {
         size_t head_bytes;       /* request line and fields; answered 431 above */
-        uint64_t body_bytes;     /* of a gathered body; answered 413 above */
+        uint64_t body_bytes;     /* of a gathered body, on a server without HttpServerOps.body_limit; answered 413 above */
         size_t connections;      /* answered 503 and closed above */
         size_t pipelined_bytes;  /* read ahead while an answer is due; then reading stops */
         size_t output_bytes;     /* a streamed answer that lags behind by more is cut off: the connection closes */
@@ -36,8 +36,19 @@ typedef struct HttpServerLimits {
         unsigned handshake_steps; /* in one turn of the loop; the others wait for a later turn */
 } HttpServerLimits;
 
-/* 64 KiB, 64 MiB, 20,000, 64 KiB, 16 MiB, 512 MiB, 512 MiB, 10 s, 30 s, 120 s, none, 10 s, 1,000, 4 */
+/* 64 KiB, 64 KiB, 20,000, 64 KiB, 16 MiB, 512 MiB, 512 MiB, 10 s, 30 s, 120 s, none, 10 s, 1,000, 4 */
 extern const HttpServerLimits http_server_limits_default;
+
+/* Enough for a route that takes no body, or a few fields. */
+#define HTTP_BODY_SMALL ((uint64_t)64 << 10)
+
+/* How much the body of one request may hold. */
+typedef struct HttpBodyLimit {
+        uint64_t bytes;
+        size_t json_values; /* of a gathered body (base/json-count.h); 0: not counted */
+        /* Answers with `status`, which is 413, in the API's format for errors. NULL: plain text. */
+        void (*refuse)(HttpRequest *request, unsigned status, const char *message);
+} HttpBodyLimit;
 
 typedef struct HttpServerOps {
         /* A whole request has come, or, when `head` said so, its head. */
@@ -45,6 +56,9 @@ typedef struct HttpServerOps {
         /* May be NULL. The head has come. Return true to take the body in pieces through http_request_take_body();
          * `handle` is then called at once. */
         bool (*head)(void *userdata, HttpRequest *request);
+        /* May be NULL. The limit of the request's route, asked once if a body follows the head. A longer body is refused by its
+         * Content-Length before `handle`, or as soon as its chunks exceed the limit; a handler that takes it in pieces then gets `gone`. */
+        HttpBodyLimit (*body_limit)(void *userdata, const HttpRequest *request);
         /* May be NULL. A filter (TLS) for a new connection of a listener with that `listener_data`; *ret NULL for none. */
         int (*filter)(void *userdata, void *listener_data, StreamFilter **ret);
         /* May be NULL. A client at `peer` could not be let in by TLS, and why: for the log. At most once a second; `more`:

@@ -445,6 +445,48 @@ static void test_limits_have_their_status(void **state) {
         bench_end(&bench);
 }
 
+static void refuse_in_own_words(HttpRequest *request, unsigned status, const char *message) {
+        http_respond(request, status, "X-Own: yes\r\n", slice_from(message));
+}
+
+static HttpBodyLimit limit_of_route(void *userdata, const HttpRequest *request) {
+        (void)userdata;
+        if (slice_equals(http_request_path(request), slice_from("/echo")))
+                return (HttpBodyLimit){.bytes = 10, .json_values = 3, .refuse = refuse_in_own_words};
+        return (HttpBodyLimit){.bytes = 4};
+}
+
+static void test_each_route_has_its_own_body_limit(void **state) {
+        static const HttpServerOps ops = {.handle = on_handle, .head = on_head, .body_limit = limit_of_route};
+        static const char *const cases[][2] = {
+                {"PUT /echo HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 10\r\n\r\n[1000,200]", "\r\n\r\n[1000,200]"},
+                {"PUT /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 11\r\nExpect: 100-continue\r\n\r\n",
+                 "X-Own: yes\r\n\r\nthe request body is too large: PUT /echo takes at most 10 bytes"},
+                {"PUT /echo HTTP/1.1\r\nHost: x\r\nContent-Length: 7\r\n\r\n[1,2,3]", "takes at most 3 JSON values"},
+                {"PUT /take HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n", "takes at most 4 bytes"},
+                {"PUT /take HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nabcd\r\n1\r\ne\r\n", "takes at most 4 bytes"},
+        };
+        Bench bench;
+
+        (void)state;
+        bench_init(&bench, false);
+        http_server_close(bench.server, NULL, NULL);
+        assert_int_equal(uv_run(&bench.loop, UV_RUN_DEFAULT), 0);
+        bench.server = http_server_new(&bench.loop, &ops, &bench, NULL);
+        assert_int_equal(http_server_listen(bench.server, &bench.url, 0600, NULL, NULL, NULL), 0);
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_buffer_ Buffer got = BUFFER_INIT;
+
+                exchange(&bench, cases[i][0], &got);
+                assert_true(str_starts_with(buffer_string(&got), i == 0 ? "HTTP/1.1 200 " : "HTTP/1.1 413 "));
+                assert_true(str_ends_with(buffer_string(&got), cases[i][1]));
+        }
+        assert_int_equal(bench.handled, 2);
+        assert_int_equal(bench.taken, 4);
+        assert_int_equal(bench.gone, 1);
+        bench_end(&bench);
+}
+
 static void test_slow_and_idle_peers_are_let_go(void **state) {
         HttpServerLimits limits = http_server_limits_default;
         _cleanup_buffer_ Buffer got = BUFFER_INIT, idle = BUFFER_INIT, body = BUFFER_INIT;
@@ -666,7 +708,7 @@ static void test_bodies_that_gather_have_a_limit_together(void **state) {
         int first, second, third;
 
         (void)state;
-        limits.body_total = 250000;
+        limits.body_bytes = limits.body_total = 250000;
         bench_init_limits(&bench, limits);
         first = raw_connect(&bench);
         second = raw_connect(&bench);
@@ -777,6 +819,7 @@ int main(void) {
                 cmocka_unit_test(test_an_answer_that_had_to_wait_is_ended),
                 cmocka_unit_test(test_a_stop_lets_the_last_answer_out),
                 cmocka_unit_test(test_limits_have_their_status),
+                cmocka_unit_test(test_each_route_has_its_own_body_limit),
                 cmocka_unit_test(test_slow_and_idle_peers_are_let_go),
                 cmocka_unit_test(test_a_reader_that_lags_is_cut_off),
                 cmocka_unit_test(test_a_short_time_is_not_held_up_by_a_long_one),

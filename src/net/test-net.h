@@ -224,6 +224,7 @@ static void on_handle(void *userdata, HttpRequest *request) {
                 handle_upgrade(bench, request);
         else if (slice_equals(path, slice_from("/take"))) {
                 http_request_set_data(request, bench);
+                http_request_set_gone(request, on_gone, false);
                 http_request_take_body(request, on_piece, on_take_end);
         } else if (slice_equals(path, slice_from("/stream"))) {
                 http_respond_begin(request, 200, "", UINT64_MAX);
@@ -246,6 +247,7 @@ static void bench_init(Bench *bench, bool filtered) {
 
         (void)signal(SIGPIPE, SIG_IGN); /* as every program of ours does */
         *bench = (Bench){.filtered = filtered, .limits = http_server_limits_default};
+        bench->limits.body_bytes = 64 << 20;
         (void)snprintf(bench->folder, sizeof(bench->folder), "/tmp/test-net-XXXXXX");
         assert_non_null(mkdtemp(bench->folder));
         (void)snprintf(text, sizeof(text), "unix://%s/s", bench->folder);
