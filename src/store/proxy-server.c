@@ -9,6 +9,9 @@
 #include "base/log.h"
 #include "net/http-server.h"
 #include "os/file.h"
+#include "store/api/body-limits.h"
+#include "store/api/keys-request.h"
+#include "store/api/keys-response.h"
 #include "store/local-socket.h"
 #include "store/origin.h"
 #include "store/proxy/proxy.h"
@@ -99,12 +102,52 @@ static const char *describe_client(HttpRequest *request) {
         return field;
 }
 
-static const HttpServerOps http_ops = {.handle = proxy_handle};
+static void respond_error(HttpRequest *request, unsigned status, const Buffer *body) {
+        if (buffer_failed(body))
+                http_respond_text(request, 503, "out of memory\n");
+        else
+                http_respond(request, status, "Content-Type: application/json\r\n", buffer_slice(body));
+}
+
+/* As a member would. */
+static void refuse_form(HttpRequest *request, unsigned status, const char *message) {
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+
+        (void)status;
+        (void)message;
+        (void)keys_write_error(&body, KEYS_INVALID_FORM, slice_from(KEYS_FORM_TOO_LARGE), 0);
+        respond_error(request, keys_error_text(KEYS_INVALID_FORM)->status, &body);
+}
+
+static void refuse_body(HttpRequest *request, unsigned status, const char *message) {
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        JsonWriter json = json_writer(&body);
+
+        json_begin_object(&json);
+        json_field_string(&json, "message", message);
+        json_end_object(&json);
+        respond_error(request, status, &body);
+}
+
+static HttpBodyLimit body_limit(void *userdata, const HttpRequest *request) {
+        static const BodyRefusals refusals = {.form = refuse_form, .other = refuse_body};
+        const ProxyServer *server = userdata;
+
+        return body_limits_find(request, server->settings->max_request_bytes, &refusals);
+}
+
+static void on_request(void *userdata, HttpRequest *request) {
+        proxy_handle(((ProxyServer *)userdata)->proxy, request);
+}
+
+static const HttpServerOps http_ops = {.handle = on_request, .body_limit = body_limit};
 
 static int listen_all(ProxyServer *server, uv_loop_t *loop, Inherited *inherited, Error *error) {
+        HttpServerLimits limits = http_server_limits_default;
         int r;
 
-        server->http = http_server_new(loop, &http_ops, server->proxy, NULL);
+        limits.body_total = (size_t)server->settings->max_waiting_bytes;
+        server->http = http_server_new(loop, &http_ops, server, &limits);
         if (!server->http)
                 return -ENOMEM;
         http_server_set_tls(server->http, server->client_tls);

@@ -303,7 +303,7 @@ static void on_member_refused(void *userdata, const char *peer, const char *why,
         log_refused("a member", peer, why, more);
 }
 
-static const HttpServerOps client_ops = {.handle = api_handle, .refused = on_client_refused};
+static const HttpServerOps client_ops = {.handle = api_handle, .body_limit = api_body_limit, .refused = on_client_refused};
 static const HttpServerOps metrics_ops = {.handle = on_metrics_request, .refused = on_client_refused};
 static const HttpServerOps member_ops = {.handle = on_member_request, .refused = on_member_refused};
 
@@ -313,7 +313,6 @@ static HttpServerLimits server_client_limits(const Settings *settings) {
         HttpServerLimits limits = http_server_limits_default;
 
         limits.connections = (size_t)settings->max_connections;
-        limits.body_bytes = settings->max_request_bytes;
         limits.output_total = limits.body_total = (size_t)settings->max_waiting_bytes;
         limits.stall_timeout = STALL_SECONDS * USEC_PER_SEC;
         return limits;
@@ -470,6 +469,7 @@ int server_new(uv_loop_t *loop, const Settings *settings, Inherited *inherited, 
         server->api.is_secure = http_request_is_tls;
         server->api.origin = origin_of_request;
         server->api.worker = http_request_worker;
+        server->api.max_request_bytes = settings->max_request_bytes;
         server->api.may_lag = true;
         service_manager_init(&server->manager);
         if (settings->client_tls.client_cert_auth)

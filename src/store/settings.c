@@ -74,7 +74,7 @@ const Option *settings_options(Settings *s) {
                 {"max-connections", 0, OPTION_U64, "N", "ETCD_MAX_CONNECTIONS",
                  "client connections; more are answered with 503 (default: 20000)", &s->max_connections, NULL},
                 {"max-request-bytes", 0, OPTION_U64, "N", "ETCD_MAX_REQUEST_BYTES",
-                 "largest request body; larger ones are answered with 413 (default: 67108864)", &s->max_request_bytes, NULL},
+                 "lowers the body limit of every route; larger bodies are answered with 413 (default: 67108864)", &s->max_request_bytes, NULL},
                 {"max-waiting-bytes", 0, OPTION_U64, "N", "ETCD_MAX_WAITING_BYTES",
                  "memory for request bodies of all clients, and as much for unsent answers; beyond it large ones are answered with 503 "
                  "(default: 536870912)",

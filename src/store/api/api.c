@@ -9,6 +9,7 @@
 
 #include "base/json-write.h"
 #include "base/log.h"
+#include "store/api/body-limits.h"
 #include "store/api/handlers.h"
 #include "store/api/keys-request.h"
 
@@ -42,7 +43,7 @@ static const struct {
         "Access-Control-Allow-Origin: "
 
 void api_init(Api *api, const StoreBackend *backend, void *userdata, Auth *auth) {
-        *api = (Api){.backend = backend, .userdata = userdata, .auth = auth};
+        *api = (Api){.backend = backend, .userdata = userdata, .auth = auth, .max_request_bytes = UINT64_MAX};
         keys_counts_init(&api->metrics);
         (void)guard_init(&api->guard); /* without memory nothing begins */
 }
@@ -301,6 +302,17 @@ static bool reaches_cluster(size_t route, const HttpRequest *request) {
         if (routes[route].handle == keys_handle || routes[route].handle == config_log_handle)
                 return false;
         return routes[route].handle == backup_handle || (method != HTTP_METHOD_GET && method != HTTP_METHOD_HEAD);
+}
+
+static void refuse_body(HttpRequest *request, unsigned status, const char *message) {
+        api_respond_message(request, status, NULL, message);
+}
+
+HttpBodyLimit api_body_limit(void *userdata, const HttpRequest *request) {
+        static const BodyRefusals refusals = {.form = keys_refuse_form, .other = refuse_body};
+        const Api *api = userdata;
+
+        return body_limits_find(request, api->max_request_bytes, &refusals);
 }
 
 void api_handle(void *userdata, HttpRequest *request) {

@@ -33,6 +33,8 @@ typedef struct Api {
         /* NULL: there are none. The worker whose certificate the request comes with. */
         Worker (*worker)(const HttpRequest *request);
 
+        uint64_t max_request_bytes; /* lowers the body limits of all routes */
+
         bool may_lag; /* the cluster has not answered this member since it started */
 
         Access access;
@@ -48,6 +50,9 @@ void api_deinit(Api *api);
 
 /* HttpServerOps.handle; `userdata` is the Api, which must outlive the server. */
 void api_handle(void *userdata, HttpRequest *request);
+
+/* HttpServerOps.body_limit, with the same `userdata`. */
+HttpBodyLimit api_body_limit(void *userdata, const HttpRequest *request);
 
 /* ---- for the handlers ---- */
 

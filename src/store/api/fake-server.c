@@ -22,7 +22,7 @@ static void on_signal(uv_signal_t *signal, int number) {
 }
 
 int main(int argc, char **argv) {
-        static const HttpServerOps ops = {.handle = api_handle};
+        static const HttpServerOps ops = {.handle = api_handle, .body_limit = api_body_limit};
         FakeBackend fake;
         Api api;
         Error error = ERROR_NONE;

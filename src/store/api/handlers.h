@@ -19,3 +19,6 @@ void debug_pprof_handle(Api *api, HttpRequest *request, Slice path);
 void config_log_handle(Api *api, HttpRequest *request, Slice path);
 void version_handle(Api *api, HttpRequest *request, Slice path);
 void health_handle(Api *api, HttpRequest *request, Slice path);
+
+/* HttpBodyLimit.refuse for a write of a key. */
+void keys_refuse_form(HttpRequest *http, unsigned status, const char *message);

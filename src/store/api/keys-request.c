@@ -66,7 +66,7 @@ static int parse_form(const KeysInput *input, Form *form, Buffer *cause) {
         if (input->method == KEYS_PUT || input->method == KEYS_POST) {
                 result = form_check_content_type(input->content_type, &is_form, cause);
                 if (is_form && input->body.length > KEYS_FORM_MAX)
-                        return keys_refuse(cause, KEYS_INVALID_FORM, "http: POST too large");
+                        return keys_refuse(cause, KEYS_INVALID_FORM, KEYS_FORM_TOO_LARGE);
                 if (is_form)
                         result = form_add(form, input->body, cause);
                 if (result < 0)

@@ -10,6 +10,7 @@
 
 /* Bodies of forms; Go's net/http has the same limit. */
 #define KEYS_FORM_MAX ((size_t)10 * 1024 * 1024)
+#define KEYS_FORM_TOO_LARGE "http: POST too large" /* the cause that etcd gives */
 
 /* Codes that are born here; the tree has its own in tree-error.h. */
 typedef enum KeysCode {

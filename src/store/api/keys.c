@@ -454,6 +454,12 @@ static bool keys_pass_guard(Api *api, HttpRequest *http, KeysRequest *request) {
         return false;
 }
 
+void keys_refuse_form(HttpRequest *http, unsigned status, const char *message) {
+        (void)status; /* clients know etcd's answer */
+        (void)message;
+        keys_fail(http_request_server_data(http), http, KEYS_INVALID_FORM, slice_from(KEYS_FORM_TOO_LARGE), 0);
+}
+
 void keys_handle(Api *api, HttpRequest *http, Slice path) {
         _cleanup_keys_request_ KeysRequest request = {0};
         _cleanup_buffer_ Buffer cause = BUFFER_INIT;

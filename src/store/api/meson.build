@@ -12,6 +12,7 @@ api_sources = files(
   'auth.c',
   'backup.c',
   'basic-auth.c',
+  'body-limits.c',
   'catch-up.c',
   'credentials.c',
   'form.c',

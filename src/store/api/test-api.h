@@ -18,7 +18,7 @@ typedef struct Fixture {
 } Fixture;
 
 static _unused_ int set_up(void **state) {
-        static const HttpServerOps ops = {.handle = api_handle};
+        static const HttpServerOps ops = {.handle = api_handle, .body_limit = api_body_limit};
         Fixture *fixture = calloc(1, sizeof(*fixture));
         Url url = {.scheme = URL_UNIX};
 

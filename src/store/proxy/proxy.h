@@ -25,7 +25,7 @@ typedef struct ProxyConfig {
 /* NULL without memory. */
 Proxy *proxy_new(uv_loop_t *loop, const ProxyConfig *config);
 
-/* Of an HttpServer whose `userdata` is the proxy. */
+/* Answers a client's request; `userdata` is the proxy. */
 void proxy_handle(void *userdata, HttpRequest *request);
 
 /* After the HttpServer was closed. Memory goes once the loop has run. */
