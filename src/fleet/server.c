@@ -8,6 +8,7 @@
 #include "fleet/agent/agent.h"
 #include "fleet/agent/health-probe.h"
 #include "fleet/api/api.h"
+#include "fleet/api/body-limits.h"
 #include "fleet/cluster.h"
 #include "fleet/dump.h"
 #include "fleet/engine.h"
@@ -167,7 +168,7 @@ static void on_request(void *userdata, HttpRequest *request) {
         worker_check_handle(&((FleetServer *)userdata)->workers, request);
 }
 
-static const HttpServerOps http_ops = {.handle = on_request, .refused = on_refused};
+static const HttpServerOps http_ops = {.handle = on_request, .body_limit = fleet_body_limit, .refused = on_refused};
 
 /* ---- the loop ---- */
 

@@ -1,5 +1,6 @@
 fleet_api_sources = files(
   'api.c',
+  'body-limits.c',
   'changes.c',
   'discovery.c',
   'explain.c',
