@@ -163,10 +163,6 @@ static void handle_create(Machines *machines, HttpRequest *request, unsigned num
         Machine *machine;
         int r;
 
-        if (body.length > DISK_USER_DATA_MAX) {
-                answer_error(request, 413, "a cloud-config can have at most 1 MiB");
-                return;
-        }
         r = machines_create(machines, number, body.length ? body : (Slice){NULL, 0}, &machine, &error);
         if (r < 0)
                 respond_result(request, r, &error);
@@ -277,6 +273,21 @@ static bool cut_prefix(Slice *path, const char *prefix) {
                 return false;
         *path = (Slice){path->data + length, path->length - length};
         return true;
+}
+
+static void refuse_cloud_config(HttpRequest *request, unsigned status, const char *message) {
+        (void)message;
+        answer_error(request, status, "a cloud-config can have at most 1 MiB");
+}
+
+HttpBodyLimit machines_api_body_limit(void *userdata, const HttpRequest *request) {
+        Slice path = http_request_path(request);
+
+        (void)userdata;
+        if (http_request_method(request) == HTTP_METHOD_POST && cut_prefix(&path, PREFIX "machines/") &&
+            !memchr(path.data, '/', path.length))
+                return (HttpBodyLimit){.bytes = DISK_USER_DATA_MAX, .refuse = refuse_cloud_config};
+        return (HttpBodyLimit){.bytes = HTTP_BODY_SMALL, .refuse = answer_error};
 }
 
 void machines_api_handle(void *userdata, HttpRequest *request) {

@@ -275,7 +275,7 @@ static char *group_name(const char *directory) {
 }
 
 static int listen_control(Machines *machines, Error *error) {
-        static const HttpServerOps ops = {.handle = machines_api_handle};
+        static const HttpServerOps ops = {.handle = machines_api_handle, .body_limit = machines_api_body_limit};
         Url url = {.scheme = URL_UNIX};
 
         if (snprintf(url.host, sizeof(url.host), "%s/control.sock", machines->directory) >= (int)sizeof(url.host))

@@ -54,6 +54,7 @@ const StringList *machines_missing_programs(const Machines *machines);
 
 /* HttpServerOps.handle; userdata is the Machines. */
 void machines_api_handle(void *userdata, HttpRequest *request);
+HttpBodyLimit machines_api_body_limit(void *userdata, const HttpRequest *request);
 
 /* Answers the requests that wait for something that has happened. */
 void machines_api_changed(Machines *machines);
