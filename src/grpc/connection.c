@@ -31,6 +31,7 @@ static GrpcCall *call_new(GrpcConnection *connection, int32_t stream) {
                 .connection = connection,
                 .stream = stream,
                 .status = GRPC_UNAVAILABLE,
+                .message_max = GRPC_MESSAGE_MAX,
                 .input = BUFFER_INIT_LIMIT(GRPC_MESSAGE_MAX + 65536),
         };
         list_append(&connection->calls, &call->link);
@@ -307,6 +308,36 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         return nghttp2_is_fatal(r) ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
 }
 
+static size_t input_of_all(const GrpcConnection *connection) {
+        size_t sum = 0;
+
+        list_foreach (&connection->calls, node)
+                sum += buffer_length(&container_of(node, GrpcCall, link)->input);
+        return sum;
+}
+
+/* The buffer of a call that lives on must not stay as large as its largest message. */
+static void drop_input(GrpcCall *call) {
+        buffer_deinit(&call->input);
+        call->input = BUFFER_INIT_LIMIT(GRPC_MESSAGE_MAX + 65536);
+}
+
+/* Only the side that was called can give a reason. */
+static void refuse_input(GrpcCall *call, const char *what, size_t most) {
+        char text[320];
+
+        call->over = true;
+        drop_input(call);
+        if (!call->connection->events->called) {
+                (void)nghttp2_submit_rst_stream(call->connection->session, NGHTTP2_FLAG_NONE, call->stream,
+                                                NGHTTP2_INTERNAL_ERROR);
+                return;
+        }
+        (void)snprintf(text, sizeof(text), "the request for %.200s is too large: %s may have at most %zu bytes",
+                       call->path, what, most);
+        grpc_finish(call, GRPC_RESOURCE_EXHAUSTED, text, (Slice){NULL, 0});
+}
+
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, const uint8_t *bytes, size_t length,
                    void *userdata) {
         GrpcCall *call = find_call(session, stream);
@@ -318,12 +349,19 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t stream, cons
         if (!call || !call->events || call->over)
                 return 0;
         r = buffer_append(&call->input, bytes, length);
-        while (r >= 0 && !call->over && (r = grpc_frame_next(&call->input, &message)) > 0) {
+        while (r >= 0 && !call->over && grpc_frame_length(&call->input) <= call->message_max &&
+               (r = grpc_frame_next(&call->input, &message)) > 0) {
                 call->events->message(call, message);
                 grpc_frame_done(&call->input, message);
         }
         if (r < 0)
                 (void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, stream, NGHTTP2_INTERNAL_ERROR);
+        else if (grpc_frame_length(&call->input) > call->message_max)
+                refuse_input(call, "a message", call->message_max);
+        else if (input_of_all(call->connection) > GRPC_INPUT_MAX)
+                refuse_input(call, "the unfinished messages of a connection", GRPC_INPUT_MAX);
+        else if (call->input.capacity > WINDOW && buffer_length(&call->input) == 0)
+                drop_input(call);
         return 0;
 }
 

@@ -14,6 +14,7 @@ typedef enum GrpcStatus {
         GRPC_UNKNOWN = 2,
         GRPC_INVALID_ARGUMENT = 3,
         GRPC_NOT_FOUND = 5,
+        GRPC_RESOURCE_EXHAUSTED = 8,
         GRPC_UNIMPLEMENTED = 12,
         GRPC_INTERNAL = 13,
         GRPC_UNAVAILABLE = 14,
@@ -21,6 +22,9 @@ typedef enum GrpcStatus {
 
 /* Of one connection, for all calls together that a client does not read; above, it is cut off. */
 enum { GRPC_OUTPUT_MAX = 16 * 1024 * 1024, GRPC_HEADERS_MAX = 64, GRPC_CALLS_MAX = 64 };
+
+/* Unfinished messages of all calls of one connection; the call that exceeds it fails. */
+enum { GRPC_INPUT_MAX = 32 * 1024 * 1024 };
 
 typedef struct GrpcConnection GrpcConnection;
 typedef struct GrpcCall GrpcCall;
@@ -42,6 +46,7 @@ struct GrpcCall {
         void *userdata;
         StringList headers; /* of the peer: "name: value" */
         char *path;         /* "/package.Service/Method" */
+        size_t message_max; /* of the peer's messages; `called` may lower it from GRPC_MESSAGE_MAX */
 
         ListNode link;
         int32_t stream;

@@ -4,6 +4,14 @@
 
 enum { HEAD = 5 }; /* whether it is compressed, and its length */
 
+size_t grpc_frame_length(const Buffer *input) {
+        const unsigned char *head = (const unsigned char *)buffer_data(input);
+
+        if (buffer_length(input) < HEAD)
+                return 0;
+        return (size_t)head[1] << 24 | (size_t)head[2] << 16 | (size_t)head[3] << 8 | head[4];
+}
+
 int grpc_frame_next(const Buffer *input, Slice *ret) {
         const unsigned char *head = (const unsigned char *)buffer_data(input);
         size_t length;
@@ -12,7 +20,7 @@ int grpc_frame_next(const Buffer *input, Slice *ret) {
                 return 0;
         if (head[0] != 0)
                 return -EBADMSG;
-        length = (size_t)head[1] << 24 | (size_t)head[2] << 16 | (size_t)head[3] << 8 | head[4];
+        length = grpc_frame_length(input);
         if (length > GRPC_MESSAGE_MAX)
                 return -EMSGSIZE;
         if (buffer_length(input) - HEAD < length)

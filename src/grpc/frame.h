@@ -9,6 +9,9 @@ enum { GRPC_MESSAGE_MAX = 16 * 1024 * 1024 };
 int grpc_frame_next(const Buffer *input, Slice *ret);
 void grpc_frame_done(Buffer *input, Slice message);
 
+/* The length that the first message announces, which may be before it has come; 0 until its head is there. */
+size_t grpc_frame_length(const Buffer *input);
+
 int grpc_frame_append(Buffer *to, Slice message);
 
 /* "grpc-message": bytes that are not printable ASCII, and '%', become %XX. */

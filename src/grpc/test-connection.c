@@ -14,7 +14,7 @@ typedef struct Bench {
         size_t received, closed, connections_closed;
         Buffer answer;
         GrpcStatus status;
-        char text[64];
+        char text[160];
         bool hold; /* the server does not answer */
 } Bench;
 
@@ -54,6 +54,8 @@ static void on_called(void *userdata, GrpcCall *call) {
         bench->call = call;
         call->events = &events;
         call->userdata = bench;
+        if (str_equals(call->path, "/a.B/Small"))
+                call->message_max = 4;
 }
 
 static void on_answer(GrpcCall *call, Slice message) {
@@ -146,6 +148,19 @@ static void test_a_status_has_its_text(void **state) {
         assert_string_equal(bench->text, value);
 }
 
+static void test_a_message_over_the_limit_of_its_method_is_refused(void **state) {
+        Bench *bench = *state;
+        GrpcCall *call = grpc_call(bench->client, "/a.B/Small", NULL, &client_events, bench);
+
+        assert_int_equal(grpc_send(call, slice_from("four")), 0);
+        assert_int_equal(grpc_send(call, slice_from("seven")), 0);
+        grpc_end(call);
+        run_until_closed(bench, 2);
+        assert_int_equal(bench->received, 4);
+        assert_int_equal(bench->status, GRPC_RESOURCE_EXHAUSTED);
+        assert_string_equal(bench->text, "the request for /a.B/Small is too large: a message may have at most 4 bytes");
+}
+
 static void test_a_call_can_be_broken_off(void **state) {
         Bench *bench = *state;
         GrpcCall *call = grpc_call(bench->client, "/a.B/Echo", NULL, &client_events, bench);
@@ -176,6 +191,8 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_long_messages_travel_both_ways, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_status_has_its_text, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_message_over_the_limit_of_its_method_is_refused, set_up,
+                                                tear_down),
                 cmocka_unit_test_setup_teardown(test_a_call_can_be_broken_off, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_calls_end_with_their_connection, set_up, tear_down),
         };

@@ -10,7 +10,6 @@
 
 const HttpServerLimits containers_api_limits = {
         .head_bytes = 64 * 1024,
-        .body_bytes = API_BODY_MAX,
         .connections = 4096,
         .pipelined_bytes = 64 * 1024,
         .output_bytes = 16 * 1024 * 1024,

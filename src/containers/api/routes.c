@@ -2,6 +2,8 @@
 #include <stdio.h>
 
 #include "containers/api/handlers.h"
+#include "containers/image/manifest.h"
+#include "containers/image/upload.h"
 
 static void api_not_yet(ContainersApi *api, HttpRequest *request, const char *argument) {
         (void)api;
@@ -207,11 +209,11 @@ static void handle(void *userdata, HttpRequest *request) {
                 api_fail(request, 404, "page not found");
 }
 
-static bool on_head(void *userdata, HttpRequest *request) {
+/* Archives go to disk as they arrive. */
+static bool takes_archive(const HttpRequest *request) {
         Slice path, name;
         const char *bad;
 
-        (void)userdata;
         path = strip_version(http_request_path(request), &bad);
         if (http_request_method(request) == HTTP_METHOD_PUT)
                 return route_matches(&(const Route){.pattern = "/containers/*/archive"}, path, &name);
@@ -220,4 +222,27 @@ static bool on_head(void *userdata, HttpRequest *request) {
         return images_api_takes_body(http_request_method(request), path, http_request_query(request));
 }
 
-const HttpServerOps containers_api_ops = {.handle = handle, .head = on_head};
+static bool on_head(void *userdata, HttpRequest *request) {
+        (void)userdata;
+        return takes_archive(request);
+}
+
+static HttpBodyLimit body_limit(void *userdata, const HttpRequest *request) {
+        /* POST requests with an environment, labels or a seccomp profile. The table in docs/limits.md says the same. */
+        static const char *const large[] = {"/containers/create", "/containers/*/exec", "/commit", "/networks/create",
+                                            "/volumes/create"};
+        const char *bad;
+        Slice path = strip_version(http_request_path(request), &bad), name;
+
+        (void)userdata;
+        if (takes_archive(request))
+                return (HttpBodyLimit){.bytes = UPLOAD_MAX, .refuse = api_fail};
+        for (size_t i = 0; i < ARRAY_SIZE(large); i++)
+                if (http_request_method(request) == HTTP_METHOD_POST &&
+                    route_matches(&(const Route){.pattern = large[i]}, path, &name))
+                        return (HttpBodyLimit){
+                                .bytes = API_BODY_MAX, .json_values = MANIFEST_VALUES_MAX, .refuse = api_fail};
+        return (HttpBodyLimit){.bytes = HTTP_BODY_SMALL, .refuse = api_fail};
+}
+
+const HttpServerOps containers_api_ops = {.handle = handle, .head = on_head, .body_limit = body_limit};

@@ -5,6 +5,7 @@
 #include "containers/build/prune.h"
 #include "containers/buildkit/internal.h"
 #include "containers/image/manifest.h"
+#include "grpc/frame.h"
 
 #define CONTROL "/moby.buildkit.v1.Control/"
 #define GATEWAY "/moby.buildkit.v1.frontend.LLBBridge/"
@@ -135,22 +136,25 @@ static void prune(BuildkitClient *client, GrpcCall *call, Slice message) {
         }
 }
 
+enum { SMALL_MESSAGE_MAX = 64 * 1024 };
+
 typedef struct Method {
         const char *path;
         void (*handle)(BuildkitClient *client, GrpcCall *call, Slice message);
+        bool large; /* its message can hold build arguments or a whole build definition */
 } Method;
 
 static const Method methods[] = {
-        {CONTROL "DiskUsage", nothing},
-        {CONTROL "Info", info},
-        {CONTROL "ListWorkers", list_workers},
-        {CONTROL "Prune", prune},
-        {CONTROL "Solve", buildkit_solve},
-        {CONTROL "Status", buildkit_status},
-        {GATEWAY "Ping", ping},
-        {GATEWAY "Return", buildkit_frontend_return},
-        {GATEWAY "Solve", buildkit_frontend_solve},
-        {GATEWAY "Warn", nothing},
+        {CONTROL "DiskUsage", nothing, false},
+        {CONTROL "Info", info, false},
+        {CONTROL "ListWorkers", list_workers, false},
+        {CONTROL "Prune", prune, false},
+        {CONTROL "Solve", buildkit_solve, true},
+        {CONTROL "Status", buildkit_status, false},
+        {GATEWAY "Ping", ping, false},
+        {GATEWAY "Return", buildkit_frontend_return, true},
+        {GATEWAY "Solve", buildkit_frontend_solve, true},
+        {GATEWAY "Warn", nothing, true},
 };
 
 /* ---- calls ---- */
@@ -176,8 +180,14 @@ static void on_called(void *userdata, GrpcCall *call) {
 
         call->events = &events;
         call->userdata = userdata;
-        for (size_t i = 0; i < ARRAY_SIZE(methods); i++)
-                known |= str_equals(call->path, methods[i].path);
+        call->message_max = SMALL_MESSAGE_MAX;
+        for (size_t i = 0; i < ARRAY_SIZE(methods); i++) {
+                if (!str_equals(call->path, methods[i].path))
+                        continue;
+                known = true;
+                if (methods[i].large)
+                        call->message_max = GRPC_MESSAGE_MAX;
+        }
         if (!known) {
                 _cleanup_free_ char *text = str_printf("not supported by this engine: %.200s", call->path);
 

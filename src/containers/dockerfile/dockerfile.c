@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/buffer.h"
+#include "base/json-count.h"
 #include "containers/dockerfile/instruction-check.h"
 #include "containers/dockerfile/words.h"
 
@@ -268,6 +269,8 @@ static int read_list(Slice rest, StringList *items, Error *error) {
         rest = trim(rest);
         if (rest.length == 0 || rest.data[0] != '[')
                 return 0;
+        if (json_count_values(rest) > DOCKERFILE_LIST_MAX)
+                return error_set(error, -EINVAL, "a JSON array may have at most %d values", DOCKERFILE_LIST_MAX);
         list = json_loadb(rest.data, rest.length, 0, NULL);
         if (!json_is_array(list)) {
                 json_decref(list);

@@ -7,6 +7,7 @@
 #include "base/str.h"
 
 enum { DOCKERFILE_SIZE_MAX = 4 * 1024 * 1024, DOCKERFILE_INSTRUCTIONS_MAX = 16384, DOCKERFILE_DOCUMENTS_MAX = 64 };
+enum { DOCKERFILE_LIST_MAX = 65536 }; /* values in the JSON form of one instruction */
 
 typedef enum InstructionKind {
         INSTRUCTION_ADD,

@@ -4,6 +4,8 @@
 #include <jansson.h>
 #include <time.h>
 
+#include "base/json-count.h"
+#include "containers/image/manifest.h"
 #include "containers/image/digest.h"
 
 enum { STRING_MAX = 65536, LIST_MAX = 4096 };
@@ -139,9 +141,12 @@ static int read_layers(json_t *root, ImageConfig *ret, Error *error) {
 int image_config_parse(Slice json, ImageConfig *ret, Error *error) {
         _cleanup_image_config_ ImageConfig result = {0};
         json_error_t where;
-        json_t *root = json_loadb(json.data, json.length, 0, &where);
+        json_t *root;
         int r;
 
+        if (json_count_values(json) > MANIFEST_VALUES_MAX)
+                return error_set(error, -EBADMSG, "the image's configuration has more than %zu JSON values", MANIFEST_VALUES_MAX);
+        root = json_loadb(json.data, json.length, 0, &where);
         if (!root)
                 return error_set(error, -EBADMSG, "the image's configuration is not JSON: line %d: %s", where.line,
                                  where.text);

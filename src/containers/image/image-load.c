@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include "base/json-count.h"
 #include "containers/image/image-import.h"
 #include "containers/image/layer.h"
 #include "containers/image/manifest.h"
@@ -68,6 +69,8 @@ static int read_json(const Load *load, const char *name, json_t **ret) {
                 r = content_read(load->content, part.digest, MANIFEST_SIZE_MAX, &text, load->error);
         if (r < 0)
                 return r;
+        if (json_count_values(buffer_slice(&text)) > MANIFEST_VALUES_MAX)
+                return error_set(load->error, -EBADMSG, "the archive's file \"%s\" has more than %zu JSON values", name, MANIFEST_VALUES_MAX);
         *ret = json_loadb(buffer_data(&text), buffer_length(&text), 0, NULL);
         return *ret ? 0 : error_set(load->error, -EBADMSG, "the archive's file \"%s\" is not JSON", name);
 }

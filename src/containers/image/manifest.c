@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/utsname.h>
 
+#include "base/json-count.h"
 #include "base/json-write.h"
 
 static int read_part(json_t *object, const char *what, uint64_t size_max, ManifestPart *ret, Error *error) {
@@ -100,6 +101,8 @@ int manifest_parse(Slice json, const char *architecture, const char *os, Manifes
         r = digest_of(json, result.digest);
         if (r < 0)
                 return error_set_errno(error, r, "cannot read the manifest");
+        if (json_count_values(json) > MANIFEST_VALUES_MAX)
+                return error_set(error, -EBADMSG, "the manifest has more than %zu JSON values", MANIFEST_VALUES_MAX);
         root = json_loadb(json.data, json.length, 0, &where);
         if (!root)
                 return error_set(error, -EBADMSG, "the manifest is not JSON: line %d: %s", where.line, where.text);

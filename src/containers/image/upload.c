@@ -4,8 +4,6 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#define UPLOAD_MAX (UINT64_C(64) << 30)
-
 int upload_open(const ImageStore *store, Error *error) {
         _cleanup_free_ char *path = image_store_temporary_path(store, "");
         int fd = path ? open(path, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600) : -1;

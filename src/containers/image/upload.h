@@ -2,6 +2,8 @@
 /* A request's body on its way into a temporary file. */
 #include "containers/image/image-store.h"
 
+#define UPLOAD_MAX (UINT64_C(64) << 30)
+
 typedef struct Upload {
         uint64_t received, written_back;
         int failure; /* -errno; what comes after it is dropped */
