@@ -21,6 +21,7 @@ net_sources = files(
   'http-server.c',
   'http-wait.c',
   'http.c',
+  'own-address.c',
   'relay.c',
   'stream.c',
   'tls-ciphers.c',

@@ -1,5 +1,6 @@
 #include "net/url.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -198,6 +199,16 @@ void url_format(const Url *url, char text[static URL_TEXT_MAX]) {
 bool url_is_loopback(const Url *url) {
         return url->scheme == URL_UNIX || str_equals(url->host, "localhost") || str_equals(url->host, "::1") ||
                str_starts_with(url->host, "127.");
+}
+
+bool url_is_wildcard(const Url *url) {
+        struct in6_addr six;
+        struct in_addr four;
+
+        if (inet_aton(url->host, &four))
+                return four.s_addr == INADDR_ANY;
+        return inet_pton(AF_INET6, url->host, &six) == 1 &&
+               (IN6_IS_ADDR_UNSPECIFIED(&six) || (IN6_IS_ADDR_V4MAPPED(&six) && six.s6_addr32[3] == 0));
 }
 
 bool urls_have_https(const Url *urls, size_t count) {

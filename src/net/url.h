@@ -52,6 +52,9 @@ void url_format(const Url *url, char text[static URL_TEXT_MAX]);
 /* Whether only this machine can be reached, or reach us, there: a socket, localhost, 127.0.0.0/8, ::1. */
 bool url_is_loopback(const Url *url);
 
+/* Whether its host means "all addresses" to a listener, and so leads a client nowhere: 0.0.0.0 or ::, in any spelling. */
+bool url_is_wildcard(const Url *url);
+
 bool urls_have_https(const Url *urls, size_t count);
 
 /* A comma-separated list: each is added to *urls (heap array, the caller frees), up to the first that is wrong. */

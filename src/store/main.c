@@ -177,6 +177,8 @@ int main(int argc, char **argv) {
         if (settings.config_file && *settings.config_file)
                 log_info("the settings are those of %s, and other flags and variables are ignored", settings.config_file);
         settings_foreign_tell(&settings.foreign, tell_foreign);
+        for (size_t i = 0; i < settings.warnings.length; i++)
+                log_warning("%s", settings.warnings.items[i]);
         (void)signal(SIGPIPE, SIG_IGN);
         raise_file_limit();
         set_memory_thresholds();

@@ -47,6 +47,8 @@ struct Server {
         Usec leader_changed;
         bool in_run;
         bool published, publishing;
+        bool at_wildcard, correcting; /* its peer URLs in the tree */
+        Usec correct_retry;
         bool warned;
         bool guarding; /* the cluster was told how strict it is, or was founded earlier */
         uint64_t founding; /* 0: not known yet */
@@ -63,6 +65,10 @@ struct Server {
 
 /* server-backend.c */
 extern const StoreBackend server_backend;
+
+/* server-peer-urls.c */
+bool server_is_listed_at_wildcard(const StoreMember *self);
+void server_correct_peer_urls(Server *server); /* replaces them by the advertised ones */
 
 /* server-members.c */
 int server_parse_urls(const StringList *texts, Url **ret_urls); /* how many; the caller frees */

@@ -67,7 +67,8 @@ static void server_check_urls(Server *server) {
         const StoreMember *self = members_find(&server->members, replica_id(server->replica));
         char text[URL_TEXT_MAX];
 
-        if (!self || server->urls_checked)
+        server->at_wildcard = self && server_is_listed_at_wildcard(self);
+        if (!self || server->at_wildcard || server->urls_checked)
                 return;
         server->urls_checked = true;
         for (size_t i = 0; i < server->settings->advertise_peer.length; i++) {

@@ -211,6 +211,7 @@ static void server_run(Server *server) {
                 server_raise_level(server);
                 server_follow_guard(server);
                 server_publish(server);
+                server_correct_peer_urls(server);
                 /* the cluster has this member's name and addresses: it has a leader, and clients can find it */
                 if (server->published && !server->warned) {
                         server->warned = true;

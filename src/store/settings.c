@@ -4,6 +4,7 @@
 
 #include "store/api/access.h"
 #include "base/log.h"
+#include "store/settings-advertise.h"
 #include "store/settings-file.h"
 #include "store/settings-old.h"
 #include "store/tree/hub.h"
@@ -125,6 +126,7 @@ void settings_deinit(Settings *s) {
         free(s->advertise_peer.items);
         free(s->listen_metrics.items);
         bootstrap_deinit(&s->bootstrap);
+        string_list_deinit(&s->warnings);
         *s = (Settings){0};
 }
 
@@ -242,6 +244,8 @@ static int settings_check(Settings *s, Error *error) {
                 r = parse_urls("listen-metrics-urls", s->listen_metrics_urls, &s->listen_metrics, error);
         if (r >= 0)
                 r = settings_tls_check(s, error);
+        if (r >= 0)
+                r = settings_advertise_settle(s);
         return r < 0 ? r : settle_cluster(s, error);
 }
 

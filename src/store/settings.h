@@ -49,6 +49,7 @@ struct Settings {
 
         UrlList listen_client, advertise_client, listen_peer, advertise_peer, listen_metrics;
         Bootstrap bootstrap;
+        StringList warnings; /* for the log: settings that were not used as they were given */
 };
 
 /* The table of options with `settings` as their target; valid until the next call. */
