@@ -181,10 +181,12 @@ static void warn_of_own_certificate(TlsContext *context, SSL_CTX *ssl) {
         tls_context_warn(context, text);
 }
 
-static void configure(SSL_CTX *ssl, const char *ciphers) {
+static void configure(SSL_CTX *ssl, const char *ciphers, TlsVersions versions) {
         static const unsigned char session_context[] = "faering";
 
-        (void)SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION);
+        (void)SSL_CTX_set_min_proto_version(ssl, versions == TLS_ONLY_1_3 ? TLS1_3_VERSION : TLS1_2_VERSION);
+        if (versions == TLS_ONLY_1_2)
+                (void)SSL_CTX_set_max_proto_version(ssl, TLS1_2_VERSION);
         usual_security = SSL_CTX_get_security_callback(ssl) == on_security ? usual_security : SSL_CTX_get_security_callback(ssl);
         SSL_CTX_set_security_callback(ssl, on_security);
         (void)SSL_CTX_set_cipher_list(ssl, ciphers ?: CIPHERS_TLS12);
@@ -207,7 +209,7 @@ static int load(TlsContext *context, SSL_CTX **ret, Error *error) {
 
         if (!ssl)
                 return error_set(error, -ENOMEM, "no memory for TLS");
-        configure(ssl, context->settings.ciphers);
+        configure(ssl, context->settings.ciphers, context->settings.versions);
         string_list_deinit(&context->warnings);
         r = load_all(context, ssl, error);
         if (r < 0)
@@ -295,6 +297,7 @@ static int copy_settings(TlsContext *context, const TlsSettings *settings) {
         int r;
 
         *own = *settings;
+        own->client_cert_file = own->client_key_file = NULL;
         own->cert_file = own->key_file = own->ca_file = own->crl_file = own->allowed_cn = own->allowed_host = own->ciphers = NULL;
         r = copy_text(&context->files[TLS_FILE_CERT], &own->cert_file, settings->cert_file);
         if (r >= 0)
@@ -322,6 +325,7 @@ static bool names_a_file(const TlsContext *context) {
 TlsContext *tls_context_free(TlsContext *context) {
         if (!context || --context->references > 0)
                 return NULL;
+        (void)tls_context_free(context->outgoing);
         forget_sessions(context);
         SSL_CTX_free(context->ssl);
         for (size_t i = 0; i < TLS_FILES; i++)
@@ -336,7 +340,7 @@ TlsContext *tls_context_free(TlsContext *context) {
 
 CLEANUP_DEFINE(TlsContext, tls_context_free)
 
-int tls_context_new(const TlsSettings *settings, TlsContext **ret_context, Error *error) {
+static int context_new(const TlsSettings *settings, TlsContext **ret_context, Error *error) {
         _cleanup_(tls_context_freep) TlsContext *context = calloc(1, sizeof(*context));
         int r;
 
@@ -356,6 +360,24 @@ int tls_context_new(const TlsSettings *settings, TlsContext **ret_context, Error
         r = names_a_file(context) ? load(context, &context->ssl, error) : 0;
         if (r < 0)
                 return r;
+        *ret_context = take_ptr(context);
+        return 0;
+}
+
+int tls_context_new(const TlsSettings *settings, TlsContext **ret_context, Error *error) {
+        _cleanup_(tls_context_freep) TlsContext *context = NULL;
+        TlsSettings outgoing = *settings;
+        int r = context_new(settings, &context, error);
+
+        if (r < 0)
+                return r;
+        if (settings->client_cert_file && *settings->client_cert_file) {
+                outgoing.cert_file = settings->client_cert_file;
+                outgoing.key_file = settings->client_key_file;
+                r = context_new(&outgoing, &context->outgoing, error);
+                if (r < 0)
+                        return r;
+        }
         *ret_context = take_ptr(context);
         return 0;
 }

@@ -100,6 +100,30 @@ bool tls_key_digest(const X509 *certificate, char ret[static TLS_KEY_DIGEST_MAX]
         return true;
 }
 
+/* A common name can have a comma, so the whole of `allowed` counts as a name, too. */
+static bool name_is_listed(const char *name, const char *allowed) {
+        Slice rest = slice_from(allowed), one;
+
+        while (slice_split(&rest, ',', &one))
+                if (one.length > 0 && slice_equals(one, slice_from(name)))
+                        return true;
+        return str_equals(name, allowed);
+}
+
+static bool host_is_listed(X509 *certificate, const char *allowed) {
+        Slice rest = slice_from(allowed), one;
+
+        while (slice_split(&rest, ',', &one)) {
+                _cleanup_free_ char *host = slice_dup(one);
+
+                if (host && *host &&
+                    (X509_check_host(certificate, host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) == 1 ||
+                     X509_check_ip_asc(certificate, host, 0) == 1))
+                        return true;
+        }
+        return false;
+}
+
 /* What the settings ask of a client's certificate beyond its authority. */
 static bool client_is_allowed(TlsFilter *filter, X509 *certificate) {
         const TlsSettings *settings = &filter->context->settings;
@@ -110,15 +134,13 @@ static bool client_is_allowed(TlsFilter *filter, X509 *certificate) {
                 (void)error_set(&filter->problem, -EPROTO, "\"%s\" is the certificate of a worker, which may not use this port", name);
                 return false;
         }
-        if (settings->allowed_cn && !str_equals(name, settings->allowed_cn)) {
+        if (settings->allowed_cn && !name_is_listed(name, settings->allowed_cn)) {
                 (void)error_set(&filter->problem, -EPROTO,
                                 "the client's certificate has the name \"%s\"; only \"%s\" is allowed", name,
                                 settings->allowed_cn);
                 return false;
         }
-        if (settings->allowed_host &&
-            X509_check_host(certificate, settings->allowed_host, 0, X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, NULL) != 1 &&
-            X509_check_ip_asc(certificate, settings->allowed_host, 0) != 1) {
+        if (settings->allowed_host && !host_is_listed(certificate, settings->allowed_host)) {
                 tls_text_hosts(certificate, hosts, sizeof(hosts));
                 (void)error_set(&filter->problem, -EPROTO, "the client's certificate is for %s; only %s is allowed",
                                 *hosts ? hosts : "no host", settings->allowed_host);
@@ -506,6 +528,7 @@ int tls_client_filter(TlsContext *context, const char *host, uint16_t port, Usec
         TlsFilter *filter;
         int r;
 
+        context = context->outgoing ?: context;
         r = tls_context_look(context, now);
         if (r >= 0)
                 r = filter_new(context, false, &filter);

@@ -45,6 +45,7 @@ struct TlsContext {
         unsigned trust_changed; /* the last of these reloads with other authorities or revocations */
         StringList warnings; /* what was said of these files */
         SSL_CTX *ssl; /* NULL: not read yet */
+        TlsContext *outgoing; /* makes the filters of clients; NULL: this one does */
         TlsSession sessions[TLS_SESSIONS_MAX];
         size_t next_session;
 };

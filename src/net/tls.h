@@ -14,19 +14,23 @@
 
 typedef struct TlsContext TlsContext;
 
+typedef enum TlsVersions { TLS_BOTH_VERSIONS, TLS_ONLY_1_2, TLS_ONLY_1_3 } TlsVersions;
+
 /* Files are PEM. All text is copied. "" is as NULL. */
 typedef struct TlsSettings {
         const char *cert_file, *key_file; /* what this side shows of itself, with its chain; servers need both */
+        const char *client_cert_file, *client_key_file; /* shown in their place when this side connects; NULL: the same */
         const char *ca_file;              /* authorities of the other side; NULL: the system's */
         const char *crl_file;             /* of revoked certificates of the other side; NULL: none */
         const char
                 *ca_option; /* what people call ca_file here, as "--ca-file"; borrowed. NULL: only its name is told */
         bool want_client_cert;    /* of a server: a client that shows a certificate shows a valid one … */
         bool need_client_cert;    /* … and must show one */
-        const char *allowed_cn;   /* of a client's certificate: its CN; NULL: any */
-        const char *allowed_host; /* of a client's certificate: a name of its subjectAltName; NULL: any */
+        const char *allowed_cn;   /* of a client's certificate: its CN is this, or in this list with commas; NULL: any */
+        const char *allowed_host; /* of a client's certificate: the same for a name of its subjectAltName */
         bool refuse_workers;      /* of a client's certificate: it is not a worker's (net/worker.h) */
         const char *ciphers;      /* of TLS 1.2, as OpenSSL lists them (tls_cipher_list()); NULL: those with forward secrecy and AEAD */
+        TlsVersions versions;
         bool trust_any_server;    /* of a client: does not look at who the server is */
         /* May be NULL. A text for the log: files were taken up, or could not be. */
         void (*note)(void *userdata, bool bad, const char *text);

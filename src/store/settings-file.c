@@ -20,12 +20,15 @@ static const struct {
 } security[] = {
         {"cert-file", "cert-file", "peer-cert-file"},
         {"key-file", "key-file", "peer-key-file"},
+        {"client-cert-file", "client-cert-file", "peer-client-cert-file"},
+        {"client-key-file", "client-key-file", "peer-client-key-file"},
         {"client-cert-auth", "client-cert-auth", "peer-client-cert-auth"},
         {"trusted-ca-file", "trusted-ca-file", "peer-trusted-ca-file"},
         {"auto-tls", "auto-tls", "peer-auto-tls"},
         {"ca-file", "ca-file", "peer-ca-file"},
         {"crl-file", "client-crl-file", "peer-crl-file"},
         {"allowed-hostname", "client-cert-allowed-hostname", "peer-cert-allowed-hostname"},
+        {"allowed-cn", "client-cert-allowed-cn", "peer-cert-allowed-cn"},
 };
 
 static const char client_section[] = "client-transport-security", peer_section[] = "peer-transport-security";
@@ -99,7 +102,7 @@ static int set(File *file, const Option *option, const yaml_node_t *value, Error
 
         if (is_nothing(value))
                 return 0;
-        if (value->type == YAML_SEQUENCE_NODE && option->type == OPTION_STRING) {
+        if (value->type == YAML_SEQUENCE_NODE && (option->type == OPTION_STRING || (option->type == OPTION_CALL && option->argument))) {
                 r = join(file, value, &list, error);
                 text = buffer_string(&list) ?: "";
         } else {
@@ -108,7 +111,7 @@ static int set(File *file, const Option *option, const yaml_node_t *value, Error
         }
         if (r < 0)
                 return r;
-        r = options_set(file->options, option->name, option->type == OPTION_SWITCH ? as_switch(text) : text, error);
+        r = options_set(file->options, option->name, option->argument ? text : as_switch(text), error);
         return r < 0 ? wrong(file, value, r, error) : 0;
 }
 
@@ -133,9 +136,20 @@ static int set_security(File *file, const yaml_node_t *key, const yaml_node_t *v
         return unknown(file, key, names, ARRAY_SIZE(names), error);
 }
 
+static int set_socket_option(File *file, const yaml_node_t *key, const yaml_node_t *value, Error *error) {
+        static const char *const names[] = {"reuse-port", "reuse-address"};
+        static const char *const flags[] = {"socket-reuse-port", "socket-reuse-address"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++)
+                if (str_equals(text_of(key), names[i]))
+                        return set(file, find_option(file, flags[i]), value, error);
+        return unknown(file, key, names, ARRAY_SIZE(names), error);
+}
+
 static int set_top(File *file, const yaml_node_t *key, const yaml_node_t *value, Error *error) {
+        const bool respelled = str_equals(text_of(key), "experimental-snapshot-catch-up-entries"); /* only in etcd's files */
         const char *names[NAMES_MAX];
-        const Option *option = find_option(file, text_of(key));
+        const Option *option = find_option(file, respelled ? "snapshot-catchup-entries" : text_of(key));
         size_t count = 0;
 
         /* what has no variable is for the command line alone, as --help */
@@ -162,17 +176,21 @@ static int check_twice(File *file, const yaml_node_t *map, const yaml_node_pair_
         return 0;
 }
 
-typedef enum Section { SECTION_TOP, SECTION_CLIENT, SECTION_PEER } Section;
+typedef enum Section { SECTION_TOP, SECTION_CLIENT, SECTION_PEER, SECTION_SOCKET } Section;
 
 static int apply(File *file, const yaml_node_t *map, Section section, Error *error);
 
 static int apply_pair(File *file, const yaml_node_t *key, const yaml_node_t *value, Section section, Error *error) {
+        if (section == SECTION_SOCKET)
+                return set_socket_option(file, key, value, error);
         if (section != SECTION_TOP)
                 return set_security(file, key, value, section == SECTION_PEER, error);
         if (str_equals(text_of(key), client_section))
                 return apply(file, value, SECTION_CLIENT, error);
         if (str_equals(text_of(key), peer_section))
                 return apply(file, value, SECTION_PEER, error);
+        if (str_equals(text_of(key), "socket-options"))
+                return apply(file, value, SECTION_SOCKET, error);
         return set_top(file, key, value, error);
 }
 

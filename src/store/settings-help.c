@@ -11,7 +11,7 @@ static const struct {
         const char *names[32];
 } groups[] = {
         {"Member",
-         {"name", "data-dir", "wal-dir", "listen-client-urls", "advertise-client-urls", "listen-peer-urls",
+         {"name", "data-dir", "wal-dir", "listen-client-urls", "listen-client-http-urls", "advertise-client-urls", "listen-peer-urls",
           "listen-metrics-urls", "heartbeat-interval", "election-timeout", "config-file", "hand-over-to", "enable-v2",
           "version", "help"}},
         {"Clustering",
@@ -25,7 +25,8 @@ static const struct {
          {"local-socket", "cert-file", "key-file", "trusted-ca-file", "client-cert-auth", "client-crl-file",
           "client-cert-allowed-hostname", "auto-tls", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file",
           "peer-client-cert-auth", "peer-crl-file", "peer-cert-allowed-cn", "peer-cert-allowed-hostname",
-          "peer-auto-tls", "cluster-key-file", "cipher-suites", "cors", "host-whitelist"}},
+          "peer-auto-tls", "client-cert-file", "client-key-file", "peer-client-cert-file", "peer-client-key-file",
+          "cluster-key-file", "cipher-suites", "tls-min-version", "tls-max-version", "cors", "host-whitelist"}},
         {"Snapshots and limits",
          {"snapshot-count", "snapshot-catchup-entries", "max-connections", "max-request-bytes", "max-waiting-bytes",
           "max-watch-events"}},

@@ -5,13 +5,6 @@
 
 #include "base/log.h"
 
-static int ignore(void *target, const char *value, Error *error) {
-        (void)target; /* what it set there is not needed, or not there, here */
-        (void)value;
-        (void)error;
-        return 0;
-}
-
 size_t settings_old_options(Settings *s, Option options[static SETTINGS_OLD_OPTIONS]) {
         SettingsOld *old = &s->old;
         const Option table[] = {
@@ -25,17 +18,8 @@ size_t settings_old_options(Settings *s, Option options[static SETTINGS_OLD_OPTI
                  &s->heartbeat_msec, NULL},
                 {"peer-election-timeout", 0, OPTION_U64, "MSEC", "ETCD_PEER_ELECTION_TIMEOUT", NULL, &s->election_msec,
                  NULL},
-                {"snapshot", 0, OPTION_SWITCH, NULL, "ETCD_SNAPSHOT", NULL, &old->ignored, NULL},
-                {"force", 0, OPTION_SWITCH, NULL, "ETCD_FORCE", NULL, &old->ignored, NULL},
-                {"v", 0, OPTION_SWITCH, NULL, "ETCD_VERBOSE", NULL, &old->ignored, NULL},
                 {"vv", 0, OPTION_SWITCH, NULL, "ETCD_VERY_VERBOSE", NULL, &s->debug, NULL},
                 {"vvv", 0, OPTION_SWITCH, NULL, "ETCD_VERY_VERY_VERBOSE", NULL, &s->debug, NULL},
-                {"max-result-buffer", 0, OPTION_CALL, "N", "ETCD_MAX_RESULT_BUFFER", NULL, NULL, ignore},
-                {"max-retry-attempts", 0, OPTION_CALL, "N", "ETCD_MAX_RETRY_ATTEMPTS", NULL, NULL, ignore},
-                {"retry-interval", 0, OPTION_CALL, "SEC", "ETCD_RETRY_INTERVAL", NULL, NULL, ignore},
-                {"cluster-active-size", 0, OPTION_CALL, "N", "ETCD_CLUSTER_ACTIVE_SIZE", NULL, NULL, ignore},
-                {"cluster-remove-delay", 0, OPTION_CALL, "SEC", "ETCD_CLUSTER_REMOVE_DELAY", NULL, NULL, ignore},
-                {"cluster-sync-interval", 0, OPTION_CALL, "SEC", "ETCD_CLUSTER_SYNC_INTERVAL", NULL, NULL, ignore},
         };
 
         _Static_assert(ARRAY_SIZE(table) <= SETTINGS_OLD_OPTIONS, "room for all options");

@@ -17,8 +17,8 @@ size_t settings_tls_options(Settings *s, Option options[static SETTINGS_TLS_OPTI
                  &c->client_cert_auth, NULL},
                 {"client-crl-file", 0, OPTION_STRING, "FILE", "ETCD_CLIENT_CRL_FILE", "revocation list for client certificates",
                  &c->crl_file, NULL},
-                {"client-cert-allowed-hostname", 0, OPTION_STRING, "HOST", "ETCD_CLIENT_CERT_ALLOWED_HOSTNAME",
-                 "host name that client certificates must contain", &c->allowed_host, NULL},
+                {"client-cert-allowed-hostname", 0, OPTION_STRING, "HOST,…", "ETCD_CLIENT_CERT_ALLOWED_HOSTNAME",
+                 "host names, of which client certificates must contain one", &c->allowed_host, NULL},
                 {"auto-tls", 0, OPTION_SWITCH, NULL, "ETCD_AUTO_TLS",
                  "serve clients with a generated, self-signed certificate", &c->automatic, NULL},
                 {"ca-file", 0, OPTION_STRING, "FILE", "ETCD_CA_FILE", NULL, &c->ca_file, NULL},
@@ -33,14 +33,25 @@ size_t settings_tls_options(Settings *s, Option options[static SETTINGS_TLS_OPTI
                  &p->client_cert_auth, NULL},
                 {"peer-crl-file", 0, OPTION_STRING, "FILE", "ETCD_PEER_CRL_FILE", "revocation list for certificates of members",
                  &p->crl_file, NULL},
-                {"peer-cert-allowed-cn", 0, OPTION_STRING, "NAME", "ETCD_PEER_CERT_ALLOWED_CN",
-                 "common name that certificates of members must have", &p->allowed_cn, NULL},
-                {"peer-cert-allowed-hostname", 0, OPTION_STRING, "HOST", "ETCD_PEER_CERT_ALLOWED_HOSTNAME",
-                 "host name that certificates of members must contain", &p->allowed_host, NULL},
+                {"peer-cert-allowed-cn", 0, OPTION_STRING, "NAME,…", "ETCD_PEER_CERT_ALLOWED_CN",
+                 "common names, of which certificates of members must have one", &p->allowed_cn, NULL},
+                {"peer-cert-allowed-hostname", 0, OPTION_STRING, "HOST,…", "ETCD_PEER_CERT_ALLOWED_HOSTNAME",
+                 "host names, of which certificates of members must contain one", &p->allowed_host, NULL},
                 {"peer-auto-tls", 0, OPTION_SWITCH, NULL, "ETCD_PEER_AUTO_TLS",
                  "use a generated, self-signed certificate between members; encrypts, but verifies nobody", &p->automatic, NULL},
                 {"cipher-suites", 0, OPTION_STRING, "NAME,…", "ETCD_CIPHER_SUITES",
                  "cipher suites of TLS 1.2, by Go's names (default: ECDHE with AES-GCM or ChaCha20)", &s->cipher_suites, NULL},
+                {"client-cert-file", 0, OPTION_STRING, "FILE", "ETCD_CLIENT_CERT_FILE",
+                 "certificate that a proxy presents at the members' client addresses (default: --cert-file)", &c->outgoing.cert_file, NULL},
+                {"client-key-file", 0, OPTION_STRING, "FILE", "ETCD_CLIENT_KEY_FILE", "its key", &c->outgoing.key_file, NULL},
+                {"peer-client-cert-file", 0, OPTION_STRING, "FILE", "ETCD_PEER_CLIENT_CERT_FILE",
+                 "certificate for connections to other members (default: --peer-cert-file)", &p->outgoing.cert_file, NULL},
+                {"peer-client-key-file", 0, OPTION_STRING, "FILE", "ETCD_PEER_CLIENT_KEY_FILE", "its key", &p->outgoing.key_file, NULL},
+                {"tls-min-version", 0, OPTION_STRING, "VERSION", "ETCD_TLS_MIN_VERSION", "TLS1.2 or TLS1.3 (default: TLS1.2)",
+                 &s->tls_min_version, NULL},
+                {"tls-max-version", 0, OPTION_STRING, "VERSION", "ETCD_TLS_MAX_VERSION", "TLS1.2 or TLS1.3 (default: TLS1.3)",
+                 &s->tls_max_version, NULL},
+                {"client-cert-allowed-cn", 0, OPTION_STRING, "NAME,…", NULL, NULL, &c->allowed_cn, NULL}, /* etcd has it only in files */
                 {"peer-ca-file", 0, OPTION_STRING, "FILE", "ETCD_PEER_CA_FILE", NULL, &p->ca_file, NULL},
         };
 
@@ -55,6 +66,7 @@ void settings_tls_deinit(SettingsTls *tls) {
         for (size_t i = 0; i < ARRAY_SIZE(strings); i++)
                 free(strings[i]);
         tls_flags_deinit(&tls->files);
+        tls_flags_deinit(&tls->outgoing);
         *tls = (SettingsTls){0};
 }
 
@@ -67,6 +79,8 @@ static int check_files(SettingsTls *tls, const char *prefix, Error *error) {
 
         if (r < 0)
                 return r;
+        if (flag_is_given(tls->outgoing.cert_file) != flag_is_given(tls->outgoing.key_file))
+                return error_set(error, -EINVAL, "--%sclient-cert-file and --%sclient-key-file must be given together", prefix, prefix);
         if (flag_is_given(tls->ca_file) && !flag_is_given(tls->files.ca_file)) {
                 free(tls->files.ca_file);
                 tls->files.ca_file = tls->ca_file;
@@ -109,9 +123,29 @@ static int check_ciphers(const Settings *s, Error *error) {
         return r < 0 ? error_prefix(error, r, "--cipher-suites") : 0;
 }
 
-int settings_tls_check(Settings *s, Error *error) {
-        int r = check_files(&s->client_tls, "", error);
+static TlsVersions allowed_versions(const Settings *s) {
+        if (str_equals(s->tls_min_version ?: "", "TLS1.3"))
+                return TLS_ONLY_1_3;
+        return str_equals(s->tls_max_version ?: "", "TLS1.2") ? TLS_ONLY_1_2 : TLS_BOTH_VERSIONS;
+}
 
+static int check_versions(const Settings *s, Error *error) {
+        const char *const versions[][2] = {{"min", s->tls_min_version}, {"max", s->tls_max_version}};
+
+        for (size_t i = 0; i < ARRAY_SIZE(versions); i++)
+                if (flag_is_given(versions[i][1]) && !str_equals(versions[i][1], "TLS1.2") && !str_equals(versions[i][1], "TLS1.3"))
+                        return error_set(error, -EINVAL, "--tls-%s-version is \"%s\": it must be TLS1.2 or TLS1.3", versions[i][0], versions[i][1]);
+        if (allowed_versions(s) == TLS_ONLY_1_3 && str_equals(s->tls_max_version ?: "", "TLS1.2"))
+                return error_set(error, -EINVAL, "--tls-min-version is above --tls-max-version: no version of TLS is left");
+        return 0;
+}
+
+int settings_tls_check(Settings *s, Error *error) {
+        int r = check_versions(s, error);
+
+        if (r < 0)
+                return r;
+        r = check_files(&s->client_tls, "", error);
         if (r >= 0)
                 r = check_ciphers(s, error);
 
@@ -171,7 +205,7 @@ static bool others_have_https(const Settings *s) {
 static bool is_wanted(const Settings *s, bool peer) {
         const SettingsTls *tls = peer ? &s->peer_tls : &s->client_tls;
 
-        if (flag_is_given(tls->files.cert_file) || flag_is_given(tls->files.ca_file))
+        if (flag_is_given(tls->files.cert_file) || flag_is_given(tls->files.ca_file) || flag_is_given(tls->outgoing.cert_file))
                 return true;
         return peer ? any_https(&s->listen_peer) || others_have_https(s) : any_https(&s->listen_client) || any_https(&s->listen_metrics);
 }
@@ -185,6 +219,9 @@ int settings_tls_context(const Settings *s, bool peer, void (*note)(void *userda
         TlsSettings settings = {
                 .cert_file = tls->files.cert_file,
                 .key_file = tls->files.key_file,
+                .client_cert_file = tls->outgoing.cert_file,
+                .client_key_file = tls->outgoing.key_file,
+                .versions = allowed_versions(s),
                 .ca_file = tls->files.ca_file,
                 .crl_file = tls->crl_file,
                 .ca_option = peer ? "--peer-trusted-ca-file" : "--trusted-ca-file",

@@ -3,11 +3,12 @@
 #include "base/options.h"
 #include "daemon/tls-flags.h"
 
-enum { SETTINGS_TLS_OPTIONS = 18 };
+enum { SETTINGS_TLS_OPTIONS = 25 };
 
 /* One side's. Texts are owned; NULL: not given. */
 typedef struct SettingsTls {
         TlsFlags files;
+        TlsFlags outgoing; /* certificate and key for connections to others, in place of those in `files` */
         char *ca_file; /* etcd 2's older word: as --trusted-ca-file with --client-cert-auth */
         char *crl_file;
         char *allowed_cn, *allowed_host;

@@ -1,6 +1,7 @@
 #include "store/settings.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "store/api/access.h"
 #include "base/log.h"
@@ -13,7 +14,7 @@
 #define DEFAULT_PEER_URLS "http://127.0.0.1:2380"
 
 enum {
-        SETTINGS_OPTIONS = 41 + SETTINGS_DISCOVERY_OPTIONS + SETTINGS_PROXY_OPTIONS + SETTINGS_OLD_OPTIONS + SETTINGS_TLS_OPTIONS + SETTINGS_FOREIGN_OPTIONS,
+        SETTINGS_OPTIONS = 42 + SETTINGS_DISCOVERY_OPTIONS + SETTINGS_PROXY_OPTIONS + SETTINGS_OLD_OPTIONS + SETTINGS_TLS_OPTIONS + SETTINGS_FOREIGN_OPTIONS,
         /* An election must wait for several heartbeats, or leaders change for no reason. */
         ELECTION_HEARTBEATS_MIN = 5,
         ELECTION_MSEC_MAX = 50000,
@@ -32,6 +33,8 @@ const Option *settings_options(Settings *s) {
                 {"hand-over-to", 0, OPTION_STRING, "USER", NULL, "create --data-dir and --wal-dir, give them to USER, and exit; needs root", &s->hand_over_to, NULL},
                 {"listen-client-urls", 0, OPTION_STRING, "URLS", "ETCD_LISTEN_CLIENT_URLS",
                  "addresses for clients (default: " DEFAULT_CLIENT_URLS ")", &s->listen_client_urls, NULL},
+                {"listen-client-http-urls", 0, OPTION_STRING, "URLS", "ETCD_LISTEN_CLIENT_HTTP_URLS",
+                 "more addresses for clients; etcd 3.5 serves its v2 API there", &s->listen_client_http_urls, NULL},
                 {"local-socket", 0, OPTION_STRING, "PATH", "FAERING_STORE_LOCAL_SOCKET",
                  "unix socket through which root and the group faering may change the cluster's own keys (default: none)", &s->local_socket, NULL},
                 {"cluster-key-file", 0, OPTION_STRING, "FILE", "FAERING_STORE_CLUSTER_KEY_FILE",
@@ -110,14 +113,13 @@ void settings_deinit(Settings *s) {
         char *strings[] = {s->name, s->data_dir, s->wal_dir, s->config_file, s->hand_over_to, s->local_socket, s->cluster_key_file, s->listen_client_urls, s->advertise_client_urls, s->listen_peer_urls,
                            s->initial_advertise_peer_urls, s->initial_cluster, s->initial_cluster_state,
                            s->initial_cluster_token, s->cors, s->host_whitelist, s->log_level, s->listen_metrics_urls,
-                           s->cipher_suites};
+                           s->cipher_suites, s->listen_client_http_urls, s->tls_min_version, s->tls_max_version};
 
         for (size_t i = 0; i < ARRAY_SIZE(strings); i++)
                 free(strings[i]);
         settings_discovery_deinit(&s->discovery);
         free(s->proxy.mode);
         settings_old_deinit(&s->old);
-        settings_foreign_deinit(&s->foreign);
         settings_tls_deinit(&s->client_tls);
         settings_tls_deinit(&s->peer_tls);
         free(s->listen_client.items);
@@ -234,6 +236,8 @@ static int settings_check(Settings *s, Error *error) {
         r = access_init(&access, s->cors, s->host_whitelist, error);
         if (r >= 0)
                 r = parse_urls("listen-client-urls", s->listen_client_urls, &s->listen_client, error);
+        if (r >= 0 && flag_is_given(s->listen_client_http_urls))
+                r = parse_urls("listen-client-http-urls", s->listen_client_http_urls, &s->listen_client, error);
         if (r >= 0)
                 r = parse_urls("advertise-client-urls", s->advertise_client_urls, &s->advertise_client, error);
         if (r >= 0)
@@ -309,6 +313,28 @@ static int settings_from_file(Settings *s, Error *error) {
         return settings_file_read(s->config_file, settings_options(s), error);
 }
 
+static bool is_known_variable(const Option *options, Slice name) {
+        for (; options->name; options++)
+                if (options->environment && slice_equals(name, slice_from(options->environment)))
+                        return true;
+        return false;
+}
+
+static int warn_of_unknown_variables(Settings *s) {
+        const Option *options = settings_options(s);
+
+        for (char **entry = environ; *entry; entry++) {
+                const Slice name = {*entry, strcspn(*entry, "=")};
+
+                if (!str_starts_with(*entry, "ETCD_") || is_known_variable(options, name))
+                        continue;
+                if (string_list_take(&s->warnings, str_printf("the variable %.*s does nothing: no flag has that name; see --help",
+                                                              (int)name.length, name.data)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 int settings_parse(int argc, char *const *argv, Settings *ret_settings, Error *error) {
         _cleanup_(settings_deinit) Settings settings = SETTINGS_DEFAULTS;
         _cleanup_string_list_ StringList arguments = {0};
@@ -320,7 +346,7 @@ int settings_parse(int argc, char *const *argv, Settings *ret_settings, Error *e
         if (!settings.help && !settings.version) {
                 if (arguments.length > 0)
                         return error_set(error, -EINVAL, "\"%s\" is not an option; see --help", arguments.items[0]);
-                r = settings.config_file && *settings.config_file ? settings_from_file(&settings, error) : 0;
+                r = settings.config_file && *settings.config_file ? settings_from_file(&settings, error) : warn_of_unknown_variables(&settings);
                 if (r >= 0)
                         r = settings_old_take_up(&settings, error);
                 if (r >= 0)

@@ -10,7 +10,6 @@
 /* What flags of etcd 0.4 gave: settings-old.h. */
 typedef struct SettingsOld {
         char *addr, *bind_addr, *peer_addr, *peer_bind_addr, *peers;
-        bool ignored;
 } SettingsOld;
 
 void settings_old_deinit(SettingsOld *old);
@@ -37,8 +36,10 @@ struct Settings {
         bool help, version;
 
         char *log_level;
+        char *listen_client_http_urls; /* added to listen_client_urls */
         char *listen_metrics_urls; /* NULL or "": none of their own */
         char *cipher_suites;       /* by Go's names; NULL or "": the default */
+        char *tls_min_version, *tls_max_version; /* NULL or "": the default */
         Usec warning_apply;        /* longer work of one turn is told in the log */
 
         SettingsOld old;
