@@ -8,8 +8,10 @@
 #include "base/json-write.h"
 #include "base/log.h"
 #include "net/http-server.h"
+#include "net/member-list.h"
 #include "os/file.h"
 #include "store/api/body-limits.h"
+#include "store/api/client-urls.h"
 #include "store/api/keys-request.h"
 #include "store/api/keys-response.h"
 #include "store/local-socket.h"
@@ -90,16 +92,24 @@ static void on_note(void *userdata, bool bad, const char *text) {
                 log_info("proxy: %s", text);
 }
 
-/* Members see this proxy, which may be trusted where its client is not. */
-static const char *describe_client(HttpRequest *request) {
-        static char field[64];
+static bool may_list_members(const HttpRequest *request) {
+        const Slice path = http_request_path(request);
+
+        return path.length < strlen(KEYS_PREFIX) || memcmp(path.data, KEYS_PREFIX, strlen(KEYS_PREFIX)) != 0;
+}
+
+/* Members see this proxy, which may be trusted where its client is not, and has a certificate where its client has none. */
+static void describe_client(HttpRequest *request, Buffer *fields) {
         GuardOrigin origin = guard_weaker(origin_of_request(request), http_request_header(request, GUARD_ORIGIN_FIELD));
         const char *name = guard_origin_name(origin);
+        char url[URL_TEXT_MAX];
 
-        field[0] = '\0';
         if (name)
-                (void)snprintf(field, sizeof(field), GUARD_ORIGIN_FIELD ": %s\r\n", name);
-        return field;
+                (void)buffer_printf(fields, GUARD_ORIGIN_FIELD ": %s\r\n", name);
+        if (http_request_header(request, MEMBER_LIST_FIELD).data || !may_list_members(request))
+                return;
+        (void)buffer_printf(fields, MEMBER_LIST_FIELD ": %s\r\n",
+                            client_urls_find_local(request, origin_of_request(request), url) ? url : MEMBER_LIST_ADVERTISED);
 }
 
 static void respond_error(HttpRequest *request, unsigned status, const Buffer *body) {

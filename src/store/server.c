@@ -471,6 +471,7 @@ int server_new(uv_loop_t *loop, const Settings *settings, Inherited *inherited, 
         server->api.origin = origin_of_request;
         server->api.worker = http_request_worker;
         server->api.max_request_bytes = settings->max_request_bytes;
+        server->api.demands_certificate = flag_is_given(settings->client_tls.files.ca_file);
         server->api.may_lag = true;
         service_manager_init(&server->manager);
         if (settings->client_tls.client_cert_auth)

@@ -8,6 +8,7 @@
 
 #include "base/json-write.h"
 #include "net/http-wait.h"
+#include "net/member-list.h"
 #include "storeclient/http-internal.h"
 
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
@@ -121,6 +122,7 @@ static int send_route(StoreLink *link, HttpCallSpec spec, HttpAnswer *ret, Error
         const HttpStore *store = link_store(link);
 
         spec.url = store->endpoints;
+        spec.headers = spec.headers ?: MEMBER_LIST_AS_ADVERTISED;
         spec.connect_timeout = CONNECT_TIMEOUT;
         spec.head_timeout = spec.idle_timeout = ANSWER_TIMEOUT;
         return http_client_wait(&link->loop, store->http, &spec, ret, error);

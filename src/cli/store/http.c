@@ -6,6 +6,7 @@
 
 #include "base/encode.h"
 #include "cli/store/flags.h"
+#include "net/member-list.h"
 
 /* Bytes of one answer. */
 #define ANSWER_MAX ((size_t)256 << 20)
@@ -165,7 +166,8 @@ static void try_endpoint(StoreHttp *http, const Endpoint *endpoint, Usec left, A
         };
         Usec limit = request->wait || !http->timeout ? left : min_of(left, http->timeout);
 
-        headers = str_printf("%s%s%s%s", http->authorization ?: "", request->content_type ? "Content-Type: " : "",
+        headers = str_printf("%s%s%s%s%s", str_starts_with(request->target, "/v2/members") ? MEMBER_LIST_AS_ADVERTISED : "",
+                             http->authorization ?: "", request->content_type ? "Content-Type: " : "",
                              request->content_type ?: "", request->content_type ? "\r\n" : "");
         spec.headers = headers;
         show_request(http, endpoint, request);

@@ -27,6 +27,9 @@ typedef struct Api {
         /* Other machines may come by plain HTTP or by TLS, until GUARD_TLS. Needs is_secure and origin. */
         bool takes_both;
 
+        /* The https:// addresses demand a certificate: see client-urls.h. Needs origin. */
+        bool demands_certificate;
+
         /* Who sends the request, as the guarded keys see it. NULL: whoever can ask is trusted. */
         GuardOrigin (*origin)(HttpRequest *request);
 

@@ -5,6 +5,7 @@
 
 #include "base/json-write.h"
 #include "store/api/auth.h"
+#include "store/api/client-urls.h"
 #include "store/api/handlers.h"
 #include "store/api/members-request.h"
 
@@ -15,6 +16,22 @@ static void write_member(JsonWriter *json, const StoreMember *member) {
         json_field_strings(json, "peerURLs", &member->peer_urls);
         json_field_strings(json, "clientURLs", &member->client_urls);
         json_end_object(json);
+}
+
+/* `room`, or NULL if this client gets the advertised URLs. */
+static const char *find_substitute(const Api *api, HttpRequest *request, char room[static URL_TEXT_MAX]) {
+        return api->demands_certificate && client_urls_find_substitute(request, api->origin(request), room) ? room : NULL;
+}
+
+static int write_member_for(JsonWriter *json, const StoreMember *member, const char *substitute) {
+        _cleanup_string_list_ StringList urls = {0};
+        StoreMember shown = *member;
+
+        if (client_urls_add(&urls, member, substitute) < 0)
+                return -ENOMEM;
+        shown.client_urls = urls;
+        write_member(json, &shown);
+        return 0;
 }
 
 static void members_respond(Api *api, HttpRequest *request, unsigned code, Buffer *body) {
@@ -41,12 +58,17 @@ static void members_list(Api *api, HttpRequest *request) {
         JsonWriter json = json_writer(&body);
         size_t count;
         const StoreMember *members = api->backend->members(api->userdata, &count);
+        char room[URL_TEXT_MAX];
+        const char *substitute = find_substitute(api, request, room);
 
         json_begin_object(&json);
         json_key(&json, "members");
         json_begin_array(&json);
         for (size_t i = 0; i < count; i++)
-                write_member(&json, &members[i]);
+                if (write_member_for(&json, &members[i], substitute) < 0) {
+                        api_respond_no_memory(request);
+                        return;
+                }
         json_end_array(&json);
         json_end_object(&json);
         members_respond(api, request, 200, &body);
@@ -58,11 +80,14 @@ static void members_leader(Api *api, HttpRequest *request) {
         StoreStatus status = api_status(api);
         size_t count;
         const StoreMember *members = api->backend->members(api->userdata, &count);
+        char room[URL_TEXT_MAX];
 
         for (size_t i = 0; i < count; i++)
                 if (status.leader_id != 0 && members[i].id == status.leader_id) {
-                        write_member(&json, &members[i]);
-                        members_respond(api, request, 200, &body);
+                        if (write_member_for(&json, &members[i], find_substitute(api, request, room)) < 0)
+                                api_respond_no_memory(request);
+                        else
+                                members_respond(api, request, 200, &body);
                         return;
                 }
         members_fail(api, request, 503, "During election");
@@ -254,6 +279,8 @@ void machines_handle(Api *api, HttpRequest *request, Slice path) {
         _cleanup_string_list_ StringList urls = {0};
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         const StoreMember *members;
+        char room[URL_TEXT_MAX];
+        const char *substitute = find_substitute(api, request, room);
         size_t count;
 
         (void)path;
@@ -261,11 +288,10 @@ void machines_handle(Api *api, HttpRequest *request, Slice path) {
                 return;
         members = api->backend->members(api->userdata, &count);
         for (size_t i = 0; i < count; i++)
-                for (size_t k = 0; k < members[i].client_urls.length; k++)
-                        if (string_list_add(&urls, members[i].client_urls.items[k]) < 0) {
-                                api_respond_no_memory(request);
-                                return;
-                        }
+                if (client_urls_add(&urls, &members[i], substitute) < 0) {
+                        api_respond_no_memory(request);
+                        return;
+                }
         string_list_sort(&urls);
         for (size_t i = 0; i < urls.length; i++)
                 (void)buffer_printf(&body, "%s%s", i ? ", " : "", urls.items[i]);

@@ -14,6 +14,7 @@ api_sources = files(
   'basic-auth.c',
   'body-limits.c',
   'catch-up.c',
+  'client-urls.c',
   'credentials.c',
   'form.c',
   'guard-handler.c',

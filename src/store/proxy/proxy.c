@@ -7,6 +7,7 @@
 
 #include "base/json-write.h"
 #include "net/http-client.h"
+#include "net/member-list.h"
 
 #define MEMBERS_ANSWER (5 * USEC_PER_SEC)
 #define MEMBERS_BODY_MAX ((size_t)4 << 20)
@@ -143,6 +144,7 @@ static int ask(Proxy *proxy, const char *text) {
         return http_client_call(proxy->peers,
                                 &(HttpCallSpec){.url = &url,
                                                 .target = target,
+                                                .headers = MEMBER_LIST_AS_ADVERTISED,
                                                 .connect_timeout = proxy->config.dial_timeout,
                                                 .head_timeout = MEMBERS_ANSWER,
                                                 .idle_timeout = MEMBERS_ANSWER,
@@ -358,7 +360,7 @@ static void forward(Proxy *proxy, HttpRequest *request, Slice method) {
         memcpy(errand->method, method.data, method.length);
         errand->safe = slice_equals(method, slice_from("GET")) || slice_equals(method, slice_from("HEAD"));
         copy_fields(&errand->headers, http_request_head(request));
-        (void)buffer_append_string(&errand->headers, proxy->config.describe(request));
+        proxy->config.describe(request, &errand->headers);
         http_request_peer_name(request, peer, sizeof(peer));
         port = strrchr(peer, ':');
         (void)buffer_printf(&errand->headers, "X-Forwarded-For: %.*s\r\n", (int)(port ? port - peer : (ptrdiff_t)strlen(peer)), peer);

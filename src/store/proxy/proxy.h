@@ -15,8 +15,8 @@ typedef struct ProxyConfig {
         TlsContext *client_tls, *peer_tls;                               /* to reach members by; may be NULL; borrowed */
         /* The members' peer URLs have changed: to be kept for the next start. */
         void (*changed)(void *userdata, const StringList *peer_urls);
-        /* A header field that tells members what the client is ("Name: value\r\n"), or "". It takes the place of what the client says there. */
-        const char *(*describe)(HttpRequest *request);
+        /* Appends header fields that tell members what the client is. The client's own X-Faering-Origin is not passed on. */
+        void (*describe)(HttpRequest *request, Buffer *fields);
         /* A text for the log. */
         void (*note)(void *userdata, bool bad, const char *text);
         void *userdata;
