@@ -13,6 +13,7 @@
 #include "daemon/activation.h"
 #include "daemon/group-socket.h"
 #include "daemon/worker-check.h"
+#include "net/own-address.h"
 #include "os/file.h"
 
 enum { SOCKET_MODE = 0660 };
@@ -124,14 +125,27 @@ int containers_server_new(uv_loop_t *loop, const ContainersSettings *settings, i
         return r < 0 ? r : open_engine(server, kept, error);
 }
 
+/* Other machines would reach themselves at a wildcard. */
+static const char *images_url(const ContainersSettings *settings, char room[static URL_TEXT_MAX]) {
+        Url url = settings->serve_url;
+
+        if (settings->n_store == 0 || !url_is_wildcard(&url))
+                return settings->serve_images;
+        own_address_fill(&url);
+        url_format(&url, room);
+        log_info("other machines fetch images from %s; --serve-images can name another address", room);
+        return room;
+}
+
 static int open_peers(ContainersServer *server, Error *error) {
         const ContainersSettings *settings = server->settings;
+        char room[URL_TEXT_MAX];
         const PeersOptions options = {
                 .servers = settings->store_urls,
                 .server_count = settings->n_store,
                 .tls = server->store_tls,
                 .machine = settings->machine_id,
-                .url = settings->serve_images[0] && settings->machine_id[0] ? settings->serve_images : NULL,
+                .url = settings->serve_images[0] && settings->machine_id[0] ? images_url(settings, room) : NULL,
         };
 
         return settings->n_store > 0 ? peers_new(server->loop, &options, &server->peers, error) : 0;

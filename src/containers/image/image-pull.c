@@ -227,6 +227,7 @@ static int peer_new(ImageJob *job, const Pull *pull, const char *url, Registry *
         _cleanup_buffer_ Buffer authorities = BUFFER_INIT;
         RegistryOptions options = {.url = url,
                                    .space = pull->reference.host,
+                                   .direct = true,
                                    .cert_file = pull->certificates.cert_file,
                                    .key_file = pull->certificates.key_file,
                                    .connect_seconds = PEER_CONNECT_SEC,

@@ -23,6 +23,7 @@ static int use_url(const char *host, const char *scheme, const RegistryConfig *c
         all.authorities = config->authorities;
         all.cert_file = config->cert_file;
         all.key_file = config->key_file;
+        all.direct = is_on_loopback(host);
         all.unverified = config->insecure;
         r = url ? registry_new(&all, &registry, error) : -ENOMEM;
         return r < 0 ? r : use(registry, userdata, error);

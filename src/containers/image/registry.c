@@ -305,6 +305,8 @@ static int perform(Transfer *transfer, const char *url, const char *accept, cons
         }
         if (authorization)
                 headers = libcurl.slist_append(headers, authorization);
+        if (registry->options.direct && str_starts_with(url, registry->url))
+                (void)libcurl.easy_setopt(curl, CURLOPT_PROXY, "");
         (void)libcurl.easy_setopt(curl, CURLOPT_URL, url);
         (void)libcurl.easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
         (void)libcurl.easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION);

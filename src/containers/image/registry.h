@@ -17,6 +17,7 @@ typedef struct RegistryOptions {
         const char *registry_token;      /* takes the place of a log-in; NULL: none */
         const char *authorities;         /* certificates in PEM; NULL: the system's */
         const char *cert_file, *key_file; /* shown to the registry; NULL: none */
+        bool direct;                     /* it is a machine of the cluster, or this one: proxies in the environment do not apply */
         bool unverified;                 /* whoever answers is believed */
         unsigned attempts; /* when it is busy or breaks off; what has come is not fetched again. 0: 1 */
         unsigned connect_seconds; /* longest wait for a connection; 0: 5 */
