@@ -211,7 +211,13 @@ static int serve_images(ContainersServer *server, Error *error) {
         if (r < 0)
                 return r;
         http_server_set_tls(server->serve, server->images_tls);
-        return http_server_listen(server->serve, &server->settings->serve_url, 0, NULL, NULL, error);
+        r = http_server_listen(server->serve, &server->settings->serve_url, 0, NULL, NULL, error);
+        if (r != -EADDRNOTAVAIL)
+                return r;
+        log_warning("this machine does not have the address of --serve-images %s: other machines can fetch images once it does",
+                    server->settings->serve_images);
+        *error = ERROR_NONE;
+        return http_server_listen_ahead(server->serve, &server->settings->serve_url, NULL, error);
 }
 
 /* A socket of the service manager (docker.socket and its like) takes the place of the URL that it is at, and is one more otherwise. */

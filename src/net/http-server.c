@@ -395,15 +395,19 @@ static int http_listener_bind_unix(HttpListener *listener, const Url *url, unsig
         return r;
 }
 
-static int http_listener_bind_tcp(HttpListener *listener, const Url *url, Error *error) {
+static int http_listener_bind_tcp(HttpListener *listener, const Url *url, bool ahead, Error *error) {
         struct sockaddr_storage address;
-        int r;
+        int fd, r;
 
         r = address_resolve(url, &address, error);
         if (r < 0)
                 return r;
         r = uv_tcp_bind(&listener->uv.tcp, (struct sockaddr *)&address, 0);
-        return r;
+        if (r != -EADDRNOTAVAIL || !ahead || uv_fileno(&listener->uv.handle, &fd) < 0)
+                return r;
+        if (setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &(int){1}, sizeof(int)) < 0) /* it holds for IPv6, too */
+                return -errno;
+        return uv_tcp_bind(&listener->uv.tcp, (struct sockaddr *)&address, 0);
 }
 
 static uint16_t http_listener_port(HttpListener *listener) {
@@ -415,8 +419,8 @@ static uint16_t http_listener_port(HttpListener *listener) {
         return address_port(&address);
 }
 
-int http_server_listen(HttpServer *server, const Url *url, unsigned mode, void *listener_data, uint16_t *ret_port,
-                       Error *error) {
+static int listen_at(HttpServer *server, const Url *url, unsigned mode, bool ahead, void *listener_data, uint16_t *ret_port,
+                     Error *error) {
         HttpListener *listener;
         char text[URL_TEXT_MAX];
         Error reason = ERROR_NONE;
@@ -429,7 +433,7 @@ int http_server_listen(HttpServer *server, const Url *url, unsigned mode, void *
         if (!listener)
                 return error_set(error, -ENOMEM, "no memory for a listener");
         listener->tls = url->scheme == URL_HTTPS;
-        r = listener->is_pipe ? http_listener_bind_unix(listener, url, mode) : http_listener_bind_tcp(listener, url, &reason);
+        r = listener->is_pipe ? http_listener_bind_unix(listener, url, mode) : http_listener_bind_tcp(listener, url, ahead, &reason);
         if (r >= 0)
                 r = uv_listen(&listener->uv.stream, LISTEN_BACKLOG, on_connection);
         if (r < 0) {
@@ -443,6 +447,15 @@ int http_server_listen(HttpServer *server, const Url *url, unsigned mode, void *
         if (ret_port)
                 *ret_port = http_listener_port(listener);
         return 0;
+}
+
+int http_server_listen(HttpServer *server, const Url *url, unsigned mode, void *listener_data, uint16_t *ret_port,
+                       Error *error) {
+        return listen_at(server, url, mode, false, listener_data, ret_port, error);
+}
+
+int http_server_listen_ahead(HttpServer *server, const Url *url, void *listener_data, Error *error) {
+        return listen_at(server, url, 0, true, listener_data, NULL, error);
 }
 
 int http_server_listen_fd(HttpServer *server, int fd, bool tls, void *listener_data, Error *error) {

@@ -86,6 +86,9 @@ void http_server_accept_both(HttpServer *server);
 int http_server_listen(HttpServer *server, const Url *url, unsigned mode, void *listener_data, uint16_t *ret_port,
                        Error *error);
 
+/* The same after -EADDRNOTAVAIL: clients are served from the moment when this machine gets the address. */
+int http_server_listen_ahead(HttpServer *server, const Url *url, void *listener_data, Error *error);
+
 /* Serves an inherited listening socket (socket activation), which it then owns; `tls`: what http_server_set_tls() was given is spoken
  * there. */
 int http_server_listen_fd(HttpServer *server, int fd, bool tls, void *listener_data, Error *error);
