@@ -78,8 +78,11 @@ static int listen_for_people(HttpServer *http, const Url *url, Error *error) {
 static int listen_for_logs(HttpServer *http, const FleetSettings *settings, Error *error) {
         int r = http_server_listen(http, &settings->logs_url, 0, logs_data, NULL, error);
 
-        if (r >= 0 || !settings->logs_by_default)
+        /* "faering cluster" names the machine's own address: units must run even if that cannot be served */
+        if (r >= 0 || !(settings->logs_by_default || str_equals(settings->logs_url.host, settings->machine.address)))
                 return r;
+        if (r == -EADDRNOTAVAIL && http_server_listen_ahead(http, &settings->logs_url, logs_data, error) >= 0)
+                (void)error_set(error, r, "it does not have the address %s at present", settings->logs_url.host);
         log_warning("other machines cannot read the logs of this one: %s; --serve-logs selects another address or none",
                     error->text);
         *error = ERROR_NONE;

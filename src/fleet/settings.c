@@ -12,6 +12,7 @@
 #include "base/random.h"
 #include "fleet/unit/resources.h"
 #include "net/address.h"
+#include "net/own-address.h"
 #include "os/file.h"
 #include "storeclient/http-storeclient.h"
 
@@ -221,9 +222,10 @@ static int read_machine_id(char **ret_id, Error *error) {
         return *ret_id ? 0 : -ENOMEM;
 }
 
-/* The first address of an interface that is up and not the loopback. */
+/* The first address of an interface that is up and not the loopback; one of IPv6 if only that leads to other machines. */
 static int find_address(char **ret_address) {
         char text[64] = "127.0.0.1:0";
+        Url any = {.host = "::"};
         struct ifaddrs *all;
 
         if (getifaddrs(&all) >= 0) {
@@ -236,7 +238,8 @@ static int find_address(char **ret_address) {
                 freeifaddrs(all);
         }
         text[strcspn(text, ":")] = '\0';
-        *ret_address = strdup(text);
+        own_address_fill(&any);
+        *ret_address = strdup(str_equals(text, "127.0.0.1") || strchr(any.host, ':') ? any.host : text);
         return *ret_address ? 0 : -ENOMEM;
 }
 
@@ -394,7 +397,7 @@ static int default_logs(FleetSettings *s) {
         else if (!*s->serve_logs && flag_is_given(s->api_tls.cert_file) && flag_is_given(s->api_tls.key_file) && flag_is_given(s->api_tls.ca_file)) {
                 free(s->serve_logs);
                 s->logs_by_default = true;
-                s->serve_logs = strdup("https://0.0.0.0");
+                s->serve_logs = strdup(strchr(s->machine.address, ':') ? "https://[::]" : "https://0.0.0.0");
         }
         return s->serve_logs ? 0 : -ENOMEM;
 }
