@@ -30,6 +30,7 @@ from stores import BUILD
 
 NET = "10.77.0"
 SWITCH_ADDRESS = f"{NET}.1"
+NET6 = "fd77:"  # of hosts with only IPv6: fd77::11 and so on
 BOOT_SECONDS = 30
 RUN_SECONDS = 60
 CLONE_NEWNET = 0x40000000
@@ -217,7 +218,7 @@ class Host:
 
     def __init__(self, hosts: "Hosts", number: int, binds: dict[str, Path]):
         self.hosts, self.number, self.binds = hosts, number, binds
-        self.name, self.address = f"h{number}", f"{NET}.{10 + number}"
+        self.name, self.address = f"h{number}", hosts.address(10 + number)
         self.id = uuid.uuid4().hex
         self.disk = hosts.folder / self.name
         self.group = f"{GROUP_PREFIX}{os.getpid()}-{self.name}"
@@ -238,10 +239,10 @@ class Host:
             ip netns add {self.name}
             ip link add v{self.name} type veth peer name host0 netns {self.name}
             ip link set v{self.name} master br0 up
-            ip -n {self.name} addr add {self.address}/24 dev host0
+            ip -n {self.name} addr add {self.address}{self.hosts.prefix} dev host0
             ip -n {self.name} link set lo up
             ip -n {self.name} link set host0 up
-            ip -n {self.name} route add default via {SWITCH_ADDRESS}
+            ip -n {self.name} route add default via {self.hosts.address(1)}
             """))
         self.write("/etc/machine-id", self.id + "\n")
         self.write("/etc/hostname", self.name + "\n")
@@ -352,7 +353,7 @@ class Host:
 
     def deaf_to(self, *others: "Host") -> None:
         """Nothing of what these send arrives; until hears_all()."""
-        drops = "\n".join(f"ip saddr {other.address} drop" for other in others)
+        drops = "\n".join(f"{'ip6' if self.hosts.ipv6 else 'ip'} saddr {other.address} drop" for other in others)
         self.nft(f"table inet faering-test {{\nchain arriving {{\ntype filter hook input priority -200;\n{drops}\n}}\n}}\n")
 
     def hears_all(self) -> None:
@@ -421,11 +422,13 @@ class Host:
 
 class Hosts:
     """A context of `count` hosts below `folder`; `binds`: path in each host, and what of this machine is seen there. `unified`: with
-    version 2 of control groups, also where this machine has version 1 (then without controllers, as those are taken)."""
+    version 2 of control groups, also where this machine has version 1 (then without controllers, as those are taken).
+    `ipv6`: no host has an address of IPv4 but 127.0.0.1."""
 
     running: ClassVar[list["Hosts"]] = []
 
-    def __init__(self, folder: Path, count: int = 0, *, binds: dict[str, Path] | None = None, unified: bool = False):
+    def __init__(self, folder: Path, count: int = 0, *, binds: dict[str, Path] | None = None, unified: bool = False, ipv6: bool = False):
+        self.ipv6, self.prefix = ipv6, "/64 nodad" if ipv6 else "/24"
         self.folder = folder / "hosts"
         self.base = self.folder / "base"
         self.count, self.binds, self.unified = count, binds or {}, unified
@@ -438,7 +441,7 @@ class Hosts:
             remove_groups_of_the_dead()
             self.folder.mkdir(parents=True)
             self.start_keeper()
-            make_base(self.outside(self.base), "".join(f"{NET}.{10 + n} h{n}\n" for n in range(1, 21)))
+            make_base(self.outside(self.base), "".join(f"{self.address(10 + n)} h{n}\n" for n in range(1, 21)))
             run(*self.inside("systemd-sysusers", f"--root={self.base}"))  # as a package does it for the users of its programs
             for _ in range(self.count):
                 self.add()
@@ -447,6 +450,9 @@ class Hosts:
             raise
         Hosts.running.append(self)
         return self
+
+    def address(self, number: int) -> str:
+        return f"{NET6}:{number}" if self.ipv6 else f"{NET}.{number}"
 
     def journals(self) -> str:
         """For the report of a test that has failed."""
@@ -470,7 +476,7 @@ class Hosts:
             mount -t tmpfs tmpfs {self.base}
             ip link set lo up
             ip link add br0 type bridge
-            ip addr add {SWITCH_ADDRESS}/24 dev br0
+            ip addr add {self.address(1)}{self.prefix} dev br0
             ip link set br0 up
             """
         run(*self.inside("sh", "-ec", script))
