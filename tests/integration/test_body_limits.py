@@ -206,9 +206,9 @@ def check_documents_inside_of_bodies(api: Daemon) -> None:
     many = objects(4 * MIB - KIB)
     profile = {"Image": "bb", "Cmd": ["true"], "HostConfig": {"SecurityOpt": [f"seccomp={many.decode()}"]}}
     assert "SecurityOpt is longer than" in api.send("POST /containers/create", compact(profile))[1]
-    assert "more than 131072 JSON values" in api.send("POST /images/load", archive({"manifest.json": many}))[1]
+    assert "more than 65536 JSON values" in api.send("POST /images/load", archive({"manifest.json": many}))[1]
     listed = compact([{"Config": "config.json", "Layers": []}])
-    assert "more than 131072 JSON values" in api.send("POST /images/load", archive({"manifest.json": listed, "config.json": many}))[1]
+    assert "more than 65536 JSON values" in api.send("POST /images/load", archive({"manifest.json": listed, "config.json": many}))[1]
     assert "at most 65536 values" in api.send("POST /build", archive({"Dockerfile": b"FROM bb\nCMD " + many}))[1]
 
 
@@ -250,11 +250,12 @@ def test_engine_with_buildkit_and_its_port_for_images(tmp_path: Path, monkeypatc
             for route in each_method(["/v2/", "/v2/bb/manifests/latest", "/metrics"]):
                 Daemon(api.pid, images).check_limit(route, SMALL)
             for route in large:
-                api.check_values(route, 4 * MIB, 131072)
+                api.check_values(route, 4 * MIB, 65536)
             check_documents_inside_of_bodies(api)
             for method, limit in (("Info", SMALL), ("Status", SMALL), ("Prune", SMALL), ("Solve", 16 * MIB)):
                 assert b"\x018" in grpc_refusal(api, f"/moby.buildkit.v1.Control/{method}", limit + 1), method  # RESOURCE_EXHAUSTED
             engine.create("true", Env=[f"NAME_{number}={'x' * 1000}" for number in range(1000)], Labels={"large": "x" * 60000})
+            engine.create("true", ExposedPorts={f"{port}/tcp": {} for port in range(1, 4097)})
 
 
 @contextlib.contextmanager

@@ -67,7 +67,7 @@ def test_each_machine_reads_the_logs_of_the_others(hosts: Hosts) -> None:
         ok(hosts[0], "fleetctl", "start", unit)
     for reader, host in ((reader, host) for reader in hosts for host in hosts):
         wait_until(f"{reader.name} reads the log on {host.name}",
-                   lambda reader=reader, host=host: f"hello from {host.name}" in reader.run("env", *PROXIES, "fleetctl", "journal", f"on-{host.name}").stdout, 20)
+                   lambda reader=reader, name=host.name: f"hello from {name}" in reader.run("env", *PROXIES, "fleetctl", "journal", f"on-{name}").stdout)
     assert "hello from h3" in ok(hosts[1], "faering", "fleet", "logs", "on-h3")
     assert "active (running)" in ok(hosts[2], "fleetctl", "status", "on-h1")
 
@@ -119,7 +119,7 @@ def test_daemons_listen_only_on_the_address_and_on_loopback(hosts: Hosts) -> Non
 def test_a_published_port_is_reached_from_another_machine(hosts: Hosts) -> None:
     one, two, _ = hosts
     one.ok("docker", "run", "-d", "--name", "page", "-p", "8080:80", "bb", "busybox", "httpd", "-f", "-h", "/bin")
-    wait_until("it answers", lambda: two.run("curl", "-sfg", "-o", "/dev/null", f"http://[{one.address}]:8080/busybox").returncode == 0, 20)
+    wait_until("it answers", lambda: two.run("curl", "-sfg", "-o", "/dev/null", f"http://[{one.address}]:8080/busybox").returncode == 0)
     one.ok("docker", "rm", "-f", "page")
 
 

@@ -49,7 +49,7 @@ class Machine:
         def listed() -> bool:
             members = json.loads(self.curl(f"{next(iter(wanted.values()))[0]}/v2/members") or '{"members": []}')["members"]
             return {one["name"]: (",".join(one["clientURLs"]), ",".join(one["peerURLs"])) for one in members} == wanted
-        wait_until(f"the members are {wanted}", listed, 20)
+        wait_until(f"the members are {wanted}", listed)
 
 
 @pytest.fixture(name="stack")
