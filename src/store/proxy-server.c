@@ -8,7 +8,12 @@
 #include "base/json-write.h"
 #include "base/log.h"
 #include "net/http-server.h"
+#include "net/member-list.h"
 #include "os/file.h"
+#include "store/api/body-limits.h"
+#include "store/api/client-urls.h"
+#include "store/api/keys-request.h"
+#include "store/api/keys-response.h"
 #include "store/local-socket.h"
 #include "store/origin.h"
 #include "store/proxy/proxy.h"
@@ -87,24 +92,72 @@ static void on_note(void *userdata, bool bad, const char *text) {
                 log_info("proxy: %s", text);
 }
 
-/* Members see this proxy, which may be trusted where its client is not. */
-static const char *describe_client(HttpRequest *request) {
-        static char field[64];
-        GuardOrigin origin = guard_weaker(origin_of_request(request), http_request_header(request, GUARD_ORIGIN_FIELD));
-        const char *name = guard_origin_name(origin);
+static bool may_list_members(const HttpRequest *request) {
+        const Slice path = http_request_path(request);
 
-        field[0] = '\0';
-        if (name)
-                (void)snprintf(field, sizeof(field), GUARD_ORIGIN_FIELD ": %s\r\n", name);
-        return field;
+        return path.length < strlen(KEYS_PREFIX) || memcmp(path.data, KEYS_PREFIX, strlen(KEYS_PREFIX)) != 0;
 }
 
-static const HttpServerOps http_ops = {.handle = proxy_handle};
+/* Members see this proxy, which may be trusted where its client is not, and has a certificate where its client has none. */
+static void describe_client(HttpRequest *request, Buffer *fields) {
+        GuardOrigin origin = guard_weaker(origin_of_request(request), http_request_header(request, GUARD_ORIGIN_FIELD));
+        const char *name = guard_origin_name(origin);
+        char url[URL_TEXT_MAX];
+
+        if (name)
+                (void)buffer_printf(fields, GUARD_ORIGIN_FIELD ": %s\r\n", name);
+        if (http_request_header(request, MEMBER_LIST_FIELD).data || !may_list_members(request))
+                return;
+        (void)buffer_printf(fields, MEMBER_LIST_FIELD ": %s\r\n",
+                            client_urls_find_local(request, origin_of_request(request), url) ? url : MEMBER_LIST_ADVERTISED);
+}
+
+static void respond_error(HttpRequest *request, unsigned status, const Buffer *body) {
+        if (buffer_failed(body))
+                http_respond_text(request, 503, "out of memory\n");
+        else
+                http_respond(request, status, "Content-Type: application/json\r\n", buffer_slice(body));
+}
+
+/* As a member would. */
+static void refuse_form(HttpRequest *request, unsigned status, const char *message) {
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+
+        (void)status;
+        (void)message;
+        (void)keys_write_error(&body, KEYS_INVALID_FORM, slice_from(KEYS_FORM_TOO_LARGE), 0);
+        respond_error(request, keys_error_text(KEYS_INVALID_FORM)->status, &body);
+}
+
+static void refuse_body(HttpRequest *request, unsigned status, const char *message) {
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        JsonWriter json = json_writer(&body);
+
+        json_begin_object(&json);
+        json_field_string(&json, "message", message);
+        json_end_object(&json);
+        respond_error(request, status, &body);
+}
+
+static HttpBodyLimit body_limit(void *userdata, const HttpRequest *request) {
+        static const BodyRefusals refusals = {.form = refuse_form, .other = refuse_body};
+        const ProxyServer *server = userdata;
+
+        return body_limits_find(request, server->settings->max_request_bytes, &refusals);
+}
+
+static void on_request(void *userdata, HttpRequest *request) {
+        proxy_handle(((ProxyServer *)userdata)->proxy, request);
+}
+
+static const HttpServerOps http_ops = {.handle = on_request, .body_limit = body_limit};
 
 static int listen_all(ProxyServer *server, uv_loop_t *loop, Inherited *inherited, Error *error) {
+        HttpServerLimits limits = http_server_limits_default;
         int r;
 
-        server->http = http_server_new(loop, &http_ops, server->proxy, NULL);
+        limits.body_total = (size_t)server->settings->max_waiting_bytes;
+        server->http = http_server_new(loop, &http_ops, server, &limits);
         if (!server->http)
                 return -ENOMEM;
         http_server_set_tls(server->http, server->client_tls);

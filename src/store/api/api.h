@@ -27,11 +27,16 @@ typedef struct Api {
         /* Other machines may come by plain HTTP or by TLS, until GUARD_TLS. Needs is_secure and origin. */
         bool takes_both;
 
+        /* The https:// addresses demand a certificate: see client-urls.h. Needs origin. */
+        bool demands_certificate;
+
         /* Who sends the request, as the guarded keys see it. NULL: whoever can ask is trusted. */
         GuardOrigin (*origin)(HttpRequest *request);
 
         /* NULL: there are none. The worker whose certificate the request comes with. */
         Worker (*worker)(const HttpRequest *request);
+
+        uint64_t max_request_bytes; /* lowers the body limits of all routes */
 
         bool may_lag; /* the cluster has not answered this member since it started */
 
@@ -48,6 +53,9 @@ void api_deinit(Api *api);
 
 /* HttpServerOps.handle; `userdata` is the Api, which must outlive the server. */
 void api_handle(void *userdata, HttpRequest *request);
+
+/* HttpServerOps.body_limit, with the same `userdata`. */
+HttpBodyLimit api_body_limit(void *userdata, const HttpRequest *request);
 
 /* ---- for the handlers ---- */
 
