@@ -20,6 +20,7 @@ void unit_requirements_deinit(UnitRequirements *requirements) {
         free(requirements->spread);
         free(requirements->spread_group);
         free(requirements->health_check);
+        string_list_deinit(&requirements->volumes);
         *requirements = (UnitRequirements){0};
 }
 
@@ -50,7 +51,7 @@ bool unit_requirements_are_plain(const UnitRequirements *requirements) {
                requirements->n_metadata == 0 && requirements->avoids.length == 0 && !requirements->spread &&
                requirements->move_after == 0 && requirements->failures_within == plain->failures_within &&
                !requirements->stop_on_partition && !requirements->no_overlap && !requirements->health_check &&
-               requirements->health_interval == plain->health_interval &&
+               requirements->volumes.length == 0 && requirements->health_interval == plain->health_interval &&
                requirements->health_timeout == plain->health_timeout;
 }
 
@@ -74,7 +75,7 @@ int unit_requirements_copy(const UnitRequirements *from, UnitRequirements *ret) 
             (r = copy_list(&from->peers, &result.peers)) < 0 ||
             (r = copy_list(&from->conflicts, &result.conflicts)) < 0 ||
             (r = copy_list(&from->replaces, &result.replaces)) < 0 ||
-            (r = copy_list(&from->avoids, &result.avoids)) < 0)
+            (r = copy_list(&from->volumes, &result.volumes)) < 0 || (r = copy_list(&from->avoids, &result.avoids)) < 0)
                 return r;
         result.metadata = calloc(from->n_metadata + 1, sizeof(*result.metadata));
         if (!result.metadata)
@@ -249,13 +250,14 @@ static const KeySpellings spellings_overlap = {{"Overlap"}};
 static const KeySpellings spellings_health = {{"HealthCheck"}};
 static const KeySpellings spellings_health_interval = {{"HealthInterval"}};
 static const KeySpellings spellings_health_timeout = {{"HealthTimeout"}};
+static const KeySpellings spellings_volume = {{"Volume"}};
 
 static const KeySpellings *const spellings_all[] = {
         &spellings_machine,        &spellings_peers,   &spellings_conflicts, &spellings_replaces,
         &spellings_metadata,       &spellings_global,  &spellings_avoids,    &spellings_spread,
         &spellings_memory,         &spellings_cpu,     &spellings_move,      &spellings_within,
         &spellings_partition,      &spellings_overlap, &spellings_health,    &spellings_health_interval,
-        &spellings_health_timeout,
+        &spellings_health_timeout, &spellings_volume,
 };
 
 bool unit_requirement_is_known(const char *key) {
@@ -401,6 +403,49 @@ static int read_health(const UnitFile *file, const char *name, UnitRequirements 
         return r;
 }
 
+/* Blanks separate the volumes of a line, unless they stand in quotes. */
+static int read_volume_line(const char *line, const char *name, StringList *found) {
+        _cleanup_string_list_ StringList values = {0};
+        _cleanup_buffer_ Buffer joined = BUFFER_INIT;
+
+        if (unitfile_join_value(line, &joined) < 0 || !(line = buffer_string(&joined)))
+                return -ENOMEM;
+        if (line[0] == '"' || line[0] == '\0')
+                return split_quoted(line, name, found);
+        return substitute(slice_from(line), name, &values) < 0 ? -ENOMEM : add_fields(&values, found);
+}
+
+/* One more than UNIT_VOLUMES_MAX is kept, so that the excess can be refused. */
+static int read_volumes(const UnitFile *file, const char *name, StringList *volumes) {
+        for (const UnitOption *option = NULL; (option = unitfile_next(file, "X-Fleet", "Volume", option));) {
+                _cleanup_string_list_ StringList found = {0};
+
+                if (read_volume_line(option->value, name, &found) < 0)
+                        return -ENOMEM;
+                for (size_t i = 0; i < found.length && volumes->length <= UNIT_VOLUMES_MAX; i++) {
+                        volume_name_normalize(found.items[i]);
+                        if (!string_list_contains(volumes, found.items[i]) &&
+                            string_list_add(volumes, found.items[i]) < 0)
+                                return -ENOMEM;
+                }
+        }
+        return 0;
+}
+
+int unit_text_volumes(Slice text, const char *name, StringList *volumes) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        _cleanup_unitfile_ UnitFile file = {0};
+        int r;
+
+        if (text.length == 0 || !memmem(text.data, text.length, "Volume", strlen("Volume")))
+                return 0;
+        r = unitfile_parse(&file, text, NULL, NULL);
+        if (r < 0)
+                return r == -ENOMEM ? r : 0;
+        r = unit_requirements_read(&file, name, &requirements);
+        return r < 0 || requirements.global ? r : copy_list(&requirements.volumes, volumes);
+}
+
 int unit_requirements_read(const UnitFile *file, const char *name, UnitRequirements *ret) {
         _cleanup_unit_requirements_ UnitRequirements result = {0};
         _cleanup_string_list_ StringList machines = {0}, conflicts = {0}, metadata = {0}, globals = {0};
@@ -414,7 +459,8 @@ int unit_requirements_read(const UnitFile *file, const char *name, UnitRequireme
             (r = read_spellings(file, &spellings_metadata, name, &metadata)) < 0 ||
             (r = add_metadata(&result, &metadata)) < 0 ||
             (r = read_spellings(file, &spellings_global, name, &globals)) < 0 ||
-            (r = read_own(file, name, &result)) < 0 || (r = read_health(file, name, &result)) < 0)
+            (r = read_own(file, name, &result)) < 0 || (r = read_health(file, name, &result)) < 0 ||
+            (r = read_volumes(file, name, &result.volumes)) < 0)
                 return r;
         if (machines.length > 0)
                 result.machine_id = take_ptr(machines.items[0]);

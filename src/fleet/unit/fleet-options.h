@@ -1,6 +1,7 @@
 #pragma once
 /* What a unit's [X-Fleet] section asks of the machine that it runs on. The rules are those of fleet 1.0; docs/units.md has the options of our own. */
 #include "base/clock.h"
+#include "fleet/unit/volume-name.h"
 #include "unitfile/unitfile.h"
 
 /* One key of MachineMetadata=: any of the values will do. */
@@ -37,6 +38,7 @@ typedef struct UnitRequirements {
         bool no_overlap;         /* Overlap=no: it never runs on two machines, also not while it moves */
         char *health_check;      /* HealthCheck=; see fleet/unit/health-check.h; NULL: none */
         Usec health_interval, health_timeout;
+        StringList volumes; /* Volume=: normalized, each once. Invalid names are kept: such a unit must not run */
 } UnitRequirements;
 
 #define UNIT_HEALTH_INTERVAL_DEFAULT (5 * USEC_PER_SEC)
@@ -51,6 +53,10 @@ void unit_requirements_deinit(UnitRequirements *requirements);
 /* Reads the section; keys it does not know are passed over. With a `name`, %n %N %p %i are replaced; NULL: they stay.
  * -ENOMEM. */
 int unit_requirements_read(const UnitFile *file, const char *name, UnitRequirements *ret);
+
+/* Appends the volumes of a unit file's text, as unit_requirements_read() finds them. Cheap for a text without any. A global unit has
+ * none, and neither has a text that cannot be parsed. -ENOMEM. */
+int unit_text_volumes(Slice text, const char *name, StringList *volumes);
 
 /* Those of a unit without an [X-Fleet] section. */
 extern const UnitRequirements unit_requirements_plain;

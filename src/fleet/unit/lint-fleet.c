@@ -178,7 +178,8 @@ int lint_fleet_option(const UnitOption *option, LintReport *report) {
 static int note_partition(const UnitFile *file, const UnitRequirements *requirements, LintReport *report) {
         const UnitOption *said = unitfile_next(file, "X-Fleet", "OnPartition", NULL);
 
-        if (requirements->global || requirements->machine_id || requirements->stop_on_partition)
+        if (requirements->global || requirements->machine_id || requirements->stop_on_partition ||
+            requirements->volumes.length > 0)
                 return 0;
         return lint_report_add(report, LINT_NOTE, said ? said->value_at : (TextPosition){0},
                                said ? strlen(said->value) : 0,
@@ -191,5 +192,8 @@ int lint_fleet_whole(const UnitFile *file, const char *name, LintReport *report)
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         int r = unit_requirements_read(file, name, &requirements);
 
-        return r < 0 ? r : note_partition(file, &requirements, report);
+        if (r < 0)
+                return r;
+        r = note_partition(file, &requirements, report);
+        return r < 0 ? r : lint_volumes(file, report);
 }

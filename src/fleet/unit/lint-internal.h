@@ -10,5 +10,8 @@ int lint_fleet_whole(const UnitFile *file, const char *name, LintReport *report)
 int lint_systemd_option(const char *section, const UnitOption *option, LintReport *report);
 int lint_systemd_whole(const UnitFile *file, const char *name, LintReport *report);
 
+/* lint-volumes.c: data that a move would leave behind. */
+int lint_volumes(const UnitFile *file, LintReport *report);
+
 /* lint-placement.c: whether a machine of the cluster could run it. */
 int lint_placement(const UnitFile *file, const char *name, const LintCluster *cluster, LintReport *report);

@@ -34,7 +34,7 @@ int lint_report_add(LintReport *report, LintSeverity severity, TextPosition at, 
         va_end(args);
         if (buffer_failed(&text) < 0 || !buffer_string(&text))
                 return -ENOMEM;
-        report->items[report->length++] = (LintFinding){severity, at, length, buffer_steal_string(&text, NULL), false};
+        report->items[report->length++] = (LintFinding){severity, at, length, buffer_steal_string(&text, NULL), false, false};
         return 0;
 }
 
@@ -169,6 +169,17 @@ static const UnitOption *refused_option(const UnitFile *file, const char *text) 
         return found;
 }
 
+/* The line whose value the refusal repeats, or else the first. */
+static const UnitOption *refused_volume(const UnitFile *file, const char *text) {
+        for (const UnitOption *option = NULL; (option = unitfile_next(file, "X-Fleet", "Volume", option));) {
+                const char *value = strchr(text, '=');
+
+                if (value && str_starts_with(value + 1, option->value) && value[1 + strlen(option->value)] == ':')
+                        return option;
+        }
+        return unitfile_next(file, "X-Fleet", "Volume", NULL);
+}
+
 static int add_refusal(LintReport *report, const UnitOption *option, const Error *error) {
         int r = lint_report_add(report, LINT_ERROR, option ? option->name_at : (TextPosition){0},
                                 option ? strlen(option->name) : 0, "%s", error->text);
@@ -185,6 +196,9 @@ static int lint_refusals(const UnitFile *file, const char *name, LintReport *rep
 
         if (unit_validate_name(name, &error) < 0)
                 r = add_refusal(report, NULL, &error);
+        error = ERROR_NONE;
+        if (r >= 0 && unit_validate_volumes(file, name, &error) < 0)
+                r = add_refusal(report, refused_volume(file, error.text), &error);
         error = ERROR_NONE;
         if (r < 0 || unit_validate_options(file, &error) >= 0)
                 return r;

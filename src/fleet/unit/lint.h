@@ -23,6 +23,7 @@ typedef struct LintFinding {
         size_t length;   /* characters that are meant, from there */
         char *text;
         bool refusal; /* the text is what the API answers */
+        bool leaves_data; /* the text is that of run_mounts_describe() */
 } LintFinding;
 
 typedef struct LintReport {

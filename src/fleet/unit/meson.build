@@ -6,10 +6,13 @@ fleet_unit_sources = files(
   'lint-fleet.c',
   'lint-placement.c',
   'lint-systemd.c',
+  'lint-volumes.c',
   'lint.c',
   'resources.c',
+  'run-mounts.c',
   'unit.c',
   'validate.c',
+  'volume-name.c',
 )
 libfleet_unit = static_library('fleet-unit', fleet_unit_sources, dependencies: [unitfile_dep, libcrypto])
 fleet_unit_dep = declare_dependency(link_with: libfleet_unit, dependencies: [unitfile_dep, libcrypto])

@@ -148,6 +148,28 @@ int unit_validate_options(const UnitFile *file, Error *error) {
         return 0;
 }
 
+int unit_validate_volumes(const UnitFile *file, const char *name, Error *error) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        _cleanup_free_ char *instance = NULL;
+        UnitName parts = unit_name_split(slice_from(name));
+
+        if (parts.kind == UNIT_NAME_TEMPLATE) {
+                name = instance = str_printf("%.*s1%s", (int)parts.stem.length, name, name + parts.stem.length);
+                if (!instance)
+                        return -ENOMEM;
+        }
+        if (unit_requirements_read(file, name, &requirements) < 0)
+                return -ENOMEM;
+        if (requirements.volumes.length > 0 && requirements.global)
+                return error_set(error, -EINVAL, "Volume= cannot be used with Global=: a volume is on one machine");
+        if (requirements.volumes.length > UNIT_VOLUMES_MAX)
+                return error_set(error, -EINVAL, "Volume= may name at most %d volumes", UNIT_VOLUMES_MAX);
+        for (size_t i = 0; i < requirements.volumes.length; i++)
+                if (volume_name_check(requirements.volumes.items[i], error) < 0)
+                        return error_prefix(error, -EINVAL, "Volume=%.200s", requirements.volumes.items[i]);
+        return 0;
+}
+
 int unit_validate_state(const char *name, UnitState desired, Error *error) {
         if (desired != UNIT_INACTIVE && unit_name_split(slice_from(name)).kind == UNIT_NAME_TEMPLATE)
                 return refuse_quoted(error, "cannot activate template ", slice_from(name), '"', "");
