@@ -1,0 +1,261 @@
+/* Reads and writes the store's keys about volumes. Readers pass over fields that they do not know. */
+#include "fleet/volume/records.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <jansson.h>
+
+#include "base/array.h"
+#include "base/json-write.h"
+
+enum { RECORD_FORMAT = 1 };
+
+static const char *const state_names[] = {
+        [VOLUME_OPEN] = "open",         [VOLUME_RELEASED] = "released", [VOLUME_CREATING] = "creating",
+        [VOLUME_ADOPTING] = "adopting", [VOLUME_SETTLED] = "settled",   [VOLUME_DISPUTED] = "disputed",
+};
+static const char *const content_names[] = {
+        [VOLUME_NOTHING] = "nothing", [VOLUME_EMPTY] = "empty", [VOLUME_DATA] = "data"};
+
+static const char *text_of(const json_t *object, const char *key) {
+        return json_string_value(json_object_get(object, key)) ?: "";
+}
+
+/* The position of the member's value among `words`, or `count`. */
+static size_t word_of(const json_t *object, const char *key, const char *const *words, size_t count) {
+        size_t i = 0;
+
+        while (i < count && !str_equals(text_of(object, key), words[i]))
+                i++;
+        return i;
+}
+
+static bool read_number(const json_t *object, const char *key, uint64_t max, uint64_t *ret) {
+        const json_t *value = json_object_get(object, key);
+
+        if (!json_is_integer(value) || json_integer_value(value) < 0 || (uint64_t)json_integer_value(value) > max)
+                return false;
+        *ret = (uint64_t)json_integer_value(value);
+        return true;
+}
+
+/* ---- records ---- */
+
+void volume_record_deinit(VolumeRecord *record) {
+        free((char *)record->machine);
+        free((char *)record->epoch);
+        *record = (VolumeRecord){0};
+}
+
+int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to) {
+        JsonWriter json = json_writer(to);
+
+        assert(record->state < ARRAY_SIZE(state_names));
+        json_begin_object(&json);
+        json_field_u64(&json, "format", RECORD_FORMAT);
+        json_field_string(&json, "name", name);
+        json_field_string(&json, "machine", record->machine);
+        json_field_string(&json, "state", state_names[record->state]);
+        json_field_u64(&json, "generation", record->generation);
+        json_field_string(&json, "epoch", record->epoch);
+        json_end_object(&json);
+        return buffer_failed(to);
+}
+
+static VolumeState read_state(const json_t *object, uint64_t *ret_generation) {
+        size_t state = word_of(object, "state", state_names, ARRAY_SIZE(state_names));
+        bool homeless = state == VOLUME_OPEN || state == VOLUME_RELEASED;
+
+        if (json_integer_value(json_object_get(object, "format")) > RECORD_FORMAT)
+                return VOLUME_NEWER;
+        if (state == ARRAY_SIZE(state_names) ||
+            !read_number(object, "generation", VOLUME_GENERATION_MAX, ret_generation) ||
+            homeless != !*text_of(object, "machine") || (state == VOLUME_OPEN) != (*ret_generation == 0))
+                return VOLUME_UNREADABLE;
+        return (VolumeState)state;
+}
+
+int volume_record_read(const char *text, VolumeRecord *ret) {
+        json_auto_t *object = json_loads(text, 0, NULL);
+        VolumeRecord record = {.machine = strdup(text_of(object, "machine")),
+                               .epoch = strdup(text_of(object, "epoch"))};
+
+        if (!record.machine || !record.epoch) {
+                volume_record_deinit(&record);
+                return -ENOMEM;
+        }
+        record.state = read_state(object, &record.generation);
+        *ret = record;
+        return 0;
+}
+
+/* ---- reports ---- */
+
+void volume_report_deinit(VolumeReport *report) {
+        free((char *)report->epoch);
+        free((char *)report->problem);
+        *report = (VolumeReport){0};
+}
+
+int volume_report_write(const VolumeReport *report, Buffer *to) {
+        JsonWriter json = json_writer(to);
+
+        json_begin_object(&json);
+        json_field_u64(&json, "asked", report->asked);
+        json_field_string(&json, "epoch", report->epoch);
+        json_field_string(&json, "content", content_names[report->found.content]);
+        json_field_u64(&json, "mark", report->found.mark);
+        json_field_u64(&json, "seen", report->found.seen);
+        if (*report->problem)
+                json_field_string(&json, "problem", report->problem);
+        json_end_object(&json);
+        return buffer_failed(to);
+}
+
+int volume_report_read(const char *text, VolumeReport *ret) {
+        json_auto_t *object = json_loads(text, 0, NULL);
+        size_t content = word_of(object, "content", content_names, ARRAY_SIZE(content_names));
+        VolumeReport report = {0};
+
+        if (content == ARRAY_SIZE(content_names) || !read_number(object, "asked", INT64_MAX, &report.asked) ||
+            !read_number(object, "mark", VOLUME_GENERATION_MAX, &report.found.mark) ||
+            !read_number(object, "seen", VOLUME_GENERATION_MAX, &report.found.seen))
+                return -EBADMSG;
+        report.found.content = (VolumeContent)content;
+        report.epoch = strdup(text_of(object, "epoch"));
+        report.problem = strdup(text_of(object, "problem"));
+        if (!report.epoch || !report.problem) {
+                volume_report_deinit(&report);
+                return -ENOMEM;
+        }
+        *ret = report;
+        return 0;
+}
+
+/* ---- the census ---- */
+
+static void entry_deinit(CensusEntry *entry) {
+        free(entry->id);
+        free(entry->hostname);
+        free(entry->epoch);
+}
+
+void census_deinit(Census *census) {
+        for (size_t i = 0; i < census->length; i++)
+                entry_deinit(&census->entries[i]);
+        free(census->entries);
+        *census = (Census){0};
+}
+
+/* Where the entry is, or belongs. */
+static size_t census_position(const Census *census, const char *id) {
+        size_t low = 0, high = census->length;
+
+        while (low < high) {
+                size_t middle = low + (high - low) / 2;
+
+                if (strcmp(census->entries[middle].id, id) < 0)
+                        low = middle + 1;
+                else
+                        high = middle;
+        }
+        return low;
+}
+
+const CensusEntry *census_find(const Census *census, const char *id) {
+        size_t at = census_position(census, id);
+
+        return at < census->length && str_equals(census->entries[at].id, id) ? &census->entries[at] : NULL;
+}
+
+void census_remove(Census *census, const char *id) {
+        size_t at = census_position(census, id);
+
+        if (!census_find(census, id))
+                return;
+        entry_deinit(&census->entries[at]);
+        census->length--;
+        memmove(&census->entries[at], &census->entries[at + 1], (census->length - at) * sizeof(*census->entries));
+}
+
+int census_put(Census *census, const char *id, const char *hostname, const char *epoch) {
+        CensusEntry entry = {strdup(id), strdup(hostname), strdup(epoch)};
+        size_t at;
+
+        if (!entry.id || !entry.hostname || !entry.epoch ||
+            array_reserve(&census->entries, &census->capacity, census->length + 1) < 0) {
+                entry_deinit(&entry);
+                return -ENOMEM;
+        }
+        census_remove(census, entry.id);
+        at = census_position(census, entry.id);
+        memmove(&census->entries[at + 1], &census->entries[at], (census->length - at) * sizeof(entry));
+        census->entries[at] = entry;
+        census->length++;
+        return 0;
+}
+
+int census_copy(const Census *census, Census *ret) {
+        _cleanup_census_ Census copy = {.incomplete = census->incomplete};
+
+        for (size_t i = 0; i < census->length; i++)
+                if (census_put(&copy, census->entries[i].id, census->entries[i].hostname, census->entries[i].epoch) < 0)
+                        return -ENOMEM;
+        *ret = copy;
+        copy = (Census){0};
+        return 0;
+}
+
+int census_write(const Census *census, Buffer *to) {
+        JsonWriter json = json_writer(to);
+
+        json_begin_object(&json);
+        json_field_bool(&json, "incomplete", census->incomplete);
+        json_key(&json, "machines");
+        json_begin_object(&json);
+        for (size_t i = 0; i < census->length; i++) {
+                json_key(&json, census->entries[i].id);
+                json_begin_object(&json);
+                json_field_string(&json, "hostname", census->entries[i].hostname);
+                json_field_string(&json, "epoch", census->entries[i].epoch);
+                json_end_object(&json);
+        }
+        json_end_object(&json);
+        json_end_object(&json);
+        return buffer_failed(to);
+}
+
+int census_read(const char *text, Census *ret) {
+        json_auto_t *object = json_loads(text, 0, NULL);
+        _cleanup_census_ Census census = {.incomplete = json_is_true(json_object_get(object, "incomplete"))};
+        json_t *machines = json_object_get(object, "machines"), *entry;
+        const char *id;
+
+        if (!json_is_object(machines))
+                return -EBADMSG;
+        json_object_foreach (machines, id, entry)
+                if (census_put(&census, id, text_of(entry, "hostname"), text_of(entry, "epoch")) < 0)
+                        return -ENOMEM;
+        *ret = census;
+        census = (Census){0};
+        return 0;
+}
+
+/* ---- keys: a colon stands for a slash, as no valid name has one ---- */
+
+static char *replace(const char *text, char from, char to) {
+        char *copy = strdup(text);
+
+        for (char *at = copy; at && *at; at++)
+                if (*at == from)
+                        *at = to;
+        return copy;
+}
+
+char *volume_key_from_name(const char *name) {
+        return replace(name, '/', ':');
+}
+
+char *volume_name_from_key(const char *key) {
+        return replace(key, ':', '/');
+}
