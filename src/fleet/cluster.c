@@ -2,6 +2,9 @@
 
 #include <errno.h>
 
+#include "fleet/registry/volumes.h"
+#include "fleet/schedule/homes.h"
+
 /* Machines that are kept from one unit; of more, some are tried again. */
 enum { UNIT_BANS_MAX = 64 };
 
@@ -40,6 +43,9 @@ static int update_machine(Cluster *cluster, const char *id) {
         metadata_pairs_free(metadata, count);
         if (r >= 0)
                 r = picture_set_capacity(&cluster->picture, id, machine->record.memory, machine->record.cpu);
+        if (r >= 0)
+                r = picture_set_traits(&cluster->picture, id, machine->record.applications,
+                                       machine->rebooting && machine->cordon != CORDON_DRAINING);
         return r < 0 ? r : picture_set_cordon(&cluster->picture, id, machine->rebooting ? CORDON_DRAINING : machine->cordon);
 }
 
@@ -62,7 +68,7 @@ static int update_bans(Cluster *cluster, const RegistryUnit *unit) {
 static int update_unit(Cluster *cluster, const char *name) {
         const RegistryUnit *unit = registry_unit(cluster->registry, name);
         UnitRequirements requirements = {0};
-        bool sound = unit && registry_unit_is_complete(unit);
+        bool sound = unit && registry_unit_is_complete(unit), has_volumes;
         int r;
 
         if (!unit) {
@@ -75,10 +81,18 @@ static int update_unit(Cluster *cluster, const char *name) {
                         return r;
                 sound = r >= 0;
         }
+        has_volumes = requirements.volumes.length > 0;
         r = picture_put_unit(&cluster->picture, name, &requirements, sound ? unit->desired : UNIT_INACTIVE, unit->order);
         if (r >= 0)
                 r = picture_set_placement(&cluster->picture, name, unit->machine, unit->source);
-        return r < 0 ? r : update_bans(cluster, unit);
+        /* one with volumes has no other machine to go to */
+        return r < 0 ? r : has_volumes ? picture_set_bans(&cluster->picture, name, NULL, 0) : update_bans(cluster, unit);
+}
+
+static int update_volume(Cluster *cluster, const char *name) {
+        const RegistryVolume *volume = registry_volume(cluster->registry, name);
+
+        return picture_set_home(&cluster->picture, name, volume ? volume_home(&volume->record, registry_epoch(cluster->registry)) : NULL);
 }
 
 static int rebuild(Cluster *cluster) {
@@ -90,6 +104,9 @@ static int rebuild(Cluster *cluster) {
         map_foreach(registry_machines(cluster->registry), entry)
                 if (r >= 0)
                         r = update_machine(cluster, ((RegistryMachine *)entry->value)->id);
+        map_foreach(registry_volumes(cluster->registry), entry)
+                if (r >= 0)
+                        r = update_volume(cluster, ((RegistryVolume *)entry->value)->name);
         map_foreach(registry_units(cluster->registry), entry)
                 if (r >= 0)
                         r = update_unit(cluster, ((RegistryUnit *)entry->value)->name);
@@ -112,6 +129,10 @@ int cluster_update(Cluster *cluster, RegistryChange change, const char *subject)
         case REGISTRY_PLACEMENT:
                 r = update_unit(cluster, subject);
                 break;
+        case REGISTRY_VOLUME:
+                r = subject ? update_volume(cluster, subject) : rebuild(cluster);
+                break;
+        case REGISTRY_REPORT:
         case REGISTRY_STATE:
         case REGISTRY_LEASE:
                 break;

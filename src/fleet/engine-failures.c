@@ -38,7 +38,7 @@ static void look_at(Engine *engine, Picture *picture, const PictureUnit *unit) {
         const RegistryState *state;
 
         if (!known || !known->hash || unit->requirements->move_after == 0 || unit->requirements->global || unit->desired != UNIT_LAUNCHED ||
-            !unit->target || unit->source || picture_ban(unit, unit->target))
+            unit->requirements->volumes.length > 0 || !unit->target || unit->source || picture_ban(unit, unit->target))
                 return;
         state = registry_state(engine->registry, unit->target->id, known->name);
         if (!state || !str_equals(state->record.hash, known->hash))

@@ -25,6 +25,8 @@ struct Engine {
 
         uint64_t lease_index;  /* 0: not ours */
         Usec lease_until;      /* ours for certain up to then */
+        Usec lease_from;       /* it was seized, and the engine that had it may lead up to then */
+        Usec lease_seized;     /* how long that is, until the next run knows the time; else 0 */
         Usec lease_sent;       /* when the request under way was sent */
         Usec lease_next;       /* when to ask again */
         bool lease_asking;
@@ -50,6 +52,8 @@ struct Engine {
         StringList suspects;   /* units whose states have changed, to be looked at for failures */
         bool suspect_all;      /* an engine that has just taken the lease knows of no change */
 
+        uint64_t volume_changes; /* registry_volume_changes() when a pass last found nothing to write */
+
         EngineFigures figures;
 };
 
@@ -58,6 +62,12 @@ void engine_step_done(void *userdata, const StoreReply *reply);
 
 /* engine-move.c: what has become of the move under way, and the next one. Appends to the plan. -ENOMEM. */
 int engine_plan_moves(Engine *engine, Picture *picture);
+
+/* engine-volumes.c: gives volumes their homes. -ENOMEM. */
+int engine_tend_volumes(Engine *engine, const Picture *picture);
+
+/* Whether the cluster uses volumes at all. Until it does, nothing is written of them. */
+bool engine_has_volumes(const Engine *engine);
 
 /* engine-failures.c: keeps units off machines that they have failed on. */
 void engine_ban_failing(Engine *engine, Picture *picture);

@@ -42,7 +42,7 @@ static void engine_note_step(Engine *engine, const PlanStep *step) {
 }
 
 bool engine_leads(const Engine *engine, Usec now) {
-        return engine->lease_index != 0 && now + LEASE_MARGIN_MSEC * USEC_PER_MSEC < engine->lease_until;
+        return engine->lease_index != 0 && now >= engine->lease_from && now + LEASE_MARGIN_MSEC * USEC_PER_MSEC < engine->lease_until;
 }
 
 /* ---- the store was away ---- */
@@ -73,6 +73,15 @@ static bool engine_must_wait(const Engine *engine, const Picture *picture) {
 /* The mirror may be behind the refusal that told of another leader: then it is not asked. */
 static bool lease_is_free(const Engine *engine) {
         return !registry_leader(engine->registry) && registry_has_reached(engine->registry, engine->lease_refused);
+}
+
+/* An older engine gives volumes no homes, and would move their units to machines where they can only wait. */
+static bool lease_is_outdated(const Engine *engine) {
+        const char *leader = registry_leader(engine->registry);
+        const RegistryMachine *machine = leader ? registry_machine(engine->registry, leader) : NULL;
+
+        return machine && machine->present && !machine->record.applications && !str_equals(leader, engine->config.machine) &&
+               registry_has_reached(engine->registry, engine->lease_refused) && engine_has_volumes(engine);
 }
 
 /* The key is somebody else's, or it is gone. Any other refusal is the store's own trouble: it has no leader. */
@@ -120,6 +129,17 @@ static void on_lease(void *userdata, const StoreReply *reply) {
         engine->lease_next = engine->now + engine->config.lease_ttl / 10;
 }
 
+static void on_seized(void *userdata, const StoreReply *reply) {
+        Engine *engine = userdata;
+
+        if (reply->r >= 0) {
+                engine->lease_seized = (Usec)(reply->prev_node ? max_of(reply->prev_node->ttl, (int64_t)0) + 1 : 1) * USEC_PER_SEC;
+                engine->lease_from = USEC_INFINITY;
+                engine->events->note(engine->userdata, "the engine leader runs a release that does not know volumes; taking its lease");
+        }
+        on_lease(userdata, reply);
+}
+
 static void engine_ask_lease(Engine *engine) {
         if (engine->lease_asking || engine->config.disabled || engine->closing || engine->now < engine->lease_next ||
             !registry_is_loaded(engine->registry))
@@ -128,6 +148,10 @@ static void engine_ask_lease(Engine *engine) {
                 engine->lease_index = 0;
         if (!engine->lease_index && registry_leader(engine->registry)) {
                 engine->lease_next = engine->now + engine->config.lease_ttl;
+                engine->lease_sent = engine->now;
+                engine->lease_asking = lease_is_outdated(engine) &&
+                                       registry_seize_lease(engine->registry, engine->config.machine, registry_leader(engine->registry),
+                                                            engine->config.lease_ttl, on_seized, engine) >= 0;
                 return;
         }
         engine->lease_sent = engine->now;
@@ -143,7 +167,7 @@ static void engine_ask_lease(Engine *engine) {
 static void engine_settle_release(Engine *engine) {
         if (!engine->closing || engine->writing > 0)
                 return;
-        if (engine->lease_index)
+        if (engine->lease_index && engine->now >= engine->lease_from) /* the next one would not know that it has to wait */
                 (void)registry_release_lease(engine->registry, engine->lease_index, NULL, NULL);
         engine->lease_index = 0;
 }
@@ -231,6 +255,8 @@ static void engine_make_plan(Engine *engine) {
         r = schedule_plan(picture, &engine->plan);
         if (r >= 0)
                 r = engine_plan_moves(engine, picture);
+        if (r >= 0)
+                r = engine_tend_volumes(engine, picture);
         if (r < 0)
                 engine->cluster->stale = true;
         engine_clear_gone(engine);
@@ -314,7 +340,7 @@ static void engine_sweep(Engine *engine) {
 
 void engine_touch(Engine *engine) {
         engine->dirty = true;
-        if (!engine->lease_index && lease_is_free(engine))
+        if (!engine->lease_index && (lease_is_free(engine) || lease_is_outdated(engine)))
                 engine->lease_next = 0;
 }
 
@@ -334,6 +360,10 @@ void engine_state_changed(Engine *engine, const char *name) {
 
 void engine_run(Engine *engine, Usec now) {
         engine->now = now;
+        if (engine->lease_seized) {
+                engine->lease_from = now + engine->lease_seized;
+                engine->lease_seized = 0;
+        }
         engine_ask_lease(engine);
         if (engine->closing || !engine_leads(engine, now) || !registry_is_loaded(engine->registry))
                 return;
@@ -358,6 +388,8 @@ Usec engine_next(const Engine *engine) {
         if (engine->config.disabled || !registry_is_loaded(engine->registry)) /* its loading wakes everyone */
                 return USEC_INFINITY;
         next = engine->lease_asking ? USEC_INFINITY : engine->lease_next;
+        if (engine->lease_index && engine->lease_from > engine->now)
+                next = min_of(next, engine->lease_from);
         if (engine->lease_index && engine->moving)
                 next = min_of(next, max_of(engine->moving_until, engine->now + WAIT_MSEC * USEC_PER_MSEC));
         if (engine->lease_index && engine->dirty && engine->hold_until > engine->now)

@@ -1,4 +1,5 @@
 subdir('unit')
+subdir('volume')
 subdir('schedule')
 subdir('registry')
 subdir('agent')
@@ -10,6 +11,7 @@ fleet_sources = files(
   'engine-failures.c',
   'engine-metrics.c',
   'engine-move.c',
+  'engine-volumes.c',
   'engine.c',
   'guarded-prefix.c',
   'listeners.c',

@@ -7,6 +7,7 @@
 #include "fleet/api/handlers.h"
 #include "fleet/agent/agent.h"
 #include "fleet/agent/health-probe.h"
+#include "fleet/agent/volume-disk.h"
 #include "fleet/api/api.h"
 #include "fleet/cluster.h"
 #include "fleet/dump.h"
@@ -38,6 +39,7 @@ struct FleetServer {
         Agent *agent;
         Presence *presence;
         HealthProber *prober; /* of the agent */
+        LocalVolumes volumes; /* of the agent */
         Supervisor *supervisor;
         HttpServer *http;
         HttpClient *others;   /* asks other machines' daemons */
@@ -156,6 +158,10 @@ static bool api_registered(void *userdata) {
 
 static void api_metrics(void *userdata, Buffer *text) {
         engine_write_metrics(((FleetServer *)userdata)->engine, clock_monotonic(), clock_wall(), text);
+}
+
+static char *api_volume_files(void *userdata, const char *name) {
+        return local_volumes_files(&((FleetServer *)userdata)->volumes, name);
 }
 
 static void on_refused(void *userdata, const char *peer, const char *why, size_t more) {
@@ -308,6 +314,8 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
         if (r >= 0)
                 r = agent_new(settings->machine.id, server->registry, &agent_events, runs_global, server, &server->agent);
         if (r >= 0) {
+                local_volumes_init(&server->volumes, settings->state_dir, settings->volumes_dir);
+                agent_enable_volumes(server->agent, &server->volumes.base, settings->machine.instance);
                 server->prober = health_prober_new(loop);
                 r = server->prober ? agent_enable_health(server->agent, &health_prober_ops, server->prober) : -ENOMEM;
         }
@@ -337,6 +345,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 .picture = api_picture,
                 .registered = api_registered,
                 .metrics = api_metrics,
+                .volume_files = api_volume_files,
                 .userdata = server,
                 .changes = 1,
         };

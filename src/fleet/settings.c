@@ -34,6 +34,10 @@ static const Option *fleet_options(FleetSettings *s) {
                  "runtime state that survives a restart of the daemon but not a reboot (default: /run/faering/fleet, "
                  "or run under another --state-dir)",
                  &s->run_dir, NULL},
+                {"volumes-dir", 0, OPTION_STRING, "DIR", "FLEET_VOLUMES_DIR",
+                 "where the container engine keeps named volumes (default: that of faering-containers, or else "
+                 "/var/lib/docker/volumes)",
+                 &s->volumes_dir, NULL},
                 {"listen", 0, OPTION_STRING, "URL", "FLEET_LISTEN", "address of the API (default: "
                                                                     "unix:///run/faering/fleet.sock)",
                  &s->listen, NULL},
@@ -126,7 +130,7 @@ int fleet_settings_format_help(Buffer *buffer) {
 
 void fleet_settings_deinit(FleetSettings *s) {
         char *strings[] = {s->config, s->state_dir, s->run_dir, s->listen, s->serve_logs, s->supervisor, s->etcd_servers, s->etcd_key_prefix, s->public_ip,
-                           s->metadata, s->machine_id, s->units_directory, s->etcd_username, s->etcd_password, s->reserve};
+                           s->metadata, s->machine_id, s->units_directory, s->etcd_username, s->etcd_password, s->reserve, s->volumes_dir};
 
         for (size_t i = 0; i < ARRAY_SIZE(strings); i++)
                 free(strings[i]);
@@ -328,6 +332,7 @@ static int settle_machine(FleetSettings *s, Error *error) {
         (void)gethostname(name, sizeof(name) - 1); /* people can do without */
         machine->hostname = strdup(name);
         machine->version = strdup(FAERING_VERSION);
+        machine->applications = true;
         if (*s->machine_id)
                 machine->id = strdup(s->machine_id);
         else if ((r = read_machine_id(&machine->id, error)) < 0)
@@ -456,7 +461,7 @@ static int settle_folders(FleetSettings *s) {
         _cleanup_free_ char *below = s->state_dir ? str_printf("%s/run", s->state_dir) : NULL;
         int r;
 
-        if (s->state_dir && !below)
+        if ((s->state_dir && !below) || option_default(&s->volumes_dir, "") < 0)
                 return -ENOMEM;
         r = option_default(&s->run_dir, below ? below : "/run/faering/fleet");
         return r < 0 ? r : option_default(&s->state_dir, "/var/lib/faering/fleet");

@@ -10,6 +10,7 @@ typedef struct FleetSettings {
         char *config;           /* the file; "" for none */
         char *state_dir;
         char *run_dir; /* of what has to outlive the program, not the machine */
+        char *volumes_dir; /* the container engine's; "": it is looked for */
         char *listen;
         char *serve_logs;       /* URL; "": nowhere */
         char *supervisor;       /* systemd, embedded; "": what fits this machine */

@@ -26,7 +26,19 @@ typedef struct AgentUnit {
         bool watched;         /* its health is */
         HealthState health;
         char *health_text;    /* why it is not well, or NULL */
+        StringList volumes;   /* of the text that was loaded, which the store may no longer have */
 } AgentUnit;
+
+typedef struct AgentVolumes {
+        VolumeDisk *disk; /* NULL: the agent takes no part */
+        const char *instance;
+        Usec next;        /* of the next round; 0: the cluster has no volumes */
+        bool changed;     /* a record, or one of our reports */
+        bool withheld;    /* a report waits for units to stop */
+        bool refused;     /* a unit waits for the disk: the next round looks at it again */
+        size_t writing;   /* reports under way */
+        uint64_t written; /* index of the last that was taken */
+} AgentVolumes;
 
 struct Agent {
         const char *machine;
@@ -47,6 +59,7 @@ struct Agent {
         Usec forget;     /* when to look for old failures; 0: there are none */
         Usec now;        /* of the last run */
         Health *health;  /* NULL: nothing is asked */
+        AgentVolumes volumes;
         void (*left)(void *userdata);
         size_t tasks; /* under way */
 };
@@ -87,6 +100,12 @@ void agent_retry_states(Agent *agent);
 
 /* Puts right what the mirror shows of the touched units. */
 void agent_correct_states(Agent *agent, const Touched *touched);
+
+/* agent-volumes.c: whether all volumes of the unit are settled here, and on the disks now. */
+bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit);
+
+/* Marks and reports, if anything has changed or a round is due. */
+void agent_tend_volumes(Agent *agent);
 
 /* agent-health.c: begins or ends the unit's check, as the unit is active or not. */
 void agent_follow_health(AgentUnit *unit);

@@ -105,7 +105,9 @@ static void agent_load(Agent *agent, AgentUnit *unit, const RegistryUnit *wanted
         const char *hash = registry_unit_hash_on(agent->registry, wanted, agent->machine);
         const char *text = registry_text(agent->registry, hash);
 
-        if (!text || unit_hash_from_hex(slice_from(hash), &unit->hash) < 0)
+        string_list_deinit(&unit->volumes);
+        if (!text || unit_hash_from_hex(slice_from(hash), &unit->hash) < 0 ||
+            unit_text_volumes(slice_from(text), unit->name, &unit->volumes) < 0)
                 return;
         unit->loaded = unit->start_known = true;
         unit->start_asked = false;

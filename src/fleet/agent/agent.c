@@ -2,6 +2,7 @@
 #include <stdarg.h>
 
 #include "fleet/agent/agent-internal.h"
+#include "fleet/registry/text-guard.h"
 
 /* ---- units ---- */
 
@@ -35,6 +36,7 @@ static void agent_unit_free(AgentUnit *unit) {
         free(unit->told);
         free(unit->failure);
         free(unit->health_text);
+        string_list_deinit(&unit->volumes);
         failures_deinit(&unit->failures);
         free(unit);
 }
@@ -126,7 +128,7 @@ static void add_desired(Agent *agent, const RegistryUnit *unit, Comparison *comp
         ReconcileDesired *one = &comparison->desired[comparison->n_desired];
         const char *hash;
 
-        if (!agent_wants(agent, unit))
+        if (!agent_wants(agent, unit) || !agent_has_volumes_of(agent, unit))
                 return;
         hash = registry_unit_hash_on(agent->registry, unit, agent->machine);
         if (unit_hash_from_hex(slice_from(hash), &one->hash) < 0)
@@ -258,6 +260,7 @@ void agent_run(Agent *agent, Usec now) {
         if (!agent->listed || (!agent->leaving && (!agent->met || !registry_is_loaded(agent->registry))))
                 return;
         agent_retry_states(agent);
+        agent_tend_volumes(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);
         if (agent->health)
@@ -270,6 +273,8 @@ Usec agent_next(const Agent *agent) {
 
         if (!agent->met || !registry_is_loaded(agent->registry)) /* that wakes everyone */
                 return USEC_INFINITY;
+        if (agent->volumes.next && !agent->leaving)
+                again = min_of(again, agent->volumes.next);
         return min_of(again, agent->health ? health_next(agent->health) : USEC_INFINITY);
 }
 
@@ -292,7 +297,9 @@ static void on_listed_unit(void *userdata, const SupervisorUnit *found) {
         unit->start_asked = found->start_asked;
         unit->start_known = found->start_known;
         (void)kept_state_set(&unit->state, &agent->words, &found->state);
-        (void)unit_hash_from_hex(slice_from(found->tag), &unit->hash); /* without one it differs from any text */
+        /* Without a hash it differs from any text, and is loaded again. An older release has loaded a file that cannot start. */
+        if (unit_text_volumes(found->text, found->name, &unit->volumes) >= 0 && !text_guard_is_in(found->text))
+                (void)unit_hash_from_hex(slice_from(found->tag), &unit->hash);
         unit->state_dirty = true;
 }
 
@@ -324,7 +331,8 @@ static void agent_meet(Agent *agent) {
                 return;
         map_foreach(&agent->units, entry)
                 agent_recall_start(entry->value);
-        agent->met = true;
+        agent->met = agent->volumes.changed = true;
+        agent->volumes.written = 0; /* a rewound store counts from an earlier index */
         map_foreach(&agent->units, entry)
                 agent_meet_state(entry->value);
         agent_touch_all(agent);
@@ -350,7 +358,15 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
         case REGISTRY_LOADED:
                 agent_meet(agent);
                 break;
+        case REGISTRY_VOLUME:
+                agent->volumes.changed = true;
+                agent_touch_all(agent);
+                break;
+        case REGISTRY_REPORT:
+                agent->volumes.changed |= subject && str_equals(subject, agent->machine);
+                break;
         case REGISTRY_MACHINE: /* where global units run */
+                agent->volumes.changed |= str_equals(subject, agent->machine);
                 agent_touch_all(agent);
                 break;
         case REGISTRY_UNIT:

@@ -8,6 +8,7 @@
 #include "fleet/agent/health.h"
 #include "fleet/agent/reconcile.h"
 #include "fleet/registry/registry.h"
+#include "fleet/volume/disk.h"
 #include "supervisor/supervisor.h"
 
 typedef struct Agent Agent;
@@ -38,6 +39,12 @@ int agent_enable_health(Agent *agent, const HealthProbeOps *ops, void *prober);
 
 /* Cancels those under way: no more are begun. */
 void agent_disable_health(Agent *agent);
+
+/* How often the disks are looked at, in a cluster that has volumes. */
+#define AGENT_VOLUME_ROUND (3 * USEC_PER_SEC)
+
+/* Takes part in volumes from now on; without it no unit with Volume= is loaded. `instance` is that of this machine's record. Borrows both. */
+void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance);
 
 extern const SupervisorEvents agent_supervisor_events;
 

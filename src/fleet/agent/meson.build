@@ -6,11 +6,13 @@ fleet_agent_sources = files(
   'agent-health.c',
   'agent-states.c',
   'agent-tasks.c',
+  'agent-volumes.c',
   'agent.c',
   'failures.c',
   'health-probe.c',
   'health.c',
   'touched.c',
+  'volume-disk.c',
 )
 fleet_agent_dependencies = [fleet_reconcile_dep, fleet_registry_dep, supervisor_dep]
 libfleet_agent = static_library('fleet-agent', fleet_agent_sources, include_directories: source_root,

@@ -27,7 +27,9 @@ typedef struct FleetApi {
         Picture *(*picture)(void *userdata); /* for explanations; NULL without memory */
         bool (*registered)(void *userdata);  /* this machine is in the registry */
         void (*metrics)(void *userdata, Buffer *text); /* appends what the engine knows of itself */
+        char *(*volume_files)(void *userdata, const char *name); /* where they would be on this machine; a heap string or NULL */
         void *userdata;
+        bool measuring;             /* a worker thread adds up the sizes of volumes */
         uint64_t changes;           /* counts them, from 1: see fleet_api_changed() */
         List waiters;               /* clients that wait for the next; list_init() it */
         size_t n_waiters;

@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "base/list.h"
-#include "fleet/api/handlers.h"
+#include "fleet/api/volume-waits.h"
 #include "net/url.h"
 
 enum { WAIT_SEC_DEFAULT = 20, WAIT_SEC_MAX = 60, WAITERS_MAX = 256 };
@@ -60,7 +60,8 @@ static bool has_come_to(const FleetApi *api, const char *name, Until until) {
         case UNTIL_STOPPED:
                 if (fleet_unit_is_global(unit))
                         return !running;
-                return !unit->machine || str_equals(fleet_current_state(api->registry, unit), "loaded");
+                return !unit->machine || (!known && fleet_unit_has_volumes(unit)) ||
+                       str_equals(fleet_current_state(api->registry, unit), "loaded");
         default:
                 return fleet_unit_is_global(unit) || str_equals(fleet_current_state(api->registry, unit), until_names[until]);
         }

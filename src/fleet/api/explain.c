@@ -1,5 +1,5 @@
 /* explain: for every machine, why the unit may run there or not; status: what this daemon is about. */
-#include "fleet/api/handlers.h"
+#include "fleet/api/volume-waits.h"
 
 static void write_verdict(JsonWriter *json, const PictureUnit *unit, const MachineVerdict *verdict) {
         bool here = unit->requirements->global ? verdict->n_obstacles == 0 : unit->target == verdict->machine;
@@ -24,6 +24,7 @@ static void write_verdict(JsonWriter *json, const PictureUnit *unit, const Machi
 
 void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path) {
         _cleanup_explanation_ Explanation explanation = {0};
+        _cleanup_volume_wait_ VolumeWait wait = {0};
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
         const RegistryUnit *known = registry_unit(api->registry, path);
@@ -34,7 +35,8 @@ void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path)
                 fleet_fail(request, 405, "only GET supported against this resource");
                 return;
         }
-        if (!picture || (unit && schedule_explain(picture, unit, &explanation) < 0)) {
+        if (!picture || (unit && schedule_explain(picture, unit, &explanation) < 0) ||
+            (unit && fleet_volume_wait(api->registry, picture, unit, &wait) < 0)) {
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
@@ -45,7 +47,9 @@ void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path)
         json_begin_object(&json);
         json_field_string(&json, "name", path);
         json_field_string(&json, "desiredState", unit_state_to_string(known->desired));
-        json_field_string(&json, "summary", explanation.summary);
+        json_field_string(&json, "summary", wait.why ?: explanation.summary);
+        if (wait.why)
+                json_field_string(&json, "waitsForVolume", wait.volume);
         if (known->machine) {
                 json_field_string(&json, "machine", known->machine);
                 json_field_string(&json, "reason", known->reason ?: "");

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "fleet/api/handlers.h"
+#include "fleet/registry/volumes.h"
 #include "fleet/schedule/forecast.h"
 #include "net/url.h"
 
@@ -137,6 +138,8 @@ static int apply_unit(Picture *picture, json_t *unit, uint64_t order, Error *err
         r = fleet_parse_options(json_object_get(unit, "options"), &file, error);
         if (r >= 0)
                 r = unit_validate_options(&file, error);
+        if (r >= 0)
+                r = unit_validate_volumes(&file, name, error);
         if (r < 0)
                 return error_prefix(error, r, "%s", name);
         r = unit_requirements_read(&file, name, &requirements);
@@ -171,7 +174,23 @@ static void forget_waiting(Picture *before, json_t *body) {
         }
 }
 
-static int forecast_body(const Picture *picture, json_t *body, Forecast *ret, Error *error) {
+/* No machine has been asked for volumes that are new, so the plan takes them to have no data anywhere. */
+static int assume_homes(const Registry *registry, Picture *picture, json_t *body) {
+        json_t *one;
+        size_t i;
+
+        json_array_foreach(json_object_get(body, "units"), i, one) {
+                const PictureUnit *unit = picture_unit(picture, json_string_value(json_object_get(one, "name")));
+                const StringList *names = &unit->requirements->volumes;
+
+                for (size_t k = 0; k < names->length; k++)
+                        if (!registry_volume(registry, names->items[k]) && schedule_assume_home(picture, names->items[k]) < 0)
+                                return -ENOMEM;
+        }
+        return 0;
+}
+
+static int forecast_body(const Registry *registry, const Picture *picture, json_t *body, Forecast *ret, Error *error) {
         Picture before = {0}, after = {0};
         Plan due = {0};
         int r = picture_copy(picture, &before);
@@ -184,6 +203,8 @@ static int forecast_body(const Picture *picture, json_t *body, Forecast *ret, Er
                 forget_waiting(&before, body);
         if (r >= 0)
                 r = apply_body(&after, body, error);
+        if (r >= 0)
+                r = assume_homes(registry, &after, body);
         if (r >= 0)
                 r = schedule_forecast(&before, &after, ret);
         plan_deinit(&due);
@@ -214,7 +235,7 @@ void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 json_decref(body);
                 return;
         }
-        r = picture ? forecast_body(picture, body, &forecast, &error) : -ENOMEM;
+        r = picture ? forecast_body(api->registry, picture, body, &forecast, &error) : -ENOMEM;
         json_decref(body);
         if (r < 0) {
                 fleet_fail(request, r == -ENOMEM ? 500 : 400, error.text[0] ? error.text : "out of memory");

@@ -18,6 +18,10 @@ fleet_api_sources = files(
   'units.c',
   'usage.c',
   'verify.c',
+  'volume-orders.c',
+  'volume-sizes.c',
+  'volume-waits.c',
+  'volumes.c',
   'write.c',
 )
 libfleet_api = static_library('fleet-api', fleet_api_sources, include_directories: source_root,

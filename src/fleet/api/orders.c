@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "fleet/api/handlers.h"
+#include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
 
 /* ---- machines ---- */
@@ -13,6 +14,7 @@ static void write_left(JsonWriter *json, const Picture *picture, const PictureMa
         for (size_t i = 0; i < machine->occupants.length; i++) {
                 const PictureUnit *unit = machine->occupants.items[i];
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
+                bool tied = schedule_is_tied(picture, unit);
                 Decision decision;
 
                 if (unit->requirements->global)
@@ -22,7 +24,9 @@ static void write_left(JsonWriter *json, const Picture *picture, const PictureMa
                 json_begin_object(json);
                 json_field_string(json, "unit", picture_unit_name(unit));
                 /* what is to follow another unit moves when that one has */
-                json_field_bool(json, "home", decision.machine || unit->source || unit->requirements->peers.length > 0);
+                json_field_bool(json, "home", !tied && (decision.machine || unit->source || unit->requirements->peers.length > 0));
+                if (tied) /* it never moves: a drain stops it here, and a reboot takes it down with the machine */
+                        json_field_bool(json, "tied", true);
                 json_field_string(json, "why", buffer_string(&text) ?: "");
                 json_end_object(json);
         }
@@ -30,7 +34,7 @@ static void write_left(JsonWriter *json, const Picture *picture, const PictureMa
 }
 
 /* Units that are not placed there any more, and have yet to end. */
-static void write_ending(const FleetApi *api, JsonWriter *json, const RegistryMachine *machine) {
+static void write_ending(const FleetApi *api, JsonWriter *json, const Picture *picture, const RegistryMachine *machine) {
         json_key(json, "ending");
         json_begin_array(json);
         map_foreach(&machine->states, entry) {
@@ -38,8 +42,9 @@ static void write_ending(const FleetApi *api, JsonWriter *json, const RegistryMa
                 const RegistryUnit *unit = registry_unit(api->registry, state->unit);
                 const char *active = state->record.active ?: "";
                 bool runs = !str_equals(active, "inactive") && !str_equals(active, "failed");
+                const PictureUnit *pictured = picture_unit(picture, state->unit);
 
-                if (runs && unit && unit->machine && !str_equals(unit->machine, machine->id))
+                if (runs && unit && (unit->machine ? !str_equals(unit->machine, machine->id) : pictured && schedule_is_tied(picture, pictured)))
                         json_write_string(json, slice_from(state->unit));
         }
         json_end_array(json);
@@ -63,7 +68,7 @@ static void write_machine(const FleetApi *api, JsonWriter *json, const Picture *
         if (whole)
                 write_left(json, picture, machine);
         if (whole && known)
-                write_ending(api, json, known);
+                write_ending(api, json, picture, known);
         json_end_object(json);
 }
 

@@ -1,6 +1,7 @@
 /* rolls: updates of units step by step, each of which can be taken back (docs/decisions/fleet-update.md). */
 #include <errno.h>
 
+#include "fleet/api/volume-waits.h"
 #include "fleet/api/write.h"
 #include "fleet/registry/roll.h"
 #include "net/url.h"
@@ -214,6 +215,8 @@ static int read_text(RollWrite *write, json_t *options, Error *error) {
 
         if (r >= 0)
                 r = unit_validate_options(&file, error);
+        if (r >= 0)
+                r = fleet_admit_volumes(write->base.api->registry, &file, write->base.name, error);
         return r < 0 ? r : fleet_write_text(&file, &write->text, &write->hash, error);
 }
 

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "fleet/api/json-shape.h"
+#include "fleet/api/volume-waits.h"
 #include "fleet/api/write.h"
 #include "fleet/unit/validate.h"
 
@@ -294,6 +295,8 @@ static int prepare_unit(UnitWrite *write, json_t *options, Error *error) {
                 r = fleet_parse_options(options, &file, error);
         if (r >= 0)
                 r = unit_validate_options(&file, error);
+        if (r >= 0)
+                r = fleet_admit_volumes(write->base.api->registry, &file, write->base.name, error);
         if (r >= 0)
                 r = unit_validate_state(write->base.name, write->desired, error);
         return r < 0 ? r : fleet_write_text(&file, &write->text, &write->hash, error);

@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 
+#include "base/fleet-keys.h"
 #include "fleet/registry/internal.h"
 #include "storeclient/node-walk.h"
 
@@ -22,6 +23,7 @@ static void registry_follow(Registry *registry, uint64_t from);
 void registry_let_go(Registry *registry) {
         registry->stream = store_call_cancel(registry->stream);
         registry->reading = store_call_cancel(registry->reading);
+        registry->checking = store_call_cancel(registry->checking);
         backlog_clear(&registry->backlog);
 }
 
@@ -40,6 +42,7 @@ static void registry_failed(Registry *registry, int r, const Error *error) {
 
         registry_let_go(registry);
         registry->failures++;
+        registry->unchecked = true;
         if (!registry->unreachable) {
                 registry->unreachable = true;
                 registry->events->reachable(registry->userdata, r, error);
@@ -67,9 +70,8 @@ static int mirror_event(Registry *registry, const BacklogEvent *event, bool quie
                 return 0;
         registry->next_index = event->modified + 1;
         if (!event->removes)
-                return mirror_node(registry, event->key, event->value, event->created, quiet);
-        mirror_gone(registry, event->key, quiet);
-        return 0;
+                return mirror_node(registry, event->key, event->value, event->created, event->modified, quiet);
+        return mirror_gone(registry, event->key, quiet);
 }
 
 /* While all is read they are kept. */
@@ -115,8 +117,7 @@ static int mirror_all(Registry *registry, const StoreNode *top) {
 
         store_node_walk_begin(&walk, top);
         while (r >= 0 && (node = store_node_walk_next(&walk)))
-                if (!node->dir)
-                        r = mirror_node(registry, node->key, node->value, node->created, true);
+                r = mirror_node(registry, node->key, node->dir ? NULL : node->value, node->created, node->modified, true);
         return r;
 }
 
@@ -172,15 +173,45 @@ static void registry_read(Registry *registry) {
 
 /* ---- the stream ---- */
 
+static void on_epoch(void *userdata, const StoreReply *reply) {
+        Registry *registry = userdata;
+        const char *epoch = reply->r >= 0 && reply->node ? reply->node->value : NULL;
+
+        registry->checking = NULL;
+        if (reply->r < 0 && reply->code != STORE_KEY_NOT_FOUND) {
+                registry_failed(registry, reply->r, &reply->error);
+                return;
+        }
+        registry->unchecked = false;
+        if (!registry->loaded || str_equals(epoch ?: "", registry->epoch ?: ""))
+                return;
+        registry_let_go(registry);
+        registry->loaded = false;
+        registry_load(registry);
+}
+
+/* A store that was away may have been recovered from a member that was behind. It then uses indexes again that the mirror has passed,
+ * and no event tells of that. */
+static void registry_check_epoch(Registry *registry) {
+        _cleanup_free_ char *key = str_printf("%s" FLEET_REWOUND_KEY, registry->prefix);
+        const StoreRequest request = {.verb = STORE_GET, .key = key};
+
+        if (!key || storeclient_send(registry->client, &request, on_epoch, registry, &registry->checking) < 0)
+                registry_failed(registry, -ENOMEM, &ERROR_NONE);
+}
+
 static void on_begun(void *userdata, uint64_t index) {
         Registry *registry = userdata;
 
         registry->begun = index;
         registry->told = false;
-        if (registry->loaded)
-                registry_answered(registry);
-        else
+        if (!registry->loaded) {
                 registry_read(registry);
+                return;
+        }
+        registry_answered(registry);
+        if (registry->unchecked && !registry->checking)
+                registry_check_epoch(registry);
 }
 
 static void on_ended(void *userdata, const StoreReply *reply) {

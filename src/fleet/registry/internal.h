@@ -3,6 +3,9 @@
 #include "base/list.h"
 #include "fleet/registry/backlog.h"
 #include "fleet/registry/registry.h"
+#include "fleet/volume/records.h"
+
+#define REGISTRY_CENSUS_KEY "census"
 
 struct Registry {
         StoreClient *client;
@@ -18,6 +21,13 @@ struct Registry {
         Map rolls; /* name → RegistryRoll */
         Map texts; /* hash → RegistryText */
         List lacking; /* RegistryUnit: they have a hash whose text is not here */
+        Map volumes;  /* name → RegistryVolume */
+        Census census;
+        uint64_t census_index; /* of its last write; 0: there is none */
+        char *epoch;           /* NULL: the store was never rewound */
+        uint64_t volume_changes;
+        StoreCall *checking;   /* of the epoch; NULL: it is not read */
+        bool unchecked;        /* the store was away since the epoch was last read */
         char *leader;
         size_t split;        /* units with more than one placement */
         StoreCall *stream;   /* of events; NULL: none stands */
@@ -38,6 +48,7 @@ struct RegistryText {
         char *text;
         uint64_t index;    /* of its last write */
         Usec unused_since; /* 0: a unit has it, or nobody has looked */
+        bool guarded;      /* the store has it with the lines of text-guard.h */
         bool used;         /* of the sweep under way */
         size_t users;      /* units that have it; and the registry, until it is gone from there */
 };
@@ -48,13 +59,24 @@ void registry_settle_reaches(Registry *registry, uint64_t index, int r);
 /* follow.c: nothing is under way any more. */
 void registry_let_go(Registry *registry);
 
+/* registry-write.c: sends the request with `key`, which is freed, and may be NULL for want of memory. */
+int registry_write_key(Registry *registry, char *key, StoreRequest request, RegistryDone done, void *userdata);
+
 /* registry-write.c: removes what is wanted of a unit, unless it was written since `index`, and its folder if that is empty then. */
 int registry_remove_desired(Registry *registry, const char *name, uint64_t index);
 
 /* mirror.c: carries a node of the store, or its going, over into the mirror. `quiet`: no events. -ENOMEM. */
-int mirror_node(Registry *registry, const char *key, const char *value, uint64_t created, bool quiet);
-void mirror_gone(Registry *registry, const char *key, bool quiet);
+int mirror_node(Registry *registry, const char *key, const char *value, uint64_t created, uint64_t modified, bool quiet);
+int mirror_gone(Registry *registry, const char *key, bool quiet);
 void mirror_clear(Registry *registry);
+
+/* The machine, which has a key below machines/ID. NULL without memory. */
+RegistryMachine *mirror_list_machine(Registry *registry, const char *id);
+
+/* mirror-volumes.c: a key, as its parts below the prefix. Those of other subjects are passed over. `value` NULL: it is gone. */
+int mirror_volume_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t index, bool quiet);
+void mirror_clear_reports(RegistryMachine *machine);
+void mirror_clear_volumes(Registry *registry);
 
 /* Tells of a change. */
 void mirror_tell(Registry *registry, bool quiet, RegistryChange change, const char *subject);

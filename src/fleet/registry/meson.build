@@ -4,6 +4,7 @@ fleet_registry_sources = files(
   'mirror-orders.c',
   'mirror-placement.c',
   'mirror-text.c',
+  'mirror-volumes.c',
   'mirror.c',
   'records.c',
   'registry-write.c',
@@ -11,8 +12,10 @@ fleet_registry_sources = files(
   'roll.c',
   'sweep-parts.c',
   'sweep.c',
+  'text-guard.c',
+  'volumes.c',
 )
 libfleet_registry = static_library('fleet-registry', fleet_registry_sources, include_directories: source_root,
-                                   dependencies: [storeclient_dep, fleet_schedule_dep])
-fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep])
+                                   dependencies: [storeclient_dep, fleet_schedule_dep, fleet_volume_dep])
+fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_volume_dep])
 fuzzers += [{'name': 'fleet-records', 'dependencies': [fleet_registry_dep]}]

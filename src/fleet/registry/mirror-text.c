@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "fleet/registry/internal.h"
+#include "fleet/registry/text-guard.h"
 
 static void text_free(RegistryText *text) {
         free(text->hash);
@@ -24,7 +25,7 @@ static RegistryText *text_new(const char *hash, char *raw, uint64_t index) {
                 free(raw);
                 return NULL;
         }
-        *text = (RegistryText){.hash = copy, .text = raw, .index = index, .users = 1};
+        *text = (RegistryText){.hash = copy, .text = raw, .index = index, .users = 1, .guarded = text_guard_remove(raw)};
         return text;
 }
 
@@ -70,14 +71,16 @@ int mirror_text(Registry *registry, const char *hash, const char *value, uint64_
         char *raw;
         int r;
 
-        if (text) { /* the same hash is the same text */
-                text->index = index;
-                text->unused_since = 0;
-                return 0;
-        }
         r = unit_text_read(value, &raw);
         if (r < 0)
                 return r == -EBADMSG ? 0 : r;
+        if (text) { /* the same hash is the same text */
+                text->index = index;
+                text->unused_since = 0;
+                text->guarded = text_guard_remove(raw);
+                free(raw);
+                return 0;
+        }
         text = text_new(hash, raw, index);
         if (!text)
                 return -ENOMEM;

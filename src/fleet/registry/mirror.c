@@ -51,6 +51,7 @@ static void machine_clear_states(RegistryMachine *machine) {
 
 static void machine_free(RegistryMachine *machine) {
         machine_clear_states(machine);
+        mirror_clear_reports(machine);
         machine_record_deinit(&machine->record);
         metadata_pairs_free(machine->changed, machine->n_changed);
         free(machine->id);
@@ -74,7 +75,16 @@ static RegistryMachine *machine_get(Registry *registry, const char *id) {
         return machine;
 }
 
-static int mirror_machine(Registry *registry, const char *id, const char *value, bool quiet) {
+RegistryMachine *mirror_list_machine(Registry *registry, const char *id) {
+        RegistryMachine *machine = machine_get(registry, id);
+
+        if (machine)
+                machine->listed = true;
+        registry->volume_changes++;
+        return machine;
+}
+
+static int mirror_machine(Registry *registry, const char *id, const char *value, uint64_t created, bool quiet) {
         RegistryMachine *machine;
         MachineRecord record;
         int r;
@@ -90,6 +100,7 @@ static int mirror_machine(Registry *registry, const char *id, const char *value,
         machine_record_deinit(&machine->record);
         machine->record = record;
         machine->present = true;
+        machine->registered = created;
         mirror_tell(registry, quiet, REGISTRY_MACHINE, id);
         return 0;
 }
@@ -314,14 +325,20 @@ static int mirror_order(Registry *registry, const KeyParts *key, const char *val
         return r;
 }
 
-int mirror_node(Registry *registry, const char *text, const char *value, uint64_t created, bool quiet) {
+int mirror_node(Registry *registry, const char *text, const char *value, uint64_t created, uint64_t modified, bool quiet) {
         _cleanup_(key_parts_deinit) KeyParts key;
         char **part = key.parts;
+        int r;
 
-        if (!key_split(registry, text, &key) || key.length < 2 || !value)
+        if (!key_split(registry, text, &key))
                 return 0;
+        if (key.length >= 2 && str_equals(part[0], "machines") && !mirror_list_machine(registry, part[1]))
+                return -ENOMEM;
+        r = value ? mirror_volume_key(registry, part, key.length, value, modified, quiet) : 0;
+        if (r < 0 || key.length < 2 || !value)
+                return r;
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], "object"))
-                return mirror_machine(registry, part[1], value, quiet);
+                return mirror_machine(registry, part[1], value, created, quiet);
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], "rebooting"))
                 return mirror_rebooting(registry, part[1], quiet);
         if (str_equals(part[0], "machines") && key.length == 4 && str_equals(part[2], "metadata"))
@@ -346,6 +363,10 @@ static void machine_gone(Registry *registry, const char *id, const char *what, c
 
         if (!machine)
                 return;
+        if (what && str_equals(what, "volumes"))
+                return;
+        registry->volume_changes++;
+        machine->listed = machine->listed && what;
         if (!what || str_equals(what, "object"))
                 machine->present = false;
         if (!what || str_equals(what, "rebooting"))
@@ -402,12 +423,16 @@ static void order_gone(Registry *registry, const KeyParts *key, bool quiet) {
 
 /* A directory's going is that of all below it; of those above the first level only a person's hand does that, and the
  * mirror is then loaded anew. */
-void mirror_gone(Registry *registry, const char *text, bool quiet) {
+int mirror_gone(Registry *registry, const char *text, bool quiet) {
         _cleanup_(key_parts_deinit) KeyParts key;
         char **part = key.parts;
 
-        if (!key_split(registry, text, &key) || key.length < 2)
-                return;
+        if (!key_split(registry, text, &key))
+                return 0;
+        if (mirror_volume_key(registry, part, key.length, NULL, 0, quiet) < 0)
+                return -ENOMEM;
+        if (key.length < 2)
+                return 0;
         if (str_equals(part[0], "machines"))
                 machine_gone(registry, part[1], key.length > 2 ? part[2] : NULL, key.length > 3 ? part[3] : NULL, quiet);
         else if (str_equals(part[0], "unit"))
@@ -424,11 +449,13 @@ void mirror_gone(Registry *registry, const char *text, bool quiet) {
                 lease_gone(registry, quiet);
         else
                 order_gone(registry, &key, quiet);
+        return 0;
 }
 
 void mirror_clear(Registry *registry) {
         mirror_clear_orders(registry);
         mirror_clear_rolls(registry);
+        mirror_clear_volumes(registry);
         map_foreach(&registry->machines, entry)
                 machine_free(entry->value);
         map_deinit(&registry->machines);

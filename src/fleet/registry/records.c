@@ -4,6 +4,7 @@
 #include <jansson.h>
 
 #include "base/json-write.h"
+#include "fleet/registry/text-guard.h"
 
 void machine_record_deinit(MachineRecord *record) {
         free(record->id);
@@ -25,9 +26,18 @@ void state_record_deinit(StateRecord *record) {
         *record = (StateRecord){0};
 }
 
-/* The names are those of fleet's own records. */
+static bool has_metadata(const MachineRecord *record, const char *key) {
+        for (size_t i = 0; i < record->n_metadata; i++)
+                if (str_equals(record->metadata[i].key, key))
+                        return true;
+        return false;
+}
+
+/* The names are those of fleet's own records. Older engines know only metadata, so "Applications" is repeated there, unless people use
+ * that key. Readers of this release hide the repetition. */
 int machine_record_write(const MachineRecord *record, Buffer *to) {
         JsonWriter json = json_writer(to);
+        bool repeats = record->applications && !has_metadata(record, TEXT_GUARD_METADATA);
 
         json_begin_object(&json);
         json_field_string(&json, "ID", record->id);
@@ -36,6 +46,8 @@ int machine_record_write(const MachineRecord *record, Buffer *to) {
         json_begin_object(&json);
         for (size_t i = 0; i < record->n_metadata; i++)
                 json_field_string(&json, record->metadata[i].key, record->metadata[i].value);
+        if (repeats)
+                json_field_string(&json, TEXT_GUARD_METADATA, "1");
         json_end_object(&json);
         json_field_string(&json, "Version", record->version);
         json_field_string(&json, "Instance", record->instance);
@@ -44,6 +56,10 @@ int machine_record_write(const MachineRecord *record, Buffer *to) {
                 json_field_string(&json, "Hostname", record->hostname);
         if (record->logs && *record->logs)
                 json_field_string(&json, "LogsURL", record->logs);
+        if (record->applications)
+                json_field_u64(&json, "Applications", 1);
+        if (repeats)
+                json_field_bool(&json, "ApplicationsRepeated", true);
         if (record->memory > 0)
                 json_field_u64(&json, "Memory", record->memory);
         if (record->cpu > 0)
@@ -162,6 +178,8 @@ static int read_metadata(json_t *object, MachineRecord *record) {
 
         if (!json_is_object(metadata))
                 return 0;
+        if (json_is_true(json_object_get(object, "ApplicationsRepeated")))
+                (void)json_object_del(metadata, TEXT_GUARD_METADATA);
         record->metadata = calloc(json_object_size(metadata) + 1, sizeof(*record->metadata));
         if (!record->metadata)
                 return -ENOMEM;
@@ -204,6 +222,7 @@ int machine_record_read(const char *text, MachineRecord *ret) {
                 r = copy_string(object, "LogsURL", &record.logs);
         if (r >= 0)
                 r = read_metadata(object, &record);
+        record.applications = read_amount(object, "Applications") > 0;
         record.memory = read_amount(object, "Memory");
         record.cpu = read_amount(object, "MilliCPU");
         json_decref(object);

@@ -16,6 +16,7 @@ typedef struct MachineRecord {
         uint64_t memory, cpu; /* for units: bytes, thousandths of a CPU; 0: not told */
         MetadataPair *metadata;
         size_t n_metadata;
+        bool applications; /* its release knows Volume= */
 } MachineRecord;
 
 /* A unit as an agent sees it on its machine. */

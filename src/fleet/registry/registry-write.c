@@ -3,6 +3,7 @@
 
 #include "fleet/registry/internal.h"
 #include "fleet/registry/roll.h"
+#include "fleet/registry/text-guard.h"
 
 /* The store's TTLs are whole seconds: rounded up, so that nothing expires earlier than asked. */
 static uint64_t ttl_seconds(Usec ttl) {
@@ -14,8 +15,7 @@ static void ignore_reply(void *userdata, const StoreReply *reply) {
         (void)reply;
 }
 
-/* Sends with `key` below the prefix, which is freed. */
-static int write_key(Registry *registry, char *key, StoreRequest request, RegistryDone done, void *userdata) {
+int registry_write_key(Registry *registry, char *key, StoreRequest request, RegistryDone done, void *userdata) {
         int r;
 
         if (!key)
@@ -32,44 +32,45 @@ static char *key_of(const Registry *registry, const char *folder, const char *on
 
 int registry_put_text(Registry *registry, const char *hash, const char *text, RegistryDone done, void *userdata) {
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
+        _cleanup_free_ char *guarded = text_guard_add(text);
 
-        if (unit_text_write(text, &value) < 0 || !buffer_string(&value))
+        if (!guarded || unit_text_write(guarded, &value) < 0 || !buffer_string(&value))
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "unit", hash, NULL),
-                         (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "unit", hash, NULL),
+                                  (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
 }
 
 int registry_remove_text(Registry *registry, const char *hash, uint64_t index, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "unit", hash, NULL), (StoreRequest){.verb = STORE_DELETE, .prev_index = index},
-                         done, userdata);
+        return registry_write_key(registry, key_of(registry, "unit", hash, NULL), (StoreRequest){.verb = STORE_DELETE, .prev_index = index},
+                                  done, userdata);
 }
 
 int registry_create_unit(Registry *registry, const char *name, const char *hash, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "job", name, "object"),
-                         (StoreRequest){.verb = STORE_SET, .value = hash, .exist = STORE_EXIST_MUST_NOT}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "job", name, "object"),
+                                  (StoreRequest){.verb = STORE_SET, .value = hash, .exist = STORE_EXIST_MUST_NOT}, done, userdata);
 }
 
 int registry_replace_unit(Registry *registry, const char *name, const char *hash, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "job", name, "object"),
-                         (StoreRequest){.verb = STORE_SET, .value = hash, .exist = STORE_EXIST_MUST}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "job", name, "object"),
+                                  (StoreRequest){.verb = STORE_SET, .value = hash, .exist = STORE_EXIST_MUST}, done, userdata);
 }
 
 int registry_set_desired(Registry *registry, const char *name, UnitState desired, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "job", name, "target-state"),
-                         (StoreRequest){.verb = STORE_SET, .value = unit_state_to_string(desired)}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "job", name, "target-state"),
+                                  (StoreRequest){.verb = STORE_SET, .value = unit_state_to_string(desired)}, done, userdata);
 }
 
 int registry_destroy_unit(Registry *registry, const char *name, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "job", name, NULL),
-                         (StoreRequest){.verb = STORE_DELETE, .recursive = true, .dir = true}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "job", name, NULL),
+                                  (StoreRequest){.verb = STORE_DELETE, .recursive = true, .dir = true}, done, userdata);
 }
 
 /* The store does not remove a folder in which there is anything. */
 int registry_remove_desired(Registry *registry, const char *name, uint64_t index) {
-        int r = write_key(registry, key_of(registry, "job", name, "target-state"), (StoreRequest){.verb = STORE_DELETE, .prev_index = index},
-                          NULL, NULL);
+        int r = registry_write_key(registry, key_of(registry, "job", name, "target-state"), (StoreRequest){.verb = STORE_DELETE, .prev_index = index},
+                                   NULL, NULL);
 
-        return r < 0 ? r : write_key(registry, key_of(registry, "job", name, NULL), (StoreRequest){.verb = STORE_DELETE, .dir = true}, NULL, NULL);
+        return r < 0 ? r : registry_write_key(registry, key_of(registry, "job", name, NULL), (StoreRequest){.verb = STORE_DELETE, .dir = true}, NULL, NULL);
 }
 
 static int write_placement(Registry *registry, const char *name, const char *machine, const PlacementRecord *record,
@@ -78,8 +79,8 @@ static int write_placement(Registry *registry, const char *name, const char *mac
 
         if (placement_write(record, &value) < 0 || !buffer_string(&value))
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "schedule", machine, name),
-                         (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "schedule", machine, name),
+                                  (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
 }
 
 int registry_place(Registry *registry, const char *name, const char *machine, const char *reason, RegistryDone done,
@@ -100,17 +101,17 @@ int registry_set_cordon(Registry *registry, const char *machine, PictureCordon c
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
 
         if (cordon == CORDON_NONE)
-                return write_key(registry, key_of(registry, "cordon", machine, NULL), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
+                return registry_write_key(registry, key_of(registry, "cordon", machine, NULL), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
         if (cordon_write(cordon, &value) < 0 || !buffer_string(&value))
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "cordon", machine, NULL),
-                         (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "cordon", machine, NULL),
+                                  (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
 }
 
 int registry_set_rebooting(Registry *registry, const char *machine, bool rebooting, RegistryDone done, void *userdata) {
         const StoreRequest request = {.verb = rebooting ? STORE_SET : STORE_DELETE, .value = rebooting ? "true" : NULL};
 
-        return write_key(registry, key_of(registry, "machines", machine, "rebooting"), request, done, userdata);
+        return registry_write_key(registry, key_of(registry, "machines", machine, "rebooting"), request, done, userdata);
 }
 
 int registry_put_ban(Registry *registry, const char *unit, const char *machine, const BanRecord *record, Usec ttl, RegistryDone done,
@@ -119,9 +120,9 @@ int registry_put_ban(Registry *registry, const char *unit, const char *machine, 
 
         if (ban_write(record, &value) < 0 || !buffer_string(&value))
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "ban", unit, machine),
-                         (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value), .has_ttl = true, .ttl = ttl_seconds(ttl)},
-                         done, userdata);
+        return registry_write_key(registry, key_of(registry, "ban", unit, machine),
+                                  (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value), .has_ttl = true, .ttl = ttl_seconds(ttl)},
+                                  done, userdata);
 }
 
 int registry_put_move(Registry *registry, const char *unit, const MoveRecord *record, RegistryDone done, void *userdata) {
@@ -129,12 +130,12 @@ int registry_put_move(Registry *registry, const char *unit, const MoveRecord *re
 
         if (move_write(record, &value) < 0 || !buffer_string(&value))
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "move", unit, NULL),
-                         (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "move", unit, NULL),
+                                  (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
 }
 
 int registry_drop_move(Registry *registry, const char *unit, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "move", unit, NULL), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "move", unit, NULL), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
 }
 
 int registry_put_roll(Registry *registry, const char *unit, const RollRecord *record, RegistryDone done, void *userdata) {
@@ -142,16 +143,16 @@ int registry_put_roll(Registry *registry, const char *unit, const RollRecord *re
 
         if (roll_write(record, &value) < 0 || !buffer_string(&value))
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "roll", unit, NULL),
-                         (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "roll", unit, NULL),
+                                  (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
 }
 
 int registry_drop_roll(Registry *registry, const char *unit, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "roll", unit, NULL), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "roll", unit, NULL), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
 }
 
 int registry_unplace(Registry *registry, const char *name, const char *machine, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "schedule", machine, name), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "schedule", machine, name), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
 }
 
 int registry_put_state(Registry *registry, const char *machine, const char *unit, const StateRecord *record, RegistryDone done,
@@ -160,17 +161,17 @@ int registry_put_state(Registry *registry, const char *machine, const char *unit
 
         if (state_record_write(record, &value) < 0 || !buffer_string(&value))
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "states", machine, unit),
-                         (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "states", machine, unit),
+                                  (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value)}, done, userdata);
 }
 
 int registry_drop_state(Registry *registry, const char *machine, const char *unit, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "states", machine, unit), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "states", machine, unit), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
 }
 
 int registry_drop_states(Registry *registry, const char *machine, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "states", machine, NULL),
-                         (StoreRequest){.verb = STORE_DELETE, .recursive = true, .dir = true}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "states", machine, NULL),
+                                  (StoreRequest){.verb = STORE_DELETE, .recursive = true, .dir = true}, done, userdata);
 }
 
 /* These are harmless to repeat. One that got lost with a dying leader must not use up the time to live, nor the grace that an
@@ -185,10 +186,10 @@ static int write_machine(Registry *registry, const MachineRecord *record, StoreE
 
         if (machine_record_write(record, &value) < 0 || !buffer_string(&value))
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "machines", record->id, "object"),
-                         (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value), .exist = exist, .has_ttl = true,
-                                        .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)},
-                         done, userdata);
+        return registry_write_key(registry, key_of(registry, "machines", record->id, "object"),
+                                  (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value), .exist = exist, .has_ttl = true,
+                                                 .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)},
+                                  done, userdata);
 }
 
 int registry_create_machine(Registry *registry, const MachineRecord *record, Usec ttl, RegistryDone done, void *userdata) {
@@ -201,14 +202,14 @@ int registry_put_machine(Registry *registry, const MachineRecord *record, Usec t
 
 /* A refresh wakes no watcher: an idle cluster stays asleep. */
 int registry_renew_machine(Registry *registry, const char *id, Usec ttl, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "machines", id, "object"),
-                         (StoreRequest){.verb = STORE_SET, .refresh = true, .exist = STORE_EXIST_MUST, .has_ttl = true,
-                                        .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)},
-                         done, userdata);
+        return registry_write_key(registry, key_of(registry, "machines", id, "object"),
+                                  (StoreRequest){.verb = STORE_SET, .refresh = true, .exist = STORE_EXIST_MUST, .has_ttl = true,
+                                                 .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)},
+                                  done, userdata);
 }
 
 int registry_remove_machine(Registry *registry, const char *id, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "machines", id, "object"), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "machines", id, "object"), (StoreRequest){.verb = STORE_DELETE}, done, userdata);
 }
 
 int registry_set_metadata(Registry *registry, const char *id, const char *key, const char *value, RegistryDone done,
@@ -217,8 +218,8 @@ int registry_set_metadata(Registry *registry, const char *id, const char *key, c
 
         if (!path)
                 return -ENOMEM;
-        return write_key(registry, key_of(registry, "machines", id, path), (StoreRequest){.verb = STORE_SET, .value = value}, done,
-                         userdata);
+        return registry_write_key(registry, key_of(registry, "machines", id, path), (StoreRequest){.verb = STORE_SET, .value = value}, done,
+                                  userdata);
 }
 
 int registry_lease(Registry *registry, const char *machine, uint64_t index, bool shown, Usec ttl, RegistryDone done, void *userdata) {
@@ -236,10 +237,20 @@ int registry_lease(Registry *registry, const char *machine, uint64_t index, bool
                         return -ENOMEM;
                 request.value = buffer_string(&value);
         }
-        return write_key(registry, key_of(registry, "lease", "engine-leader", NULL), request, done, userdata);
+        return registry_write_key(registry, key_of(registry, "lease", "engine-leader", NULL), request, done, userdata);
+}
+
+int registry_seize_lease(Registry *registry, const char *machine, const char *from, Usec ttl, RegistryDone done, void *userdata) {
+        StoreRequest request = {.verb = STORE_SET, .has_ttl = true, .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)};
+        _cleanup_buffer_ Buffer ours = BUFFER_INIT, theirs = BUFFER_INIT;
+
+        if (lease_write(machine, &ours) < 0 || lease_write(from, &theirs) < 0 || !(request.value = buffer_string(&ours)) ||
+            !(request.prev_value = buffer_string(&theirs)))
+                return -ENOMEM;
+        return registry_write_key(registry, key_of(registry, "lease", "engine-leader", NULL), request, done, userdata);
 }
 
 int registry_release_lease(Registry *registry, uint64_t index, RegistryDone done, void *userdata) {
-        return write_key(registry, key_of(registry, "lease", "engine-leader", NULL),
-                         (StoreRequest){.verb = STORE_DELETE, .prev_index = index}, done, userdata);
+        return registry_write_key(registry, key_of(registry, "lease", "engine-leader", NULL),
+                                  (StoreRequest){.verb = STORE_DELETE, .prev_index = index}, done, userdata);
 }

@@ -17,6 +17,8 @@
  *     states/ID/NAME               how it does there                               by the machine's agent, when it changes
  *     lease/engine-leader          whose engine decides, with a TTL                by the engine
  *
+ * volumes.h has the keys of volumes.
+ *
  * Pure but for the StoreClient and the clock it is given; all callbacks come from the loop.
  */
 #include "base/list.h"
@@ -38,6 +40,9 @@ typedef struct RegistryMachine {
         PictureCordon cordon;
         bool rebooting;          /* counts as CORDON_DRAINING */
         Map states;              /* unit name → RegistryState */
+        Map reports;             /* volume name → RegistryReport */
+        bool listed;             /* the directory machines/ID exists: it belongs to the cluster, even while it is off */
+        uint64_t registered;     /* index at which its daemon last made the key "object" */
 } RegistryMachine;
 
 typedef struct RegistryState {
@@ -87,6 +92,8 @@ typedef enum RegistryChange {
         REGISTRY_PLACEMENT,
         REGISTRY_STATE,
         REGISTRY_LEASE,
+        REGISTRY_VOLUME,   /* a volume's record; without a subject, any of them or the epoch */
+        REGISTRY_REPORT,   /* a machine's reports on volumes; without a subject, the census */
 } RegistryChange;
 
 typedef struct RegistryEvents {
@@ -211,4 +218,6 @@ int registry_set_metadata(Registry *registry, const char *id, const char *key, c
  * renews the one that was taken at that index. The reply's node has the index to renew it by. The mirrors see a lease that is
  * taken, and a renewal only if it is `shown`. */
 int registry_lease(Registry *registry, const char *machine, uint64_t index, bool shown, Usec ttl, RegistryDone done, void *userdata);
+/* Takes the lease from the machine that has it. The reply's prev_node tells for how long that one may still believe to lead. */
+int registry_seize_lease(Registry *registry, const char *machine, const char *from, Usec ttl, RegistryDone done, void *userdata);
 int registry_release_lease(Registry *registry, uint64_t index, RegistryDone done, void *userdata);

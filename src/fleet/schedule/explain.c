@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "fleet/schedule/homes.h"
 #include "fleet/schedule/schedule.h"
 #include "fleet/unit/glob.h"
 #include "fleet/unit/resources.h"
@@ -169,6 +170,28 @@ static int explain_machine(const PictureUnit *unit, MachineVerdict *verdict) {
         return 0;
 }
 
+static int explain_volumes(const Picture *picture, const PictureUnit *unit, MachineVerdict *verdict) {
+        const StringList *volumes = &unit->requirements->volumes;
+        const PictureMachine *machine = verdict->machine;
+
+        for (size_t i = 0; i < volumes->length; i++) {
+                const char *name = volumes->items[i], *home = picture_home(picture, name);
+                int r = 0;
+
+                if (!home)
+                        r = add(verdict, OBSTACLE_VOLUME, name, str_printf("volume %s has no home yet", name),
+                                strdup("see \"faering volume list\""));
+                else if (!str_equals(home, machine->id))
+                        r = add(verdict, OBSTACLE_VOLUME, name, str_printf("volume %s is on %s", name, home),
+                                str_printf("copy the data here, and run \"faering volume adopt %s %.8s\"", name, machine->id));
+                if (r < 0)
+                        return r;
+        }
+        if (volumes->length == 0 || !machine->present || machine->knows_volumes)
+                return 0;
+        return add(verdict, OBSTACLE_RELEASE, "", strdup("its release does not know volumes"), strdup("upgrade the machine"));
+}
+
 static int explain_cordon(MachineVerdict *verdict) {
         const PictureMachine *machine = verdict->machine;
 
@@ -271,6 +294,8 @@ static int explain(const Picture *picture, const PictureUnit *unit, MachineVerdi
 
         r = explain_machine(unit, verdict);
         if (r >= 0)
+                r = explain_volumes(picture, unit, verdict);
+        if (r >= 0)
                 r = explain_cordon(verdict);
         if (r >= 0)
                 r = explain_ban(unit, verdict);
@@ -331,7 +356,7 @@ static char *summarize(const Picture *picture, const PictureUnit *unit) {
                 (void)buffer_append_string(&text, "its desired state is inactive: it is not placed on any machine");
         else if (unit->requirements->global)
                 (void)buffer_append_string(&text, "it is global: it runs on every machine that can run it");
-        else if (unit->target)
+        else if (unit->target && (unit->target->present || unit->requirements->volumes.length == 0))
                 summarize_placed(picture, unit, &text);
         else {
                 decision = schedule_decide(picture, unit);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "fleet/schedule/homes.h"
 
 void forecast_deinit(Forecast *forecast) {
         for (size_t i = 0; i < forecast->length; i++) {
@@ -39,8 +40,9 @@ static int add_row(Forecast *forecast, const char *unit, const PictureMachine *f
         return r < 0 || !row->unit || !row->reason ? -ENOMEM : 0;
 }
 
+/* A unit with volumes stays placed on a machine that is gone, but it does not run. */
 static const PictureMachine *place_of(const PictureUnit *unit) {
-        return unit && unit->desired != UNIT_INACTIVE ? unit->target : NULL;
+        return unit && unit->desired != UNIT_INACTIVE && unit->target && unit->target->present ? unit->target : NULL;
 }
 
 static char *reason_of(const Picture *after, const PictureUnit *unit, const Plan *plan) {
@@ -98,6 +100,23 @@ int schedule_forecast(const Picture *before, Picture *after, Forecast *ret) {
         *ret = forecast;
         forecast = (Forecast){0};
         return 0;
+}
+
+int schedule_assume_home(Picture *picture, const char *volume) {
+        _cleanup_volume_group_ VolumeGroup group = {0};
+        _cleanup_plan_ Plan plan = {0};
+        _cleanup_picture_ Picture placed = {0};
+        const PictureMachine *machine;
+        const char *found = NULL;
+
+        if (picture_home(picture, volume))
+                return 0;
+        if (picture_copy(picture, &placed) < 0 || schedule_plan(&placed, &plan) < 0 || schedule_group_volumes(&placed, volume, &group) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; !found && i < group.volumes.length; i++)
+                found = picture_home(picture, group.volumes.items[i]);
+        machine = found ? picture_machine(&placed, found) : schedule_choose_home(&placed, &group, NULL, NULL);
+        return machine ? picture_set_home(picture, volume, machine->id) : 0;
 }
 
 int schedule_forecast_loss(const Picture *picture, const StringList *machines, Forecast *ret) {

@@ -23,5 +23,8 @@ void forecast_deinit(Forecast *forecast);
  * waited before and still do are no news. -ENOMEM. */
 int schedule_forecast(const Picture *before, Picture *after, Forecast *ret);
 
+/* Gives a new volume the home that it would get if no machine had data of it. The choice counts the units that can be placed already. -ENOMEM. */
+int schedule_assume_home(Picture *picture, const char *volume);
+
 /* Of machines that would go: `picture` is as it is, and is not changed. -ENOENT: no such machine. */
 int schedule_forecast_loss(const Picture *picture, const StringList *machines, Forecast *ret);

@@ -1,6 +1,7 @@
 fleet_schedule_sources = files(
   'explain.c',
   'forecast.c',
+  'homes.c',
   'move.c',
   'picture-index.c',
   'picture-own.c',

@@ -7,7 +7,8 @@
 #include "base/array.h"
 
 bool schedule_may_overlap(const PictureUnit *unit) {
-        return !unit->requirements->no_overlap && unit->requirements->peers.length == 0 && unit->name->followers.length == 0;
+        return !unit->requirements->no_overlap && unit->requirements->volumes.length == 0 &&
+               unit->requirements->peers.length == 0 && unit->name->followers.length == 0;
 }
 
 int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to, const char *reason, Plan *plan) {

@@ -27,6 +27,10 @@ void picture_leave_group(Picture *picture, PictureUnit *unit);
 void picture_group_free(PictureGroup *group);
 void picture_bans_free(PictureBan *bans, size_t count);
 
+/* homes.c */
+int picture_copy_homes(const Picture *picture, Picture *to);
+void picture_clear_homes(Picture *picture);
+
 /* picture-index.c: the unit's class, and the index of machines. */
 int picture_join_class(Picture *picture, PictureUnit *unit);
 void picture_leave_class(Picture *picture, PictureUnit *unit);

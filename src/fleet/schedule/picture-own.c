@@ -133,6 +133,17 @@ int picture_set_cordon(Picture *picture, const char *id, PictureCordon cordon) {
         return 0;
 }
 
+int picture_set_traits(Picture *picture, const char *id, bool knows_volumes, bool only_reboots) {
+        PictureMachine *machine = picture_machine(picture, id);
+
+        if (!machine)
+                return -ENOENT;
+        machine->knows_volumes = knows_volumes;
+        machine->only_reboots = only_reboots;
+        picture_touch_machine(picture, machine);
+        return 0;
+}
+
 /* ---- bans ---- */
 
 void picture_bans_free(PictureBan *bans, size_t count) {
@@ -201,6 +212,8 @@ static int copy_machine(const PictureMachine *machine, Picture *to) {
 
         if (r >= 0)
                 r = picture_set_capacity(to, machine->id, machine->memory, machine->cpu);
+        if (r >= 0)
+                r = picture_set_traits(to, machine->id, machine->knows_volumes, machine->only_reboots);
         return r < 0 ? r : picture_set_cordon(to, machine->id, machine->cordon);
 }
 
@@ -219,7 +232,7 @@ static int copy_unit(const PictureUnit *unit, Picture *to) {
 
 int picture_copy(const Picture *picture, Picture *ret) {
         Picture copy = {0};
-        int r = 0;
+        int r = picture_copy_homes(picture, &copy);
 
         for (size_t i = 0; r >= 0 && i < picture->n_slots; i++)
                 if (picture->slots[i] && picture->slots[i]->present)

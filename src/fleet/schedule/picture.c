@@ -470,6 +470,8 @@ static void unit_drop_requirements(Picture *picture, PictureUnit *unit) {
         unit_leave(picture, unit);
         if (unit->runs_on)
                 globals_remove(picture, unit);
+        if (unit->requirements->volumes.length > 0)
+                picture_units_remove(&picture->with_volumes, unit);
         unfollow_peers(picture, unit);
         picture_withdraw(picture, &unit->conflicts);
         picture_withdraw(picture, &unit->replaces);
@@ -491,6 +493,9 @@ static int unit_take_requirements(Picture *picture, PictureUnit *unit, UnitRequi
                         return r;
                 }
         }
+        if (unit->requirements->volumes.length > 0 && !unit->requirements->global &&
+            picture_units_add(&picture->with_volumes, unit) < 0)
+                return -ENOMEM;
         r = follow_peers(picture, unit);
         if (r < 0)
                 return r;
@@ -707,6 +712,8 @@ void picture_deinit(Picture *picture) {
         map_deinit(&picture->pattern_by_text);
         free(picture->units.items);
         free(picture->globals.items);
+        free(picture->with_volumes.items);
+        picture_clear_homes(picture);
         free(picture->patterns.items);
         free(picture->slots);
         *picture = (Picture){0};

@@ -56,6 +56,8 @@ struct PictureMachine {
         MetadataPair *metadata;
         size_t n_metadata;
         PictureCordon cordon;
+        bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
+        bool knows_volumes; /* its release does */
         uint64_t memory, cpu;           /* for units: bytes, thousandths of a CPU; 0: not told */
         uint64_t memory_used, cpu_used; /* what its occupants take */
         bool present; /* false: units are placed there, but the machine is gone */
@@ -153,6 +155,8 @@ typedef struct Picture {
         PictureUnits units;      /* all, in no order */
         size_t moving;           /* of these, that have a source */
         PictureUnits globals;    /* by name */
+        PictureUnits with_volumes; /* units with Volume= that are not global, wanted or not, in no order */
+        Map homes;               /* of volumes, see homes.h */
         Map groups;              /* → PictureGroup */
         Map pattern_by_text;
         PicturePatterns patterns; /* in no order */
@@ -201,6 +205,9 @@ int picture_put_machine(Picture *picture, const char *id, const char *address, c
 /* What the machine has for units (0: not told), and what people said of it. -ENOENT: no such machine. */
 int picture_set_capacity(Picture *picture, const char *id, uint64_t memory, uint64_t cpu);
 int picture_set_cordon(Picture *picture, const char *id, PictureCordon cordon);
+
+/* Sets the fields of these names. -ENOENT: no such machine. */
+int picture_set_traits(Picture *picture, const char *id, bool knows_volumes, bool only_reboots);
 
 /* The machine is gone. Units stay placed on it until the scheduler moves them. */
 int picture_remove_machine(Picture *picture, const char *id);

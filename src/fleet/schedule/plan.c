@@ -75,20 +75,9 @@ static int enqueue(Planner *planner, PictureUnit *unit) {
 }
 
 static char *why_unable(const PictureUnit *unit, ObstacleKind kind) {
-        static const char *const words[OBSTACLE_KINDS] = {
-                [OBSTACLE_GONE] = "has left the cluster",
-                [OBSTACLE_MACHINE] = "does not match its MachineID",
-                [OBSTACLE_METADATA] = "no longer has the metadata it needs",
-                [OBSTACLE_CORDONED] = "is cordoned",
-                [OBSTACLE_FAILED] = "is one where it failed",
-                [OBSTACLE_PEER] = "no longer has a unit that it must run beside",
-                [OBSTACLE_CONFLICT] = "has a unit that conflicts with it",
-                [OBSTACLE_REPLACED] = "has a unit that replaces it",
-                [OBSTACLE_MEMORY] = "has too little memory left",
-                [OBSTACLE_CPU] = "has too little CPU left",
-        };
-
-        return str_printf("machine %s %s", unit->target->id, words[kind]);
+        if (kind == OBSTACLE_CORDONED)
+                return str_printf("machine %s is drained, and the unit's volume stays there", unit->target->id);
+        return str_printf("machine %s %s", unit->target->id, obstacle_phrase(kind));
 }
 
 /* Takes a unit off its machine if it may not stay. 1: it left. */

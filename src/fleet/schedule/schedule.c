@@ -2,13 +2,22 @@
 
 #include <errno.h>
 
+#include "fleet/schedule/homes.h"
 #include "fleet/schedule/picture-touch.h"
 
+typedef enum Question {
+        MAY_COME,
+        MAY_STAY,   /* only what drives a unit away counts */
+        MAY_SETTLE, /* as MAY_COME, if volumes without a home got this one */
+} Question;
+
 /* Whether all units of MachineOf= occupy the machine. */
-static bool peers_are_here(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine) {
+static bool peers_are_here(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, Question question) {
         for (size_t i = 0; i < unit->requirements->peers.length; i++) {
                 const PictureUnit *peer = picture_unit(picture, unit->requirements->peers.items[i]);
 
+                if (question == MAY_SETTLE && peer && schedule_is_tied(picture, peer) && !picture_has_volume_elsewhere(picture, peer, machine))
+                        continue; /* it may wait for the same volume */
                 if (!peer || !picture_occupies(peer, machine))
                         return false;
         }
@@ -82,21 +91,27 @@ static bool cpu_is_short(const PictureUnit *unit, const PictureMachine *machine)
         return wanted > 0 && machine->cpu > 0 && wanted > schedule_cpu_left(unit, machine);
 }
 
-/* The first in the order of the kinds, or OBSTACLE_KINDS. `staying`: those only that drive a unit away. */
-static ObstacleKind first_obstacle(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, bool staying) {
+/* The first in the order of the kinds, or OBSTACLE_KINDS. */
+static ObstacleKind first_obstacle(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, Question question) {
         const UnitRequirements *requirements = unit->requirements;
+        bool staying = question == MAY_STAY, has_volumes = requirements->volumes.length > 0 && !requirements->global;
 
         if (!machine->present)
-                return OBSTACLE_GONE;
+                return staying && has_volumes && !picture_volume_lacking(picture, unit, machine) ? OBSTACLE_KINDS : OBSTACLE_GONE;
         if (requirements->machine_id && !machine_id_matches(machine->id, requirements->machine_id))
                 return OBSTACLE_MACHINE;
         if (!picture_admits(machine, requirements))
                 return OBSTACLE_METADATA;
-        if (!staying && machine->cordon != CORDON_NONE)
+        if (has_volumes && (question == MAY_COME ? picture_volume_lacking(picture, unit, machine) != NULL
+                                                 : picture_has_volume_elsewhere(picture, unit, machine)))
+                return OBSTACLE_VOLUME;
+        if (has_volumes && !machine->knows_volumes)
+                return OBSTACLE_RELEASE;
+        if (staying ? has_volumes && machine->cordon == CORDON_DRAINING && !machine->only_reboots : machine->cordon != CORDON_NONE)
                 return OBSTACLE_CORDONED;
         if (!staying && picture_ban(unit, machine))
                 return OBSTACLE_FAILED;
-        if (!peers_are_here(picture, unit, machine))
+        if (!peers_are_here(picture, unit, machine, question))
                 return OBSTACLE_PEER;
         if (conflicts_here(unit, machine, picture_occupies(unit, machine)))
                 return OBSTACLE_CONFLICT;
@@ -111,7 +126,7 @@ static ObstacleKind first_obstacle(const Picture *picture, const PictureUnit *un
 
 bool schedule_is_able(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine,
                       ObstacleKind *ret_kind) {
-        ObstacleKind kind = first_obstacle(picture, unit, machine, false);
+        ObstacleKind kind = first_obstacle(picture, unit, machine, MAY_COME);
 
         if (ret_kind && kind != OBSTACLE_KINDS)
                 *ret_kind = kind;
@@ -120,11 +135,15 @@ bool schedule_is_able(const Picture *picture, const PictureUnit *unit, const Pic
 
 bool schedule_may_stay(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine,
                        ObstacleKind *ret_kind) {
-        ObstacleKind kind = first_obstacle(picture, unit, machine, true);
+        ObstacleKind kind = first_obstacle(picture, unit, machine, MAY_STAY);
 
         if (ret_kind && kind != OBSTACLE_KINDS)
                 *ret_kind = kind;
         return kind == OBSTACLE_KINDS;
+}
+
+bool schedule_could_host(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine) {
+        return first_obstacle(picture, unit, machine, MAY_SETTLE) == OBSTACLE_KINDS;
 }
 
 static size_t load_without(const PictureMachine *machine, const PictureUnit *unit) {
@@ -182,6 +201,37 @@ static bool score_is_better(const Score *a, const char *a_id, const Score *b, co
         return strcmp(a_id, b_id) < 0;
 }
 
+static Score score_of(const PictureUnit *unit, const PictureMachine *machine) {
+        return (Score){avoided_here(unit, machine), spread_here(unit, machine), load_without(machine, unit)};
+}
+
+bool schedule_prefers(const PictureUnit *unit, const PictureMachine *a, const PictureMachine *b) {
+        Score of_a = score_of(unit, a), of_b = score_of(unit, b);
+
+        return score_is_better(&of_a, a->id, &of_b, b->id);
+}
+
+/* A volume without a home decides, or else the first. */
+static void note_volumes(const Picture *picture, const PictureUnit *unit, Decision *decision) {
+        const StringList *volumes = &unit->requirements->volumes;
+        const PictureMachine *home;
+
+        for (size_t i = 0; i < volumes->length; i++) {
+                const char *id = picture_home(picture, volumes->items[i]);
+
+                if (i == 0 || !id) {
+                        decision->volume = volumes->items[i];
+                        decision->home = id;
+                }
+                if (!id)
+                        return;
+                if (!str_equals(id, decision->home))
+                        decision->stray = volumes->items[i];
+        }
+        home = decision->home ? picture_machine(picture, decision->home) : NULL;
+        decision->at_home = home ? first_obstacle(picture, unit, home, MAY_COME) : OBSTACLE_GONE;
+}
+
 static void note_refusal(Decision *decision, ObstacleKind kind, const PictureMachine *machine) {
         Refusal *refusal = &decision->refusals[kind];
 
@@ -207,12 +257,13 @@ Decision schedule_decide(const Picture *picture, const PictureUnit *unit) {
                         continue;
                 }
                 decision.eligible++;
-                score = (Score){avoided_here(unit, machine), spread_here(unit, machine), load_without(machine, unit)};
+                score = score_of(unit, machine);
                 if (decision.machine && !score_is_better(&score, machine->id, &best, decision.machine->id))
                         continue;
                 decision.machine = machine;
                 best = score;
         }
+        note_volumes(picture, unit, &decision);
         decision.load = best.load;
         decision.avoided = best.avoided;
         decision.spread = best.spread;
@@ -221,13 +272,14 @@ Decision schedule_decide(const Picture *picture, const PictureUnit *unit) {
 }
 
 static bool is_able(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine) {
-        return first_obstacle(picture, unit, machine, false) == OBSTACLE_KINDS;
+        return first_obstacle(picture, unit, machine, MAY_COME) == OBSTACLE_KINDS;
 }
 
 Decision schedule_decide_quickly(Picture *picture, const PictureUnit *unit) {
         Decision decision = {.quick = true};
 
-        if (picture->machines.length < SCHEDULE_QUICK_MACHINES || unit->counted || unit->group || unit->avoids.length > 0)
+        if (picture->machines.length < SCHEDULE_QUICK_MACHINES || unit->counted || unit->group || unit->avoids.length > 0 ||
+            unit->requirements->volumes.length > 0)
                 return schedule_decide(picture, unit);
         decision.machine = picture_least_loaded(picture, unit, is_able, &decision.eligible);
         if (!decision.machine && !picture->index.valid) /* there was no memory for it */
@@ -249,11 +301,44 @@ static void describe_wishes(const Decision *decision, Buffer *to) {
                                     picture_machine_metadata(decision->machine, decision->spreads), decision->spread);
 }
 
+const char *obstacle_phrase(ObstacleKind kind) {
+        static const char *const words[OBSTACLE_KINDS] = {
+                [OBSTACLE_GONE] = "has left the cluster",
+                [OBSTACLE_MACHINE] = "does not match its MachineID",
+                [OBSTACLE_METADATA] = "no longer has the metadata it needs",
+                [OBSTACLE_VOLUME] = "is not the home of its volumes",
+                [OBSTACLE_RELEASE] = "runs a release that does not know volumes",
+                [OBSTACLE_CORDONED] = "is cordoned",
+                [OBSTACLE_FAILED] = "is one where it failed",
+                [OBSTACLE_PEER] = "no longer has a unit that it must run beside",
+                [OBSTACLE_CONFLICT] = "has a unit that conflicts with it",
+                [OBSTACLE_REPLACED] = "has a unit that replaces it",
+                [OBSTACLE_MEMORY] = "has too little memory left",
+                [OBSTACLE_CPU] = "has too little CPU left",
+        };
+
+        return words[kind];
+}
+
+static int describe_volumes(const Decision *decision, Buffer *to) {
+        if (decision->machine)
+                return buffer_printf(to, "its volume %s is there", decision->volume);
+        if (!decision->home)
+                return buffer_printf(to, "it waits for volume %s, which has no home yet", decision->volume);
+        if (decision->stray)
+                return buffer_printf(to, "its volumes %s and %s are on different machines; copy one over, and then use "
+                                         "\"faering volume adopt\"", decision->volume, decision->stray);
+        return buffer_printf(to, "it waits for volume %s on machine %s, which %s", decision->volume, decision->home,
+                             decision->at_home == OBSTACLE_GONE ? "is away" : obstacle_phrase(decision->at_home));
+}
+
 int schedule_describe(const Decision *decision, Buffer *to) {
         static const char *const words[OBSTACLE_KINDS] = {
                 [OBSTACLE_GONE] = "left the cluster",
                 [OBSTACLE_MACHINE] = "excluded by MachineID",
                 [OBSTACLE_METADATA] = "excluded by MachineMetadata",
+                [OBSTACLE_VOLUME] = "without its volumes",
+                [OBSTACLE_RELEASE] = "of an older release",
                 [OBSTACLE_CORDONED] = "cordoned",
                 [OBSTACLE_FAILED] = "where it failed",
                 [OBSTACLE_PEER] = "without a unit that it must run beside",
@@ -264,6 +349,8 @@ int schedule_describe(const Decision *decision, Buffer *to) {
         };
         const char *separator;
 
+        if (decision->volume)
+                return describe_volumes(decision, to);
         if (decision->quick && decision->machine)
                 (void)buffer_printf(to, "least loaded machine that can run it, of %zu machine%s that match its "
                                         "requirements (%zu unit%s)",

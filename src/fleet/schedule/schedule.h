@@ -12,6 +12,8 @@ typedef enum ObstacleKind {
         OBSTACLE_GONE,     /* the machine is not in the cluster */
         OBSTACLE_MACHINE,  /* MachineID= names another one */
         OBSTACLE_METADATA, /* MachineMetadata= does not admit it */
+        OBSTACLE_VOLUME,   /* a volume of Volume= is elsewhere, or has no home */
+        OBSTACLE_RELEASE,  /* the machine's release does not know volumes */
         OBSTACLE_CORDONED, /* people keep new units off it */
         OBSTACLE_FAILED,   /* the unit has failed there lately */
         OBSTACLE_PEER,     /* a unit of MachineOf= is not there */
@@ -38,6 +40,11 @@ typedef struct Decision {
         bool quick;              /* the others were not looked at */
         const char *spreads;     /* the key of Spread=, borrowed from the unit; NULL without */
         Refusal refusals[OBSTACLE_KINDS];
+        /* Of a unit with volumes, which has one possible machine at most. Borrowed from the picture. */
+        const char *volume;      /* the one that decides; NULL: the unit has none */
+        const char *home;        /* its machine's ID; NULL: it has none yet */
+        const char *stray;       /* another of them that is elsewhere; NULL: none */
+        ObstacleKind at_home;    /* why the home cannot run the unit */
 } Decision;
 
 #define SPREAD_NO_VALUE SIZE_MAX
@@ -60,9 +67,20 @@ bool schedule_is_able(const Picture *picture, const PictureUnit *unit, const Pic
                       ObstacleKind *ret_kind);
 
 /* Whether the unit may stay where it is: a cordon, its own failures, and too much that was promised of the machine's
- * memory or CPUs keep others out, but drive nobody away. */
+ * memory or CPUs keep others out, but drive nobody away. A unit with volumes stays while their machine is gone. It leaves one
+ * that people drain, and so stops until that is over. While a volume has no home, the unit keeps the place that it has, though
+ * no agent runs it: if the update that added Volume= is rolled back, the unit is still where its data is. */
 bool schedule_may_stay(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine,
                        ObstacleKind *ret_kind);
+
+/* Whether the unit could be on the machine if that were the home of its volumes, and of those of its peers. */
+bool schedule_could_host(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine);
+
+/* Whether schedule_decide() would rather take `a` than `b`, if both can run the unit. */
+bool schedule_prefers(const PictureUnit *unit, const PictureMachine *a, const PictureMachine *b);
+
+/* What follows "machine ID" in a sentence about this obstacle. */
+const char *obstacle_phrase(ObstacleKind kind);
 
 /* Whether MachineOf= binds the unit to the other one, also by way of others. */
 bool schedule_must_join(const Picture *picture, const PictureUnit *unit, const PictureUnit *other);

@@ -1,0 +1,187 @@
+/*
+ * The agent's part of volumes: it marks what the store gives to this machine, reports what the disks have, and keeps
+ * units away from data that is missing or out of date.
+ *
+ * A unit that may not use its volumes is not even loaded, since a timer or a socket could start it then. Disks change
+ * without telling anyone, so they are looked at before each start and every few seconds.
+ */
+#include <errno.h>
+
+#include "fleet/agent/agent-internal.h"
+#include "fleet/registry/volumes.h"
+
+enum { REPORTS_AT_ONCE = 16 };
+
+void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance) {
+        agent->volumes.disk = disk;
+        agent->volumes.instance = instance;
+}
+
+/* This machine as the mirror has it. NULL: it is not registered, or another machine with the same ID is. */
+static const RegistryMachine *own_machine(const Agent *agent) {
+        const RegistryMachine *machine = registry_machine(agent->registry, agent->machine);
+
+        return machine && machine->present && str_equals(machine->record.instance, agent->volumes.instance) ? machine
+                                                                                                            : NULL;
+}
+
+/* ---- may a unit be here? ---- */
+
+static bool may_use(Agent *agent, const char *name, bool started) {
+        const RegistryVolume *volume = registry_volume(agent->registry, name);
+        VolumeDisk *disk = agent->volumes.disk;
+        VolumeFinding found;
+
+        if (!disk || !volume || !volume_is_settled_on(&volume->record, registry_epoch(agent->registry), agent->machine))
+                return false;
+        /* A look that fails proves nothing. It prevents a start, but it stops nobody. */
+        if (disk->ops->look(disk, name, &found, NULL) < 0 ? started : found.mark == volume->record.generation)
+                return true;
+        agent->volumes.refused = true;
+        return false;
+}
+
+bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit) {
+        _cleanup_string_list_ StringList volumes = {0};
+        const AgentUnit *here = agent_unit(agent, unit->name);
+        bool started = here && here->start_asked && str_equals(here->state.active, "active");
+
+        if (unit_text_volumes(slice_from(unit->text), unit->name, &volumes) < 0) {
+                agent->volumes.refused = true;
+                return here && here->loaded;
+        }
+        for (size_t i = 0; i < volumes.length; i++)
+                if (!may_use(agent, volumes.items[i],
+                             started && string_list_contains(&here->volumes, volumes.items[i])))
+                        return false;
+        return true;
+}
+
+static bool is_in_use(const Agent *agent, const char *name) {
+        map_foreach (&agent->units, entry) {
+                const AgentUnit *unit = entry->value;
+
+                if (unit->loaded && string_list_contains(&unit->volumes, name))
+                        return true;
+        }
+        return false;
+}
+
+/* ---- the disks ---- */
+
+/* Looks at the volume, and does what the record asks of this machine. */
+static int do_duty(Agent *agent, const RegistryVolume *volume, VolumeFinding *found, Error *error) {
+        const VolumeRecord *record = &volume->record;
+        const char *epoch = registry_epoch(agent->registry);
+        VolumeDisk *disk = agent->volumes.disk;
+        VolumeDuty duty;
+        int r = disk->ops->look(disk, volume->name, found, error);
+
+        if (r < 0)
+                return r;
+        duty = volume_duty(record, epoch, agent->machine, found);
+        if (duty != VOLUME_DUTY_NONE) {
+                r = disk->ops->mark(disk, volume->name, duty == VOLUME_DUTY_MARK ? record->generation : 0, error);
+                if (r < 0)
+                        return r;
+                agent_note(agent,
+                           duty == VOLUME_DUTY_MARK
+                                   ? "this machine is the home of volume %s"
+                                   : "the data of volume %s on this machine was given up; its files stay",
+                           volume->name);
+                r = disk->ops->look(disk, volume->name, found, error);
+                if (r < 0)
+                        return r;
+        }
+        if (!volume_must_remember(record, epoch, found))
+                return 0;
+        r = disk->ops->remember(disk, volume->name, record->generation, error);
+        if (r < 0)
+                return r;
+        found->seen = record->generation;
+        return 0;
+}
+
+/* ---- reports ---- */
+
+static void on_reported(void *userdata, const StoreReply *reply) {
+        Agent *agent = userdata;
+
+        agent->volumes.writing--;
+        if (reply->r < 0 || !reply->node) /* the next round tries again */
+                return;
+        agent->volumes.written = max_of(agent->volumes.written, reply->node->modified);
+        agent->volumes.changed = true;
+        agent->events->wake(agent->userdata);
+}
+
+static void send_report(Agent *agent, const char *name, const VolumeReport *report) {
+        if (agent->volumes.writing < REPORTS_AT_ONCE &&
+            registry_put_report(agent->registry, agent->machine, name, report, on_reported, agent) >= 0)
+                agent->volumes.writing++;
+}
+
+static bool report_equals(const VolumeReport *a, const VolumeReport *b) {
+        return a->found.content == b->found.content && a->found.mark == b->found.mark &&
+               a->found.seen == b->found.seen && str_equals(a->problem, b->problem);
+}
+
+/* `self` NULL: nothing may be written now. */
+static void tend_volume(Agent *agent, const RegistryVolume *volume, const RegistryMachine *self) {
+        Error error = ERROR_NONE;
+        VolumeReport report = {.asked = volume->index, .epoch = registry_epoch(agent->registry), .problem = error.text};
+        bool home = volume_is_settled_on(&volume->record, report.epoch, agent->machine);
+        const VolumeReport *told;
+
+        (void)do_duty(agent, volume, &report.found, &error); /* the report has the error */
+        if (home && report.found.mark != volume->record.generation && is_in_use(agent, volume->name))
+                agent_touch_all(agent);
+        if (!self)
+                return;
+        if (!volume_needs_report(&volume->record, report.epoch, agent->machine, &report.found)) {
+                if (map_get(&self->reports, slice_from(volume->name)))
+                        send_report(agent, volume->name, NULL);
+                return;
+        }
+        told = registry_answer(agent->registry, self, volume);
+        if (told && report_equals(told, &report))
+                return;
+        if (!home && is_in_use(agent, volume->name)) { /* the answer would let the next home start */
+                agent->volumes.withheld = true;
+                return;
+        }
+        if (*report.problem)
+                agent_note(agent, "volume %s: %s", volume->name, report.problem);
+        else if (home && report.found.mark != volume->record.generation)
+                agent_note(agent, "the data of volume %s is not on this machine's disks; its units wait", volume->name);
+        send_report(agent, volume->name, &report);
+}
+
+void agent_tend_volumes(Agent *agent) {
+        AgentVolumes *volumes = &agent->volumes;
+        const RegistryMachine *self = own_machine(agent);
+        bool due = volumes->next != 0 && agent->now >= volumes->next;
+        /* Reports are compared with the mirror, so that must have the last ones. Their arrival brings the next round. */
+        bool may_write = volumes->writing == 0 && registry_has_reached(agent->registry, volumes->written);
+
+        if (!volumes->disk || agent->leaving || !(due || volumes->changed || volumes->withheld))
+                return;
+        volumes->changed = volumes->withheld = false;
+        if (due && volumes->refused) {
+                volumes->refused = false;
+                agent_touch_all(agent);
+        }
+        map_foreach (registry_volumes(agent->registry), entry)
+                tend_volume(agent, entry->value, may_write ? self : NULL);
+        if (self && may_write)
+                map_foreach (&self->reports, entry) {
+                        const RegistryReport *told = entry->value;
+
+                        if (!registry_volume(agent->registry, told->name))
+                                send_report(agent, told->name, NULL);
+                }
+        if (registry_volumes(agent->registry)->length == 0 && !(self && self->reports.length > 0))
+                volumes->next = 0;
+        else if (due || volumes->next == 0)
+                volumes->next = agent->now + AGENT_VOLUME_ROUND;
+}

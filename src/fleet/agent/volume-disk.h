@@ -1,0 +1,15 @@
+#pragma once
+/* The seam of fleet/volume/disk.h on this machine's file systems. docs/formats/fleet-volumes.md has the marks. */
+#include "fleet/volume/disk.h"
+
+typedef struct LocalVolumes {
+        VolumeDisk base;
+        const char *state_dir;   /* fleet's own */
+        const char *volumes_dir; /* the container engine's; "": it is looked for at each use */
+} LocalVolumes;
+
+/* Borrows both. Touches nothing yet. */
+void local_volumes_init(LocalVolumes *volumes, const char *state_dir, const char *volumes_dir);
+
+/* Where the volume's files are, as a heap string. NULL without memory. */
+char *local_volumes_files(const LocalVolumes *volumes, const char *name);

@@ -1,0 +1,141 @@
+/*
+ * volume-orders/ORDER: what people decide about volumes. abandon, adopt and confirm take {"name", "index"}, and adopt
+ * also "machine". The index is that of the record which the person saw. forget takes {"machine"}; without a machine it
+ * is about the unknown ones from before a restore.
+ */
+#include <errno.h>
+
+#include "fleet/api/write.h"
+#include "fleet/registry/volumes.h"
+
+enum { STATUS_TOO_EARLY = 425 };
+
+static const char *text_of(const json_t *body, const char *key) {
+        return json_string_value(json_object_get(body, key)) ?: "";
+}
+
+static void release(FleetWrite *write) {
+        free(write);
+}
+
+/* NULL after it was answered that there is no memory. */
+static FleetWrite *write_new(FleetApi *api, HttpRequest *request, const char *name) {
+        FleetWrite *write = calloc(1, sizeof(*write));
+
+        if (write)
+                write->release = release;
+        if (write && fleet_write_begin(write, api, request, name, 204) >= 0)
+                return write;
+        free(write);
+        fleet_fail(request, 500, "out of memory");
+        return NULL;
+}
+
+static void check_sent(FleetWrite *write, int r) {
+        if (r < 0)
+                fleet_write_refuse(write, 500, "out of memory");
+}
+
+static void on_mirrored(void *userdata, int r) {
+        (void)r; /* at the registry's end the request is gone long since */
+        fleet_write_end(userdata, NULL);
+}
+
+static void on_written(void *userdata, const StoreReply *reply) {
+        FleetWrite *write = userdata;
+
+        fleet_write_note(write, reply);
+        if (reply->code == STORE_COMPARE_FAILED || reply->code == STORE_KEY_EXISTS ||
+            reply->code == STORE_KEY_NOT_FOUND)
+                fleet_write_refuse(write, 409, "the cluster has changed meanwhile; repeat the command");
+        else if (reply->r < 0)
+                fleet_write_end(write, reply);
+        else
+                check_sent(write, registry_reach(write->api->registry, write->index, on_mirrored, write));
+}
+
+/* ---- forget ---- */
+
+/* The census comes second: the engine would put a machine back that still has its directory. */
+static void strike_from_census(FleetWrite *write) {
+        _cleanup_census_ Census census = {0};
+        int r = registry_take_census(write->api->registry, &census);
+
+        if (r >= 0) {
+                census_remove(&census, write->name);
+                census.incomplete = census.incomplete && *write->name;
+                r = registry_put_census(write->api->registry, &census, on_written, write);
+        }
+        check_sent(write, r);
+}
+
+static void forget(FleetApi *api, HttpRequest *request, const char *id) {
+        const RegistryMachine *machine = registry_machine(api->registry, id);
+        FleetWrite *write;
+
+        if (machine && machine->present) {
+                fleet_fail(request, 409, "that machine is running; only one that is away can be forgotten");
+                return;
+        }
+        write = write_new(api, request, id);
+        if (!write)
+                return;
+        if (machine && machine->listed)
+                check_sent(write, registry_forget_machine(api->registry, machine->id, on_written, write));
+        else
+                strike_from_census(write);
+}
+
+/* ---- the others ---- */
+
+static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, const json_t *body) {
+        const RegistryVolume *known = registry_volume(api->registry, text_of(body, "name"));
+        const json_t *index = json_object_get(body, "index");
+        _cleanup_volume_case_ VolumeCase volume = {0};
+        Error error = ERROR_NONE;
+        FleetWrite *write;
+        VolumeRecord next;
+        int r;
+
+        if (!known) {
+                fleet_fail(request, 404, "volume does not exist");
+                return;
+        }
+        if (index && (uint64_t)json_integer_value(index) != known->index) {
+                fleet_fail(request, 409, "the volume has changed meanwhile; repeat the command");
+                return;
+        }
+        if (registry_volume_case(api->registry, known, &volume) < 0) {
+                fleet_fail(request, 500, "out of memory");
+                return;
+        }
+        r = volume_order(&volume, order, text_of(body, "machine"),
+                         (uint64_t)max_of(clock_wall(), (WallUsec)0) / USEC_PER_MSEC, &next, &error);
+        if (r < 0) {
+                fleet_fail(request, r == -EAGAIN ? STATUS_TOO_EARLY : 409, error.text);
+                return;
+        }
+        write = write_new(api, request, known->name);
+        if (write)
+                check_sent(write, registry_put_volume(api->registry, known->name, &next, on_written, write));
+}
+
+void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        Slice text = http_request_body(request);
+        json_auto_t *body = json_loadb(text.data, text.length, 0, NULL);
+
+        if (http_request_method(request) != HTTP_METHOD_POST)
+                fleet_fail(request, 405, "only POST supported against this resource");
+        else if (!json_is_object(body))
+                fleet_fail(request, 400, "the body must be a JSON object");
+        else if (str_equals(path, "abandon"))
+                give_order(api, request, VOLUME_ORDER_ABANDON, body);
+        else if (str_equals(path, "adopt"))
+                give_order(api, request, VOLUME_ORDER_ADOPT, body);
+        else if (str_equals(path, "confirm"))
+                give_order(api, request, VOLUME_ORDER_CONFIRM, body);
+        else if (str_equals(path, "forget"))
+                forget(api, request, text_of(body, "machine"));
+        else
+                fleet_fail(request, 404, "the order must be abandon, adopt, confirm or forget");
+}

@@ -1,0 +1,95 @@
+/* Joins the scheduler's view of a unit with the verdicts on its volumes. */
+#include "fleet/api/volume-waits.h"
+
+#include <errno.h>
+
+#include "fleet/volume/describe.h"
+
+void volume_wait_deinit(VolumeWait *wait) {
+        free(wait->why);
+        *wait = (VolumeWait){0};
+}
+
+/* Appends the verdict in words. */
+static int judge_name(const Registry *registry, const char *name, Buffer *why, VolumeVerdictKind *ret) {
+        const RegistryVolume *known = registry_volume(registry, name);
+        _cleanup_volume_case_ VolumeCase volume = {0};
+        Error error = ERROR_NONE;
+
+        if (volume_name_check(name, &error) < 0) { /* an older release has accepted the unit */
+                *ret = VERDICT_UNREADABLE;
+                return buffer_printf(why, "Volume=%s is invalid: %s", name, error.text);
+        }
+        if (!known) {
+                *ret = VERDICT_ASKING;
+                return buffer_printf(why, "volume %s has no home yet", name);
+        }
+        if (registry_volume_case(registry, known, &volume) < 0)
+                return -ENOMEM;
+        *ret = volume_judge(&volume).kind;
+        volume_describe(&volume, *ret, why);
+        return buffer_failed(why);
+}
+
+int fleet_volume_wait(const Registry *registry, const Picture *picture, const PictureUnit *unit, VolumeWait *ret) {
+        const StringList *names = &unit->requirements->volumes;
+        _cleanup_volume_wait_ VolumeWait wait = {0};
+        _cleanup_buffer_ Buffer why = BUFFER_INIT;
+
+        if (names->length == 0 || unit->requirements->global || unit->desired == UNIT_INACTIVE ||
+            (unit->target && unit->target->present &&
+             registry_state(registry, unit->target->id, picture_unit_name(unit))))
+                return 0;
+        for (size_t i = 0; i < names->length; i++) {
+                VolumeVerdictKind kind;
+
+                buffer_clear(&why);
+                if (judge_name(registry, names->items[i], &why, &kind) < 0)
+                        return -ENOMEM;
+                if (i > 0 && kind <= wait.kind)
+                        continue;
+                volume_wait_deinit(&wait);
+                wait = (VolumeWait){names->items[i], kind, buffer_steal_string(&why, NULL)};
+        }
+        if (wait.kind == VERDICT_READY) {
+                Decision decision = schedule_decide(picture, unit);
+
+                if (unit->target || decision.machine)
+                        return 0;
+                buffer_clear(&why);
+                (void)schedule_describe(&decision, &why);
+                free(wait.why);
+                wait.why = buffer_steal_string(&why, NULL);
+        }
+        if (!wait.why)
+                return -ENOMEM;
+        *ret = wait;
+        wait = (VolumeWait){0};
+        return 1;
+}
+
+int fleet_admit_volumes(const Registry *registry, const UnitFile *file, const char *name, Error *error) {
+        int r;
+
+        if (!unitfile_next(file, "X-Fleet", "Volume", NULL))
+                return 0;
+        r = unit_validate_volumes(file, name, error);
+        if (r < 0)
+                return r;
+        map_foreach (registry_machines(registry), entry) {
+                const RegistryMachine *machine = entry->value;
+
+                if (machine->present && !machine->record.applications)
+                        return error_set(error, -EINVAL,
+                                         "%s has Volume=, and machine %.8s (%s) runs a release that would ignore it. "
+                                         "Upgrade all machines first",
+                                         name, machine->id, machine->record.address);
+        }
+        return 0;
+}
+
+bool fleet_unit_has_volumes(const RegistryUnit *unit) {
+        _cleanup_string_list_ StringList volumes = {0};
+
+        return unit_text_volumes(slice_from(unit->text), unit->name, &volumes) >= 0 && volumes.length > 0;
+}
