@@ -7,6 +7,7 @@
 
 #include "base/encode.h"
 #include "base/random.h"
+#include "base/volume-files.h"
 #include "containers/engine/engine.h"
 #include "containers/runtime/copy-tree.h"
 #include "containers/runtime/spec.h"
@@ -35,6 +36,12 @@ bool volume_exists(const char *state_dir, const char *name) {
         struct stat info;
 
         return look(state_dir, name, &info) >= 0;
+}
+
+bool volume_is_home(const char *state_dir, const char *name) {
+        _cleanup_free_ char *path = volume_path(state_dir, name, "/" VOLUME_GENERATION_FILE);
+
+        return !path || access(path, F_OK) == 0;
 }
 
 WallUsec volume_created(const char *state_dir, const char *name) {
@@ -75,6 +82,9 @@ static void emit(Engine *engine, const char *action, const char *name) {
 int volume_make(Engine *engine, const char *name, const json_t *labels, json_t *options, Error *error) {
         const char *state_dir = engine->settings->state_dir;
         _cleanup_free_ char *files = volume_files(state_dir, name), *folder = volume_path(state_dir, name, "");
+        _cleanup_free_ char *unused = volume_path(state_dir, name, "/" VOLUME_UNUSED_FILE);
+        _cleanup_free_ char *generation = volume_path(state_dir, name, "/" VOLUME_GENERATION_FILE);
+        bool exists = volume_exists(state_dir, name);
         int r;
 
         if (strlen(name) == 1)
@@ -88,7 +98,9 @@ int volume_make(Engine *engine, const char *name, const json_t *labels, json_t *
                                  "\"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass a host directory, "
                                  "use absolute path",
                                  name, name);
-        if (volume_exists(state_dir, name))
+        if (!unused || !generation)
+                return -ENOMEM;
+        if (exists && access(unused, F_OK) < 0)
                 return 0;
         r = volume_options_check(options, error);
         if (r < 0)
@@ -98,6 +110,8 @@ int volume_make(Engine *engine, const char *name, const json_t *labels, json_t *
                 r = write_object(folder, "labels.json", labels, error);
         if (r >= 0)
                 r = write_object(folder, "options.json", options, error);
+        if (r >= 0) /* new files must not pass for those that fleet has marked */
+                r = file_remove_tree(exists ? unused : generation, error);
         if (r >= 0)
                 r = file_make_folder(files, 0755, error); /* last: with it the volume exists */
         if (r >= 0)

@@ -19,7 +19,10 @@ typedef struct Engine Engine;
 char *volume_files(const char *state_dir, const char *name);
 bool volume_exists(const char *state_dir, const char *name);
 
-/* Makes it, with these labels and driver options (NULL: none); one that is there stays as it is. -EINVAL. */
+/* Whether fleet keeps units on this machine for it (Volume=). Its data is needed even while no container uses it. */
+bool volume_is_home(const char *state_dir, const char *name);
+
+/* Makes it, with these labels and driver options (NULL: none). One that is there stays as it is, unless fleet has just made it. -EINVAL. */
 int volume_make(Engine *engine, const char *name, const json_t *labels, json_t *options, Error *error);
 
 /* The same with a name that is made up and the mark of an anonymous one; the name is the caller's. */

@@ -1,11 +1,26 @@
 /* What is mounted into a container from the host: paths, and volumes below the state directory. */
 #include <errno.h>
+#include <stdio.h>
 #include <sys/stat.h>
 
+#include "base/volume-files.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/volume-mount.h"
 #include "containers/engine/volume-store.h"
 #include "os/file.h"
+
+/* Tells fleet where the volumes are. */
+static int link_volumes(const Engine *engine, const char *path, Error *error) {
+        _cleanup_free_ char *link = str_printf("%s/" VOLUMES_LINK, engine->settings->run_dir);
+        _cleanup_free_ char *next = str_printf("%s/" VOLUMES_LINK ".new", engine->settings->run_dir);
+
+        if (!link || !next)
+                return -ENOMEM;
+        (void)unlink(next); /* left by a crash */
+        if (symlink(path, next) < 0 || rename(next, link) < 0)
+                return error_set_errno(error, -errno, "cannot create %s", link);
+        return 0;
+}
 
 int engine_close_volumes(const Engine *engine, Error *error) {
         _cleanup_free_ char *path = str_printf("%s/volumes", engine->settings->state_dir);
@@ -15,7 +30,7 @@ int engine_close_volumes(const Engine *engine, Error *error) {
                 r = error_set_errno(error, -errno, "cannot close %s to other users", path);
         if (r >= 0)
                 volume_sweep(engine->settings->state_dir);
-        return r;
+        return r < 0 ? r : link_volumes(engine, path, error);
 }
 
 /* A missing source of -v is made as a directory, as Docker does. */
