@@ -11,6 +11,7 @@
 #include "cli/host/host.h"
 #include "cli/machine/machine.h"
 #include "cli/store/store.h"
+#include "cli/volume/volume.h"
 
 typedef struct Group {
         const char *name;        /* faering NAME … */
@@ -24,6 +25,7 @@ static const Group groups[] = {
         {"cluster", "faering cluster", NULL, "machines of the cluster: create it, add and remove them", cluster_group_main},
         {"store", "faering store", "etcdctl", "keys and members of the replicated store", store_group_main},
         {"fleet", "faering fleet", "fleetctl", "systemd units on all machines", fleet_group_main},
+        {"volume", "faering volume", NULL, "data that ties units to a machine", volume_group_main},
         {"containers", "faering containers", "docker", "containers and images on this machine", containers_group_main},
         {"boot", "faering boot", "coreos-cloudinit", "cloud-config of a machine", boot_group_main},
         {"host", "faering host", NULL, "this machine itself: its version, updates and identity", host_group_main},

@@ -75,6 +75,7 @@ cli_sources = files(
   'fleet/top.c',
   'fleet/update-wait.c',
   'fleet/update.c',
+  'fleet/volumes.c',
   'fleet/wait.c',
   'host/host.c',
   'host/identity.c',
@@ -116,6 +117,9 @@ cli_sources = files(
   'store/verbs.c',
   'store/watch.c',
   'store/watcher.c',
+  'volume/list.c',
+  'volume/orders.c',
+  'volume/volume.c',
 )
 cli_dependencies = [dockerfile_dep, store_import_dep, store_cluster_dep, storeclient_dep, store_replica_dep, fleet_unit_dep, boot_dep, machine_dep, cluster_dep, backup_dep, update_dep, dependency('libarchive')]
 # "boot/boot.h" is src/boot's, not the one of this folder

@@ -1,7 +1,9 @@
 /* load, start, stop, unload, restart, destroy: what is wanted changes, and is waited for. */
 #include <errno.h>
 
+#include "cli/confirm.h"
 #include "cli/fleet/look.h"
+#include "cli/fleet/volumes.h"
 
 typedef struct ChangeVerb {
         const char *name;
@@ -78,7 +80,7 @@ static bool has_reached(const ChangeVerb *change, json_t *unit, const FleetWaiti
 
 /* Asks for `desired` of each unit that has not reached it, then waits for these; their names remain in `names`. */
 static int change_units(FleetLook *look, const ChangeVerb *change, StringList *names, const FleetWaiting *waiting) {
-        _cleanup_string_list_ StringList changed = {0}, global = {0};
+        _cleanup_string_list_ StringList changed = {0}, global = {0}, with_volumes = {0};
         _cleanup_fleet_batch_ FleetBatch *batch = fleet_batch_new(look->group, change->what, "PUT");
         _cleanup_free_ char *body = fleet_desired_body(change->desired);
         int code = batch && body ? 0 : CLI_FAILED;
@@ -89,7 +91,8 @@ static int change_units(FleetLook *look, const ChangeVerb *change, StringList *n
                 code = fleet_look_unit(look, names->items[i], &unit);
                 if (code == 0 && !(unit && has_reached(change, unit, waiting))) {
                         if (string_list_add(&changed, names->items[i]) < 0 ||
-                            (unit && fleet_unit_is_global(unit) && string_list_add(&global, names->items[i]) < 0))
+                            (unit && fleet_unit_is_global(unit) && string_list_add(&global, names->items[i]) < 0) ||
+                            (change->submits && fleet_unit_has_volumes(unit) && string_list_add(&with_volumes, names->items[i]) < 0))
                                 code = CLI_FAILED;
                         else
                                 code = fleet_batch_add(batch, names->items[i], body);
@@ -98,6 +101,8 @@ static int change_units(FleetLook *look, const ChangeVerb *change, StringList *n
         }
         if (code == 0)
                 code = fleet_batch_run(batch);
+        for (size_t i = 0; code == 0 && !waiting->no_block && i < with_volumes.length; i++)
+                code = fleet_wait_volumes(look->group, with_volumes.items[i], waiting);
         fleet_look_again(look);
         for (size_t i = 0; code == 0 && waiting->no_block && i < changed.length; i++)
                 printf("Triggered %sunit %s %s\n", string_list_contains(&global, changed.items[i]) ? "global " : "", changed.items[i],
@@ -137,6 +142,21 @@ static int wait_active(FleetLook *look, const StringList *names) {
         return code == 0 && names->length > 0 ? fleet_check_settled(look, names) : code;
 }
 
+static int warn_of_data(FleetLook *look, const StringList *names) {
+        _cleanup_string_list_ StringList told = {0};
+
+        for (size_t i = 0; i < names->length; i++) {
+                json_auto_t *unit = NULL;
+                int code = fleet_look_unit(look, names->items[i], &unit);
+
+                if (code != 0)
+                        return code;
+                if (unit)
+                        fleet_warn_of_data(look->group, unit, &told);
+        }
+        return 0;
+}
+
 /* load and start. */
 static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0}, names = {0};
@@ -147,15 +167,22 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
                                   {"replace", 0, OPTION_SWITCH, NULL, NULL,
                                    "replace units that the cluster already has with these files", &replace, NULL},
                                   FLEET_LINT_OPTION(no_lint),
+                                  {"yes", 0, OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &waiting.yes, NULL},
                                   {"sign", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused, NULL},
                                   {0}};
         int code = parse_change(group, change->name, options, argc, argv, &arguments);
 
+        if (code == 0 && waiting.yes && waiting.no_block) {
+                fleet_complain(group, "--yes cannot be combined with --no-block: a question about a volume comes up only while waiting");
+                code = CLI_USAGE;
+        }
         look = fleet_look(group, arguments.length);
         if (code == 0 && !no_lint)
-                code = fleet_lint_before(&look, &arguments, replace);
+                code = fleet_lint_before(&look, &arguments, replace, true);
         if (code == 0)
                 code = fleet_submit_units(&look, change->name, replace, &arguments, &names);
+        if (code == 0)
+                code = warn_of_data(&look, &names);
         if (code == 0)
                 code = change_units(&look, change, &names, &waiting);
         if (code == 0 && !waiting.no_block && change == &change_start)
@@ -264,6 +291,8 @@ static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *wait
                 code = fleet_wait_state(&look, name, "loaded", "stop", waiting);
         if (code == 0)
                 code = fleet_set_desired(group, "Error restarting units", name, "launched");
+        if (code == 0 && fleet_unit_has_volumes(unit))
+                code = fleet_wait_volumes(group, name, waiting);
         fleet_look_again(&look);
         if (code == 0)
                 code = fleet_wait_state(&look, name, "launched", "start", waiting);

@@ -78,17 +78,17 @@ static bool is_own(const char *name) {
         return false;
 }
 
-static const Verb *find_verb(const char *name) {
-        const Verb *exact = verb_find(fleet_verbs, name, false), *found = NULL;
+static const Verb *find_verb(const Verb *verbs, const char *name) {
+        const Verb *exact = verb_find(verbs, name, false), *found = NULL;
 
-        for (const Verb *verb = fleet_verbs; !exact && verb->name; verb++) {
+        for (const Verb *verb = verbs; !exact && verb->name; verb++) {
                 if (is_own(verb->name) || !str_starts_with(verb->name, name))
                         continue;
                 if (found)
                         return NULL;
                 found = verb;
         }
-        return exact ?: found ?: verb_find(fleet_verbs, name, true);
+        return exact ?: found ?: verb_find(verbs, name, true);
 }
 
 void fleet_complain(const FleetGroup *group, const char *format, ...) {
@@ -131,8 +131,7 @@ int fleet_request(FleetGroup *group, const char *method, const char *target, con
         return fleet_request_for(group, NULL, method, target, body, ret_answer);
 }
 
-int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
-                      CliAnswer *ret_answer) {
+int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer) {
         const HttpCallSpec spec = {
                 .url = &group->endpoint,
                 .method = method,
@@ -147,13 +146,18 @@ int fleet_request_for(FleetGroup *group, const char *what, const char *method, c
 
         if (r < 0)
                 return fleet_complain_unanswered(group, r, &error);
-        if (ret_answer->status >= 400 && ret_answer->status != 404) {
-                int code = fleet_complain_answer(group, what, ret_answer);
-
-                cli_answer_deinit(ret_answer);
-                return code;
-        }
         return 0;
+}
+
+int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
+                      CliAnswer *ret_answer) {
+        int code = fleet_request_any(group, method, target, body, ret_answer);
+
+        if (code != 0 || ret_answer->status < 400 || ret_answer->status == 404)
+                return code;
+        code = fleet_complain_answer(group, what, ret_answer);
+        cli_answer_deinit(ret_answer);
+        return code;
 }
 
 /* A daemon of fleet 1.0 does not know it, and gives pages of 100. */
@@ -333,11 +337,11 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
 
 /* help VERB. */
 static int help_verb(FleetGroup *group, char *name) {
-        const Verb *verb = find_verb(name);
+        const Verb *verb = find_verb(group->verbs, name);
 
         if (verb)
                 return verb->run(group, 2, (char *[]){name, (char[]){"--help"}, NULL});
-        verb_complain(fleet_verbs, group->program, name);
+        verb_complain(group->verbs, group->program, name);
         return CLI_USAGE;
 }
 
@@ -370,7 +374,7 @@ typedef struct Words {
 } Words;
 
 /* Sorts argv[1..]. Options before the verb that are none of the group's are the verb's. */
-static void sort_words(const Option *options, int argc, char **argv, Words *words) {
+static void sort_words(const Verb *verbs, const Option *options, int argc, char **argv, Words *words) {
         bool ended = false, ssh = false, have_verb = false;
 
         for (int i = 1; i < argc; i++) {
@@ -381,7 +385,7 @@ static void sort_words(const Option *options, int argc, char **argv, Words *word
                         if (takes_next_word(option, argv[i]) && i + 1 < argc)
                                 words->group[words->n_group++] = argv[++i];
                 } else if (!have_verb && argv[i][0] != '-') {
-                        const Verb *verb = find_verb(argv[i]);
+                        const Verb *verb = find_verb(verbs, argv[i]);
 
                         have_verb = true;
                         ssh = verb && str_equals(verb->name, "ssh");
@@ -456,7 +460,7 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
                 cli_complain(group->program, "out of memory");
                 return CLI_FAILED;
         }
-        sort_words(options, argc, argv, &words);
+        sort_words(group->verbs, options, argc, argv, &words);
         room[0] = argv[0];
         if (options_parse(options, OPTIONS_GNU, (int)words.n_group + 1, room, &unexpected, &error) < 0) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
@@ -484,22 +488,25 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         if (help && words.n_verb > 0)
                 return help_verb(group, words.verb[0]);
         if (help || words.n_verb == 0 || str_equals(words.verb[0], "help")) {
-                verb_print_group_help(fleet_verbs, group->program, "Manages systemd units across the machines of a "
-                                                                   "cluster.", options);
+                verb_print_group_help(group->verbs, group->program, group->about, options);
                 printf("\n%s version %s\n", group->program, FAERING_VERSION);
                 return CLI_OK;
         }
-        verb = find_verb(words.verb[0]);
+        verb = find_verb(group->verbs, words.verb[0]);
         if (!verb) {
-                verb_complain(fleet_verbs, group->program, words.verb[0]);
+                verb_complain(group->verbs, group->program, words.verb[0]);
                 return CLI_USAGE;
         }
         return run_verb(group, verb, (int)words.n_verb, words.verb);
 }
 
 int fleet_group_main(const char *program, int argc, char **argv) {
+        return fleet_group_main_of(fleet_verbs, "Manages systemd units across the machines of a cluster.", program, argc, argv);
+}
+
+int fleet_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv) {
         FleetGroup group = {.program = program, .old = str_equals(program, "fleetctl"), .request_timeout = REQUEST_TIMEOUT_SEC * USEC_PER_SEC,
-                            .ssh = {.strict = true}};
+                            .verbs = verbs, .about = about, .ssh = {.strict = true}};
         int code;
 
         if (uv_loop_init(&group.loop) < 0)

@@ -20,6 +20,9 @@ typedef struct FleetSsh {
 
 typedef struct FleetGroup {
         const char *program;
+        const Verb *verbs;
+        const char *about;    /* for the help */
+        bool knows_volumes;   /* the daemon was asked, and does */
         bool old;             /* speaks as fleetctl */
         uv_loop_t loop;
         HttpClient *http;
@@ -35,6 +38,9 @@ extern const Verb fleet_verbs[];
 
 int fleet_group_main(const char *program, int argc, char **argv);
 
+/* For another group that talks to fleet's API. Its verbs get the FleetGroup, too. */
+int fleet_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv);
+
 /* The text on stderr: as fleetctl without the program's name. */
 void fleet_complain(const FleetGroup *group, const char *format, ...) _printf_(2, 3);
 
@@ -43,6 +49,9 @@ void fleet_complain(const FleetGroup *group, const char *format, ...) _printf_(2
 int fleet_request(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer);
 int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
                       CliAnswer *ret_answer);
+
+/* 0 with any status, if the answer is one of fleet's API. */
+int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer);
 
 /* The words for an answer that is a refusal, and for none; the exit code. */
 int fleet_complain_answer(const FleetGroup *group, const char *what, const CliAnswer *answer);
@@ -120,8 +129,8 @@ void fleet_write_options(const UnitFile *file, JsonWriter *json);
 int fleet_lint_file(FleetGroup *group, const char *path);
 
 /* Looks at the files that a verb is about to send: tells what is doubtful, and refuses what is wrong. `replace`: they are sent
- * also when the cluster has the unit. 0 or the exit code. */
-int fleet_lint_before(FleetLook *look, const StringList *arguments, bool replace);
+ * also when the cluster has the unit. `starts`: the caller warns of data with fleet_warn_of_data(). 0 or the exit code. */
+int fleet_lint_before(FleetLook *look, const StringList *arguments, bool replace, bool starts);
 
 #define FLEET_LINT_OPTION(no_lint)                                                                                            \
         {"no-lint", 0, OPTION_SWITCH, NULL, NULL, "do not check the files for errors first", &(no_lint), NULL}
@@ -149,6 +158,7 @@ int fleet_show_unit(FleetGroup *group, const char *argument, const char *complai
 typedef struct FleetWaiting {
         bool no_block;
         uint64_t attempts; /* of two seconds each; 0: no end */
+        bool yes;          /* to a question about volumes */
 } FleetWaiting;
 
 #define FLEET_WAITING_OPTIONS(waiting)                                                                                        \

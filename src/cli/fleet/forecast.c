@@ -1,7 +1,7 @@
 /* plan and whatif: what would be. */
 #include <errno.h>
 
-#include "cli/fleet/fleet.h"
+#include "cli/fleet/volumes.h"
 
 static void add_short_id(Table *table, const char *id) {
         _cleanup_free_ char *text = *id ? str_printf("%.8s...", id) : strdup("-");
@@ -50,20 +50,17 @@ static char *loss_target(const StringList *ids) {
         return buffer_steal_string(&target, NULL);
 }
 
-static int print_losses(const FleetGroup *group, json_t *losses) {
+static void print_losses(const FleetGroup *group, json_t *losses) {
         json_t *loss, *id;
         size_t i, j;
-        int result = CLI_OK;
 
         json_array_foreach(losses, i, loss) {
                 printf("%sWithout", i ? "\n" : "");
                 json_array_foreach(json_object_get(loss, "machines"), j, id)
                         printf(" %.8s...", json_string_value(id));
                 printf(":\n");
-                if (print_units(group, loss, "no unit moves") != CLI_OK)
-                        result = CLI_FAILED;
+                (void)print_units(group, loss, "no unit moves");
         }
-        return result;
 }
 
 static int ask_whatif(FleetGroup *group, const StringList *arguments, CliAnswer *ret) {
@@ -89,7 +86,7 @@ static int ask_whatif(FleetGroup *group, const StringList *arguments, CliAnswer 
 
 int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_string_list_ StringList arguments = {0}, told = {0};
         _cleanup_cli_answer_ CliAnswer answer = {0};
         bool as_json = false;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
@@ -103,11 +100,13 @@ int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         if (code != 0)
                 return code;
         losses = json_object_get(answer.json, "losses");
-        if (!as_json)
-                return print_losses(group, losses);
-        fleet_print_answer(&answer);
+        if (as_json)
+                fleet_print_answer(&answer);
+        else
+                print_losses(group, losses);
         json_array_foreach(losses, i, loss)
-                if (json_integer_value(json_object_get(loss, "homeless")) > 0)
+                if (fleet_warn_of_listed(group, json_object_get(loss, "units"), &told) != 0 ||
+                    json_integer_value(json_object_get(loss, "homeless")) > 0)
                         result = CLI_FAILED;
         return result;
 }

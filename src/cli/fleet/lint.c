@@ -16,6 +16,7 @@ typedef struct Cluster {
         LintMachine *items;
         LintCluster view;
         bool asked;
+        bool starts; /* the command warns of data itself, also for units without a local file */
 } Cluster;
 
 static void cluster_deinit(Cluster *cluster) {
@@ -189,6 +190,12 @@ static int refuse(FleetGroup *group, const LintReport *report, const char *sourc
         return CLI_FAILED;
 }
 
+static void silence_data(LintReport *report) {
+        for (size_t i = 0; i < report->length; i++)
+                if (report->items[i].leaves_data)
+                        report->items[i].severity = LINT_NOTE;
+}
+
 static int lint_argument(FleetGroup *group, Cluster *cluster, const char *argument, bool replace, StringList *seen) {
         _cleanup_free_ char *name = NULL, *text = NULL, *source = NULL;
         _cleanup_lint_report_ LintReport report = {0};
@@ -206,6 +213,8 @@ static int lint_argument(FleetGroup *group, Cluster *cluster, const char *argume
                         return 0;
                 if (seen->length <= CHANGE_VERIFIES_MAX)
                         add_systemd(group, cluster, name, text, &report);
+                if (cluster->starts)
+                        silence_data(&report);
                 print_findings(&report, LINT_WARNING, source, text, stderr);
                 return 0;
         }
@@ -213,8 +222,8 @@ static int lint_argument(FleetGroup *group, Cluster *cluster, const char *argume
         return code != 0 || kept ? code : refuse(group, &report, source, text);
 }
 
-int fleet_lint_before(FleetLook *look, const StringList *arguments, bool replace) {
-        _cleanup_(cluster_deinit) Cluster cluster = {.look = look};
+int fleet_lint_before(FleetLook *look, const StringList *arguments, bool replace, bool starts) {
+        _cleanup_(cluster_deinit) Cluster cluster = {.look = look, .starts = starts};
         _cleanup_string_list_ StringList seen = {0};
         int code = 0;
 

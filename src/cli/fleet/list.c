@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/fleet/live.h"
+#include "cli/fleet/volumes.h"
 #include "fleet/unit/unit.h"
 
 typedef struct ListOptions {
@@ -222,10 +223,42 @@ static void state_hash(json_t *entry, json_t *machines, bool full, Buffer *text)
 static const Field unit_fields[] = {{"unit", state_unit}, {"machine", state_machine}, {"active", state_active},
                                     {"sub", state_sub},   {"load", state_load},       {"hash", state_hash},     {0}};
 
-static int get_states(FleetGroup *group, json_t **ret_machines, json_t **ret_states) {
-        int code = fleet_list(group, "machines", "machines", ret_machines);
+/* No machine has a unit that waits for its volume, so it has no state. It gets a row all the same, in the order of names. */
+static int add_waiting(FleetGroup *group, json_t *states) {
+        json_auto_t *waiting = NULL;
+        json_t *wait;
+        size_t i;
+        int code = fleet_get_waiting(group, &waiting);
 
-        return code != 0 ? code : fleet_list(group, "state", "states", ret_states);
+        json_array_foreach(waiting, i, wait) {
+                const char *name = cli_text(wait, "unit");
+                size_t at = 0;
+
+                while (at < json_array_size(states) && strcmp(cli_text(json_array_get(states, at), "name"), name) < 0)
+                        at++;
+                if (!str_equals(cli_text(json_array_get(states, at), "name"), name) &&
+                    json_array_insert_new(states, at, json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", name, "machineID", cli_text(wait, "machine"),
+                                                                "systemdActiveState", "inactive", "systemdSubState", "waiting-for-volume",
+                                                                "waiting", cli_text(wait, "why"))) < 0)
+                        return CLI_FAILED;
+        }
+        return code;
+}
+
+static int get_states(FleetGroup *group, json_t **ret_machines, json_t **ret_states) {
+        return fleet_list(group, "machines", "machines", ret_machines) ?: fleet_list(group, "state", "states", ret_states) ?:
+               add_waiting(group, *ret_states);
+}
+
+/* On standard error, so that the table stays one row a unit. */
+static void tell_waiting(json_t *states) {
+        json_t *state;
+        size_t i;
+
+        cli_flush();
+        json_array_foreach(states, i, state)
+                if (json_object_get(state, "waiting"))
+                        (void)fprintf(stderr, "%s is waiting: %s\n", cli_text(state, "name"), cli_text(state, "waiting"));
 }
 
 static int list_units_once(FleetGroup *group, const ListOptions *options) {
@@ -236,6 +269,8 @@ static int list_units_once(FleetGroup *group, const ListOptions *options) {
                 fleet_live_clear();
         if (code == 0)
                 code = print_fields(group, unit_fields, options, states, machines);
+        if (code == 0 && !options->watch && !str_equals(options->output ?: "", "json"))
+                tell_waiting(states);
         json_decref(machines);
         json_decref(states);
         if (options->watch)

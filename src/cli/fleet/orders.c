@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "cli/fleet/fleet.h"
+#include "cli/fleet/volumes.h"
 
 enum { LOOK_MSEC = 100 };
 
@@ -106,17 +106,22 @@ static void print_progress(const char *id, json_t *before, json_t *now) {
         size_t i;
 
         json_array_foreach(before, i, unit)
-                if (!has_unit(now, cli_text(unit, "unit")))
+                if (has_unit(now, cli_text(unit, "unit")))
+                        continue;
+                else if (json_is_true(json_object_get(unit, "tied")))
+                        printf("Unit %s is stopped: its data stays on %.8s..., and uncordon starts it again\n", cli_text(unit, "unit"), id);
+                else
                         printf("Unit %s moved away from %.8s..., %zu to go\n", cli_text(unit, "unit"), id, json_array_size(now));
         (void)fflush(stdout);
 }
 
+/* Units that will move, or be stopped where they are. */
 static size_t count_homes(json_t *left) {
         json_t *unit;
         size_t i, count = 0;
 
         json_array_foreach(left, i, unit)
-                count += json_is_true(json_object_get(unit, "home"));
+                count += json_is_true(json_object_get(unit, "home")) || json_is_true(json_object_get(unit, "tied"));
         return count;
 }
 
@@ -176,17 +181,17 @@ static int wait_drained(FleetGroup *group, const char *id, json_t *units) {
 }
 
 /* Notes its units first, under its ID: they may move before the next look. */
-static int begin_drain(FleetGroup *group, const char *id, json_t *units) {
+static int begin_drain(FleetGroup *group, const char *id, json_t *units, StringList *told) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int code = get_machine(group, id, &answer);
 
         (void)json_object_set(units, id, json_object_get(answer.json, "left"));
-        return code != 0 ? code : set_state(group, id, "draining");
+        return code ?: fleet_warn_of_listed(group, json_object_get(units, id), told) ?: set_state(group, id, "draining");
 }
 
 int fleet_verb_drain(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList ids = {0};
+        _cleanup_string_list_ StringList ids = {0}, told = {0};
         json_auto_t *units = json_object();
         bool no_block = false;
         int result = CLI_OK;
@@ -195,7 +200,7 @@ int fleet_verb_drain(void *userdata, int argc, char **argv) {
         int code = parse_machines(group, "drain", options, argc, argv, &ids);
 
         for (size_t i = 0; code == 0 && i < ids.length; i++)
-                code = no_block ? set_state(group, ids.items[i], "draining") : begin_drain(group, ids.items[i], units);
+                code = begin_drain(group, ids.items[i], units, &told);
         if (code != 0 || no_block)
                 return code < 0 ? CLI_OK : code;
         for (size_t i = 0; i < ids.length; i++)
@@ -252,7 +257,7 @@ static int check_moved(FleetGroup *group, json_t *moves) {
 
 int fleet_verb_rebalance(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_string_list_ StringList arguments = {0}, told = {0};
         _cleanup_cli_answer_ CliAnswer answer = {0};
         bool dry = false, no_block = false, as_json = false;
         json_t *moves;
@@ -273,6 +278,9 @@ int fleet_verb_rebalance(void *userdata, int argc, char **argv) {
                 fleet_print_answer(&answer);
         else
                 print_moves(moves);
+        code = fleet_warn_of_listed(group, moves, &told);
+        if (code != 0)
+                return code;
         if (dry || no_block)
                 return CLI_OK;
         code = wait_moved(group);

@@ -58,14 +58,14 @@ int fleet_verb_cat(void *userdata, int argc, char **argv) {
 
 /* ---- explain ---- */
 
-static void print_machine(json_t *machine) {
+static void print_machine(json_t *machine, bool waits) {
         bool here = json_is_true(json_object_get(machine, "here")), eligible = json_is_true(json_object_get(machine, "eligible"));
         json_int_t units = json_integer_value(json_object_get(machine, "units"));
         json_t *obstacle;
         size_t i;
 
         printf("\n%.8s... %s, %" JSON_INTEGER_FORMAT " unit%s: %s\n", cli_text(machine, "machine"), cli_text(machine, "ip"), units,
-               units == 1 ? "" : "s", here ? "runs here" : eligible ? "can run here" : "cannot run here");
+               units == 1 ? "" : "s", here ? (waits ? "waits here" : "runs here") : eligible ? "can run here" : "cannot run here");
         json_array_foreach(json_object_get(machine, "obstacles"), i, obstacle)
                 printf("  - %s\n    to change that: %s\n", cli_text(obstacle, "why"), cli_text(obstacle, "remedy"));
 }
@@ -109,7 +109,7 @@ int fleet_verb_explain(void *userdata, int argc, char **argv) {
         if (*cli_text(answer.json, "reason"))
                 printf("placed there because: %s\n", cli_text(answer.json, "reason"));
         json_array_foreach(json_object_get(answer.json, "machines"), i, machine)
-                print_machine(machine);
+                print_machine(machine, json_object_get(answer.json, "waitsForVolume"));
         return CLI_OK;
 }
 
@@ -134,6 +134,10 @@ static void print_state(json_t *unit, json_t *states, json_t *explanation) {
         printf("%s\n   wanted: %s\n", cli_text(unit, "name"), cli_text(unit, "desiredState"));
         json_array_foreach(states, i, state)
                 print_place(state);
+        if (json_object_get(explanation, "waitsForVolume")) {
+                printf("  waiting: %s\n", cli_text(explanation, "summary"));
+                return;
+        }
         printf("      why: %s\n",
                *cli_text(explanation, "reason") ? cli_text(explanation, "reason") : cli_text(explanation, "summary"));
         if (*cli_text(explanation, "reason") && strchr(cli_text(explanation, "summary"), ',')) /* more than where it is */

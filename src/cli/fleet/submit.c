@@ -3,6 +3,7 @@
 
 #include "base/json-write.h"
 #include "cli/fleet/look.h"
+#include "cli/fleet/volumes.h"
 #include "fleet/unit/unit.h"
 
 enum { UNIT_FILE_MAX = 1 << 20 };
@@ -69,7 +70,10 @@ static int write_body(const UnitFile *file, const char *name, Buffer *body) {
 /* Notes the unit to be created, or to be put in place of another text. */
 static int submit_file(const Submission *submission, const char *name, const UnitFile *file) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        int code = fleet_check_knows_volumes(submission->group, file);
 
+        if (code != 0)
+                return code;
         if (write_body(file, name, &body) < 0 || !buffer_string(&body) || string_list_add(submission->pending, name) < 0)
                 return CLI_FAILED;
         return fleet_batch_add(submission->batch, name, buffer_string(&body));
@@ -353,7 +357,7 @@ int fleet_verb_submit(void *userdata, int argc, char **argv) {
 
         look = fleet_look(group, arguments.length);
         if (code == 0 && !no_lint)
-                code = fleet_lint_before(&look, &arguments, replace);
+                code = fleet_lint_before(&look, &arguments, replace, false);
         if (code == 0)
                 code = fleet_submit_units(&look, "submit", replace, &arguments, &names);
         return code < 0 ? CLI_OK : code;

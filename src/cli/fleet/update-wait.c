@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cli/fleet/update.h"
+#include "cli/fleet/volumes.h"
 
 enum { LOOK_MSEC = 100, STEADY_SEC = 3 };
 
@@ -80,6 +81,20 @@ static Usec steady_time(const Update *update, json_t *state) {
         return *cli_text(state, "health") || has_ended_well(update, state) ? 0 : STEADY_SEC * USEC_PER_SEC;
 }
 
+/* A unit has no state while it waits for a volume. True: it does, and `why` says for what. */
+static bool describe_wait(Update *update, const UpdateTarget *target, Buffer *why) {
+        json_auto_t *waiting = NULL;
+        json_t *wait;
+        size_t i;
+
+        if (!unitfile_next(&update->file, "X-Fleet", "Volume", NULL) || fleet_get_waiting(update->group, &waiting) != 0)
+                return false;
+        json_array_foreach (waiting, i, wait)
+                if (str_equals(cli_text(wait, "unit"), target->unit))
+                        return buffer_append_string(why, cli_text(wait, "why")) >= 0;
+        return false;
+}
+
 /* One look. 1: well for long enough, 0: not yet, -EREMOTEIO: it has failed, -EIO: nobody answers. */
 static int look(Update *update, const UpdateTarget *target, const char *hash, Usec now, Usec *well_since, Buffer *why) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
@@ -96,7 +111,8 @@ static int look(Update *update, const UpdateTarget *target, const char *hash, Us
         }
         if (!state || !is_well(update, state)) {
                 *well_since = USEC_INFINITY;
-                describe(state, why);
+                if (state || !describe_wait(update, target, why))
+                        describe(state, why);
                 return 0;
         }
         *well_since = min_of(*well_since, now);

@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "base/json-write.h"
 #include "cli/fleet/update.h"
+#include "cli/fleet/volumes.h"
 
 enum { EXIT_INTERRUPTED = 3, TIMEOUT_SEC = 60, AT_ONCE_MAX = 1000 };
 
@@ -457,6 +458,8 @@ static int prepare(Update *update, const StringList *arguments, const char *file
 
         if (code == 0)
                 code = read_new_text(update, file);
+        if (code == 0)
+                code = fleet_check_knows_volumes(update->group, &update->file);
         for (size_t i = 0; code == 0 && i < arguments->length; i++)
                 code = add_argument(update, arguments->items[i]);
         return code;

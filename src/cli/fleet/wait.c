@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/fleet/look.h"
+#include "cli/fleet/volumes.h"
 
 enum { LOOK_MSEC = 50, WINDOW_SEC = 2, ACTIVE_SEC = 2, SETTLE_MSEC = 100, WAIT_SEC_MAX = 20, TELL_SEC = 2 };
 
@@ -56,8 +57,9 @@ static bool unit_is_there(json_t *unit, const char *desired, const char *action)
         /* global units have no state of their own: their being wanted is all there is to wait for */
         if (!current || str_equals(current, desired))
                 return true;
-        /* one that no machine can take does not run */
-        return str_equals(action, "stop") && str_equals(current, "inactive") && !*cli_text(unit, "machineID");
+        /* one that no machine can take does not run, and neither does one that waits for its volume */
+        return str_equals(action, "stop") && str_equals(current, "inactive") &&
+               (!*cli_text(unit, "machineID") || fleet_unit_has_volumes(unit));
 }
 
 /* "Unit U loaded on 12345678.../1.2.3.4" */
@@ -74,7 +76,7 @@ static int print_reached(FleetLook *look, const char *name, json_t *unit, const 
                         printf("Unit %s %s\n", name, look->group->old ? "" : desired);
                 return CLI_OK;
         }
-        if (!*machine || str_equals(desired, "inactive")) {
+        if (!*machine || str_equals(cli_text(unit, "currentState"), "inactive")) {
                 printf("Unit %s %s\n", name, cli_text(unit, "currentState"));
                 return CLI_OK;
         }

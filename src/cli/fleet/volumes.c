@@ -1,0 +1,242 @@
+/* Requests about volumes, the questions that go with them, and warnings about data without a Volume=. */
+#include "cli/fleet/volumes.h"
+
+#include <unistd.h>
+
+#include "cli/confirm.h"
+#include "cli/fleet/look.h"
+#include "fleet/unit/run-mounts.h"
+
+enum {
+        STATUS_TOO_EARLY = 425,
+        LOOK_MSEC = 100,
+        TELL_SEC = 2,
+        ATTEMPT_SEC = 2,
+        ANSWERS_SEC = 4, /* machines look at their disks more often than this */
+};
+
+/* ---- requests ---- */
+
+int fleet_get_volumes(FleetGroup *group, json_t **ret) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = fleet_request(group, "GET", "/faering/v1/volumes", NULL, &answer);
+
+        if (code != 0)
+                return code;
+        if (!json_is_array(json_object_get(answer.json, "volumes"))) {
+                fleet_complain(group,
+                               "this faering-fleet is of a release that does not know Volume=; upgrade it first");
+                return CLI_FAILED;
+        }
+        *ret = json_incref(answer.json);
+        return 0;
+}
+
+static json_t *find_entry(json_t *list, const char *key, const char *value) {
+        json_t *entry;
+        size_t i;
+
+        json_array_foreach (list, i, entry)
+                if (str_equals(cli_text(entry, key), value))
+                        return entry;
+        return NULL;
+}
+
+json_t *fleet_find_volume(json_t *all, const char *name) {
+        return find_entry(json_object_get(all, "volumes"), "name", name);
+}
+
+int fleet_get_waiting(FleetGroup *group, json_t **ret) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = fleet_request(group, "GET", "/faering/v1/waiting", NULL, &answer);
+
+        if (code == 0)
+                *ret = json_incref(json_object_get(answer.json, "waiting")) ?: json_array();
+        return code;
+}
+
+int fleet_check_knows_volumes(FleetGroup *group, const UnitFile *file) {
+        json_auto_t *all = NULL;
+        int code;
+
+        if (group->knows_volumes || !unitfile_next(file, "X-Fleet", "Volume", NULL))
+                return 0;
+        code = fleet_get_volumes(group, &all);
+        group->knows_volumes = code == 0;
+        return code;
+}
+
+bool fleet_unit_has_volumes(json_t *unit) {
+        json_t *option;
+        size_t i;
+
+        json_array_foreach (json_object_get(unit, "options"), i, option)
+                if (str_equals(cli_text(option, "section"), "X-Fleet") &&
+                    str_equals(cli_text(option, "name"), "Volume"))
+                        return true;
+        return false;
+}
+
+/* ---- orders ---- */
+
+void fleet_volume_machine(const char *id, const char *hostname, Buffer *to) {
+        if (*hostname)
+                (void)buffer_printf(to, "%s (%.8s)", hostname, id);
+        else
+                (void)buffer_printf(to, "%.8s", id);
+}
+
+void fleet_volume_users(const json_t *volume, const char *separator, Buffer *to) {
+        const json_t *user;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "users"), i, user)
+                (void)buffer_printf(to, "%s%s", i > 0 ? separator : "", json_string_value(user) ?: "");
+}
+
+int fleet_ask_user(FleetGroup *group, Buffer *facts, bool yes) {
+        Error error = {"out of memory"};
+
+        if (buffer_failed(facts) == 0 && buffer_string(facts) && cli_confirm(buffer_string(facts), yes, &error) >= 0)
+                return 0;
+        fleet_complain(group, "%s", error.text);
+        return CLI_FAILED;
+}
+
+int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volume, const char *machine) {
+        json_auto_t *body = json_pack("{s:s, s:s, s:O*}", "name", cli_text(volume, "name"), "machine", machine, "index",
+                                      json_object_get(volume, "index"));
+        _cleanup_free_ char *text = json_dumps(body, 0),
+                            *target = fleet_unit_target("/faering/v1/volume-orders", order);
+        const Usec end = clock_monotonic() + ANSWERS_SEC * USEC_PER_SEC;
+
+        while (text && target) {
+                _cleanup_cli_answer_ CliAnswer answer = {0};
+                int code = fleet_request_any(group, "POST", target, text, &answer);
+
+                if (code != 0 || answer.status < 300)
+                        return code;
+                if (answer.status != STATUS_TOO_EARLY || clock_monotonic() >= end) {
+                        fleet_complain(group, "%s", cli_text(json_object_get(answer.json, "error"), "message"));
+                        return CLI_FAILED;
+                }
+                (void)usleep(LOOK_MSEC * 1000);
+        }
+        fleet_complain(group, "out of memory");
+        return CLI_FAILED;
+}
+
+int fleet_confirm_volume(FleetGroup *group, const json_t *volume, bool yes) {
+        const json_t *copies = json_object_get(volume, "dataOn");
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        const char *name = cli_text(volume, "name");
+        int code;
+
+        if (!str_equals(cli_text(volume, "state"), "unconfirmed")) {
+                fleet_complain(group, "volume %s does not wait for a confirmation: %s", name, cli_text(volume, "why"));
+                return CLI_FAILED;
+        }
+        (void)buffer_printf(&facts, "Not every machine can be asked for data of volume %s: %s.\n%s", name,
+                            cli_text(volume, "unasked"),
+                            json_array_size(copies) > 0
+                                    ? "The volume will use the latest data on the machines that run."
+                                    : "No machine that runs has any, so the volume will start empty.");
+        (void)buffer_append_string(&facts, " Data on the others will not be used. Make sure that they do not still run "
+                                           "the volume's units.");
+        code = fleet_ask_user(group, &facts, yes) ?: fleet_order_volume(group, "confirm", volume, "");
+        if (code == 0)
+                printf("Volume %s is confirmed\n", name);
+        return code;
+}
+
+/* ---- start ---- */
+
+static int decide_for_start(FleetGroup *group, const char *name, const json_t *wait, bool yes) {
+        bool unconfirmed = str_equals(cli_text(wait, "state"), "unconfirmed");
+        json_auto_t *all = NULL;
+
+        if (unconfirmed && (yes || isatty(STDIN_FILENO))) {
+                int code = fleet_get_volumes(group, &all);
+
+                if (code != 0 ||
+                    fleet_confirm_volume(group, fleet_find_volume(all, cli_text(wait, "volume")), yes) == 0)
+                        return code;
+        }
+        fleet_complain(group, "%s is waiting: %s. The unit starts as soon as that is settled", name,
+                       cli_text(wait, "why"));
+        return CLI_FAILED;
+}
+
+int fleet_wait_volumes(FleetGroup *group, const char *name, const FleetWaiting *waiting) {
+        const Usec end =
+                clock_monotonic() + min_of(waiting->attempts, (uint64_t)UINT32_MAX) * ATTEMPT_SEC * USEC_PER_SEC;
+        const Usec tell = clock_monotonic() + TELL_SEC * USEC_PER_SEC;
+        const Usec fresh = clock_monotonic() + ANSWERS_SEC * USEC_PER_SEC; /* somebody may just have mounted the disk */
+        _cleanup_free_ char *told = NULL;
+
+        while (waiting->attempts == 0 || clock_monotonic() < end) {
+                json_auto_t *waits = NULL;
+                int code = fleet_get_waiting(group, &waits);
+                const json_t *wait = find_entry(waits, "unit", name);
+
+                if (code != 0 || !wait)
+                        return code;
+                if (json_is_true(json_object_get(wait, "needsDecision"))) {
+                        bool sure = clock_monotonic() >= fresh || str_equals(cli_text(wait, "state"), "unconfirmed");
+
+                        code = sure ? decide_for_start(group, name, wait, waiting->yes) : 0;
+                        if (code != 0)
+                                return code;
+                } else if (clock_monotonic() >= tell && !str_equals(told ?: "", cli_text(wait, "why"))) {
+                        free(told);
+                        told = strdup(cli_text(wait, "why"));
+                        fleet_complain(group, "%s is waiting: %s; \"%s explain %s\" shows more", name,
+                                       cli_text(wait, "why"), group->program, name);
+                }
+                (void)usleep((told ? 10 : 1) * LOOK_MSEC * 1000);
+        }
+        fleet_complain(group, "Error waiting for units: timed out waiting for the volumes of unit %s", name);
+        return CLI_FAILED;
+}
+
+/* ---- data without Volume= ---- */
+
+void fleet_warn_of_data(const FleetGroup *group, json_t *unit, StringList *told) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        _cleanup_run_mounts_ RunMounts mounts = {0};
+        _cleanup_unitfile_ UnitFile file = {0};
+        const char *name = cli_text(unit, "name");
+
+        if (fleet_read_options(unit, &file) < 0 || unit_requirements_read(&file, name, &requirements) < 0 ||
+            !unit_may_move(&requirements) || run_mounts_find(&file, &mounts) < 0)
+                return;
+        for (size_t i = 0; i < mounts.sources.length; i++) {
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+                /* instances of one template have one file to change */
+                _cleanup_free_ char *key =
+                        str_printf("%.*s %s", (int)strcspn(name, "@"), name, mounts.sources.items[i]);
+
+                if (!key || string_list_contains(told, key))
+                        continue;
+                (void)string_list_add(told, key);
+                run_mounts_describe(mounts.sources.items[i], &text);
+                fleet_complain(group, "warning: %s: %s", name, buffer_string(&text) ?: "");
+        }
+}
+
+int fleet_warn_of_listed(FleetGroup *group, json_t *list, StringList *told) {
+        _cleanup_fleet_look_ FleetLook look = fleet_look(group, json_array_size(list));
+        json_t *entry;
+        size_t i;
+
+        json_array_foreach (list, i, entry) {
+                json_auto_t *unit = NULL;
+                int code = fleet_look_unit(&look, cli_text(entry, "unit"), &unit);
+
+                if (code != 0)
+                        return code;
+                if (unit)
+                        fleet_warn_of_data(group, unit, told);
+        }
+        return 0;
+}

@@ -1,0 +1,136 @@
+/* list: the volumes from this machine's daemon, and their sizes from the machines that have them. */
+#include "cli/volume/volume.h"
+
+/* The machine's answer, which is asked for once and kept in `known`. A machine that cannot tell is reported. */
+static json_t *sizes_on(FleetGroup *group, const char *id, json_t *known) {
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = group->request_timeout};
+        Error error = ERROR_NONE;
+
+        if (json_object_get(known, id))
+                return json_object_get(known, id);
+        (void)buffer_append_string(&target, "/faering/v1/volume-sizes?machine=");
+        (void)url_encode(&target, URL_SEGMENT, slice_from(id));
+        spec.target = buffer_string(&target);
+        if (!spec.target || cli_request(&group->loop, group->http, &spec, &answer, &error) < 0 || answer.status != 200)
+                fleet_complain(group, "sizes on machine %.8s are not known: %s%s", id, error.text,
+                               cli_text(json_object_get(answer.json, "error"), "message"));
+        (void)json_object_set(known, id, json_object_get(answer.json, "sizes") ?: json_null());
+        return json_object_get(known, id);
+}
+
+/* Sets "size" of each machine with data, and of the volume if its home is one of them. */
+static void add_sizes(FleetGroup *group, json_t *volume, json_t *known) {
+        json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "dataOn"), i, copy) {
+                json_t *size =
+                        json_object_get(sizes_on(group, cli_text(copy, "machine"), known), cli_text(volume, "name"));
+
+                if (!size)
+                        continue;
+                (void)json_object_set(copy, "size", size);
+                if (str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")))
+                        (void)json_object_set(volume, "size", size);
+        }
+}
+
+static void format_size(const json_t *size, Buffer *to) {
+        static const char units[] = "BKMGTP";
+        double amount = (double)json_integer_value(json_object_get(size, "bytes"));
+        size_t unit = 0;
+
+        if (!size)
+                return;
+        for (; amount >= 1024 && units[unit + 1]; unit++)
+                amount /= 1024;
+        (void)buffer_printf(to, "%s%.*f%c", json_is_true(json_object_get(size, "whole")) ? "" : ">",
+                            unit > 0 && amount < 10, amount, units[unit]);
+}
+
+static void add_cell(Table *table, Buffer *text) {
+        (void)table_add(table, buffer_length(text) > 0 && buffer_string(text) ? buffer_string(text) : "-");
+        buffer_clear(text);
+}
+
+static void add_row(Table *table, const json_t *volume) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)table_add(table, cli_text(volume, "name"));
+        if (*cli_text(volume, "machine"))
+                (void)buffer_printf(&text, "%.8s...%s%s", cli_text(volume, "machine"),
+                                    *cli_text(volume, "hostname") ? "/" : "", cli_text(volume, "hostname"));
+        add_cell(table, &text);
+        format_size(json_object_get(volume, "size"), &text);
+        add_cell(table, &text);
+        (void)table_add(table, cli_text(volume, "state"));
+        fleet_volume_users(volume, ",", &text);
+        add_cell(table, &text);
+}
+
+/* On standard error, so that the table stays one row a volume. */
+static void tell_troubles(const json_t *volume) {
+        bool ready = str_equals(cli_text(volume, "state"), "ready");
+        const json_t *copy;
+        size_t i;
+
+        if (!ready)
+                (void)fprintf(stderr, "%s.\n", cli_text(volume, "why"));
+        json_array_foreach (json_object_get(volume, "dataOn"), i, copy) {
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+                if (ready && str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")))
+                        continue;
+                fleet_volume_machine(cli_text(copy, "machine"), cli_text(copy, "hostname"), &text);
+                (void)buffer_append_string(&text, json_object_get(copy, "size") ? " has " : " has some");
+                format_size(json_object_get(copy, "size"), &text);
+                (void)fprintf(stderr, "volume %s: %s data that is not in use\n", cli_text(volume, "name"),
+                              buffer_string(&text) ?: "");
+        }
+}
+
+int volume_verb_list(void *userdata, int argc, char **argv) {
+        static const char *const header[] = {"VOLUME", "MACHINE", "SIZE", "STATE", "USERS"};
+        FleetGroup *group = userdata;
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_table_ Table table = {0};
+        json_auto_t *all = NULL, *sizes = json_object();
+        bool as_json = false, no_legend = false;
+        const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
+                                  FLEET_FORM_OPTION(as_json),
+                                  {0}};
+        json_t *volumes, *volume;
+        size_t i;
+        int code;
+
+        if (verb_parse(verb_find(volume_verbs, "list", false), group->program, options, OPTIONS_GNU, argc, argv,
+                       &arguments, &code) < 0)
+                return code;
+        if (arguments.length > 0) {
+                fleet_complain(group, "list takes no arguments");
+                return CLI_USAGE;
+        }
+        code = fleet_get_volumes(group, &all);
+        if (code != 0)
+                return code;
+        volumes = json_object_get(all, "volumes");
+        json_array_foreach (volumes, i, volume)
+                add_sizes(group, volume, sizes);
+        if (as_json) {
+                (void)json_dumpf(volumes, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
+                printf("\n");
+                return CLI_OK;
+        }
+        table_init(&table, ARRAY_SIZE(header));
+        for (i = 0; i < ARRAY_SIZE(header); i++)
+                (void)table_add(&table, header[i]);
+        json_array_foreach (volumes, i, volume)
+                add_row(&table, volume);
+        table_print(&table, TABLE_SPACES, !no_legend);
+        cli_flush();
+        json_array_foreach (volumes, i, volume)
+                tell_troubles(volume);
+        return CLI_OK;
+}

@@ -1,0 +1,210 @@
+/* abandon, adopt, confirm and forget. Each says what it would do, and asks. None of them deletes a file. */
+#include "cli/confirm.h"
+#include "cli/volume/volume.h"
+
+typedef struct Order {
+        StringList arguments;
+        bool yes;
+        json_t *all;    /* the daemon's answer about volumes */
+        json_t *volume; /* borrowed from it: the one that the first argument names */
+} Order;
+
+static void order_deinit(Order *order) {
+        string_list_deinit(&order->arguments);
+        json_decref(order->all);
+}
+
+/* `count` arguments, of which the first is a volume; 0: any number of others. Returns 0, -1 after --help, or the exit
+ * code. */
+static int order_begin(FleetGroup *group, const char *name, size_t count, int argc, char **argv, Order *order) {
+        const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &order->yes, NULL}, {0}};
+        const Verb *verb = verb_find(volume_verbs, name, false);
+        int code;
+
+        if (verb_parse(verb, group->program, options, OPTIONS_GNU, argc, argv, &order->arguments, &code) < 0)
+                return code == CLI_OK ? -1 : code;
+        if (count > 0 && order->arguments.length != count) {
+                fleet_complain(group, "%s needs %s, as in \"%s %s\"", name, verb->arguments, group->program,
+                               verb->example);
+                return CLI_USAGE;
+        }
+        code = fleet_get_volumes(group, &order->all);
+        if (code != 0 || count == 0)
+                return code;
+        volume_name_normalize(order->arguments.items[0]);
+        order->volume = fleet_find_volume(order->all, order->arguments.items[0]);
+        if (order->volume)
+                return 0;
+        fleet_complain(group,
+                       "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= is "
+                       "started",
+                       order->arguments.items[0], group->program);
+        return CLI_FAILED;
+}
+
+static void name_home(const json_t *volume, Buffer *to) {
+        fleet_volume_machine(cli_text(volume, "machine"), cli_text(volume, "hostname"), to);
+}
+
+/* What becomes of the present home when another one is chosen. */
+static void warn_of_home(const json_t *volume, Buffer *facts) {
+        if (!*cli_text(volume, "machine") || json_is_true(json_object_get(volume, "present")))
+                return;
+        (void)buffer_append_string(facts, "\nMachine ");
+        name_home(volume, facts);
+        (void)buffer_append_string(facts,
+                                   " is away. Make sure that it is off: if it is only cut off, it still runs the "
+                                   "units, and they would run on two machines until it returns.");
+}
+
+static void name_users(const json_t *volume, const char *what, Buffer *facts) {
+        if (json_array_size(json_object_get(volume, "users")) == 0)
+                return;
+        (void)buffer_printf(facts, " These units %s: ", what);
+        fleet_volume_users(volume, ", ", facts);
+        (void)buffer_append_byte(facts, '.');
+}
+
+int volume_verb_abandon(void *group, int argc, char **argv) {
+        _cleanup_(order_deinit) Order order = {0};
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        int code = order_begin(group, "abandon", 1, argc, argv, &order);
+
+        if (code != 0)
+                return max_of(code, 0);
+        (void)buffer_printf(&facts, "This gives up the data of volume %s", cli_text(order.volume, "name"));
+        if (*cli_text(order.volume, "machine")) {
+                (void)buffer_append_string(&facts, " on ");
+                name_home(order.volume, &facts);
+        }
+        (void)buffer_append_byte(&facts, '.');
+        name_users(order.volume, "will start with an empty volume", &facts);
+        (void)buffer_append_string(&facts, "\nNo file is deleted. The new home will be a machine that has no old files "
+                                           "of the volume.");
+        warn_of_home(order.volume, &facts);
+        code = fleet_ask_user(group, &facts, order.yes) ?: fleet_order_volume(group, "abandon", order.volume, "");
+        if (code == 0)
+                printf("Volume %s is abandoned\n", cli_text(order.volume, "name"));
+        return code;
+}
+
+int volume_verb_adopt(void *group, int argc, char **argv) {
+        _cleanup_(order_deinit) Order order = {0};
+        _cleanup_string_list_ StringList ids = {0};
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        int code = order_begin(group, "adopt", 2, argc, argv, &order);
+        const char *name = cli_text(order.volume, "name");
+
+        if (code != 0)
+                return max_of(code, 0);
+        code = fleet_find_machines(group, &(StringList){.items = &order.arguments.items[1], .length = 1}, &ids);
+        if (code != 0)
+                return code;
+        if (str_equals(cli_text(order.volume, "machine"), ids.items[0]) &&
+            str_equals(cli_text(order.volume, "state"), "ready")) {
+                printf("Volume %s is already on %s\n", name, order.arguments.items[1]);
+                return CLI_OK;
+        }
+        (void)buffer_printf(&facts, "What %s has now of volume %s becomes the volume's data.", order.arguments.items[1],
+                            name);
+        name_users(order.volume, "will run there", &facts);
+        (void)buffer_append_string(&facts, "\nData on other machines is given up. No file is deleted or copied.");
+        if (!str_equals(cli_text(order.volume, "machine"), ids.items[0]))
+                warn_of_home(order.volume, &facts);
+        code = fleet_ask_user(group, &facts, order.yes)
+                       ?: fleet_order_volume(group, "adopt", order.volume, ids.items[0]);
+        if (code == 0)
+                printf("Volume %s is on %s\n", name, order.arguments.items[1]);
+        return code;
+}
+
+int volume_verb_confirm(void *group, int argc, char **argv) {
+        _cleanup_(order_deinit) Order order = {0};
+        int code = order_begin(group, "confirm", 1, argc, argv, &order);
+
+        if (code != 0)
+                return max_of(code, 0);
+        if (str_equals(cli_text(order.volume, "state"), "ready")) {
+                printf("Nothing to confirm: %s\n", cli_text(order.volume, "why"));
+                return CLI_OK;
+        }
+        return fleet_confirm_volume(group, order.volume, order.yes);
+}
+
+/* ---- forget ---- */
+
+static int choose_away(FleetGroup *group, const Order *order, json_t *chosen) {
+        json_t *away = json_object_get(order->all, "away"), *machine;
+        size_t k;
+
+        if (order->arguments.length == 0)
+                return json_array_extend(chosen, away) < 0 ? CLI_FAILED : 0;
+        for (size_t i = 0; i < order->arguments.length; i++) {
+                size_t before = json_array_size(chosen);
+
+                json_array_foreach (away, k, machine)
+                        if (fleet_machine_is(machine, order->arguments.items[i]) &&
+                            json_array_append(chosen, machine) < 0)
+                                return CLI_FAILED;
+                if (json_array_size(chosen) == before + 1)
+                        continue;
+                fleet_complain(
+                        group,
+                        json_array_size(chosen) == before
+                                ? "no machine that is away has the name or ID \"%s\""
+                                : "\"%s\" matches several machines that are away: give more characters of the ID",
+                        order->arguments.items[i]);
+                return CLI_FAILED;
+        }
+        return 0;
+}
+
+static void describe_forgotten(const Order *order, const json_t *machine, Buffer *facts) {
+        const json_t *volume;
+        size_t i;
+
+        (void)buffer_append_string(facts, "\n  ");
+        fleet_volume_machine(cli_text(machine, "id"), cli_text(machine, "hostname"), facts);
+        json_array_foreach (json_object_get(order->all, "volumes"), i, volume)
+                if (str_equals(cli_text(volume, "machine"), cli_text(machine, "id")))
+                        (void)buffer_printf(facts, "\n    has volume %s, which goes on waiting for it",
+                                            cli_text(volume, "name"));
+}
+
+int volume_verb_forget(void *group, int argc, char **argv) {
+        _cleanup_(order_deinit) Order order = {0};
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        json_auto_t *chosen = json_array();
+        int code = order_begin(group, "forget", 0, argc, argv, &order);
+        bool unknown = order.arguments.length == 0 && json_is_true(json_object_get(order.all, "othersUnknown"));
+        const json_t *machine;
+        size_t i;
+
+        if (code != 0)
+                return max_of(code, 0);
+        code = choose_away(group, &order, chosen);
+        if (code != 0)
+                return code;
+        if (json_array_size(chosen) == 0 && !unknown) {
+                printf("No machine is away\n");
+                return CLI_OK;
+        }
+        (void)buffer_append_string(&facts, "Volumes will get their homes without asking these machines for data:");
+        json_array_foreach (chosen, i, machine)
+                describe_forgotten(&order, machine, &facts);
+        if (unknown)
+                (void)buffer_append_string(&facts, "\n  any from before the restore that have not joined again");
+        (void)buffer_append_string(&facts,
+                                   "\nMetadata that was set for them through the API is dropped. A machine that "
+                                   "returns is asked again.");
+        code = fleet_ask_user(group, &facts, order.yes);
+        if (code != 0)
+                return code;
+        json_array_foreach (chosen, i, machine) {
+                code = fleet_order_volume(group, "forget", NULL, cli_text(machine, "id"));
+                if (code != 0)
+                        return code;
+                printf("Machine %.8s... is forgotten\n", cli_text(machine, "id"));
+        }
+        return unknown ? fleet_order_volume(group, "forget", NULL, "") : CLI_OK;
+}

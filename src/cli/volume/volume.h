@@ -1,0 +1,13 @@
+#pragma once
+/* `faering volume`: the data that Volume= ties units to. It talks to fleet, and has that group's options. */
+#include "cli/fleet/volumes.h"
+
+extern const Verb volume_verbs[];
+
+int volume_group_main(const char *program, int argc, char **argv);
+
+int volume_verb_abandon(void *group, int argc, char **argv);
+int volume_verb_adopt(void *group, int argc, char **argv);
+int volume_verb_confirm(void *group, int argc, char **argv);
+int volume_verb_forget(void *group, int argc, char **argv);
+int volume_verb_list(void *group, int argc, char **argv);
