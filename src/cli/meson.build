@@ -63,6 +63,7 @@ cli_sources = files(
   'fleet/change.c',
   'fleet/fleet.c',
   'fleet/forecast.c',
+  'fleet/foreign.c',
   'fleet/journal.c',
   'fleet/lint.c',
   'fleet/list.c',

@@ -98,11 +98,11 @@ static void on_done(HttpCall *call, int r, const Error *error) {
                 return;
         }
         answer.status = http_call_status(call);
-        if (answer.status < 400 || answer.status == 404)
-                return;
         answer.body = slice_dup(http_call_body(call));
         answer.json = answer.body ? json_loads(answer.body, 0, NULL) : NULL;
-        if (batch->code == 0)
+        if (batch->code == 0 && fleet_answer_is_foreign(&answer))
+                batch_fail(batch, fleet_complain_foreign(batch->group, &answer));
+        else if (batch->code == 0 && answer.status >= 400 && answer.status != 404)
                 batch_fail(batch, fleet_complain_answer(batch->group, batch->what, &answer));
 }
 

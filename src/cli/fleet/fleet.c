@@ -3,8 +3,6 @@
 #include <errno.h>
 #include <stdarg.h>
 
-#define ENDPOINT_DEFAULT "unix:///run/faering/fleet.sock"
-
 const Verb fleet_verbs[] = {
         {"list-machines", "", "list the machines of the cluster", fleet_verb_list_machines,
          "list-machines --full"},
@@ -146,7 +144,11 @@ int fleet_request_any(FleetGroup *group, const char *method, const char *target,
 
         if (r < 0)
                 return fleet_complain_unanswered(group, r, &error);
-        return 0;
+        if (!fleet_answer_is_foreign(ret_answer))
+                return 0;
+        r = fleet_complain_foreign(group, ret_answer);
+        cli_answer_deinit(ret_answer);
+        return r;
 }
 
 int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
@@ -163,6 +165,18 @@ int fleet_request_for(FleetGroup *group, const char *what, const char *method, c
 /* A daemon of fleet 1.0 does not know it, and gives pages of 100. */
 #define LONG_PAGES "&limit=10000"
 
+int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, CliAnswer *ret_answer) {
+        int code = fleet_request(group, method, target, body, ret_answer);
+        const char *message = cli_text(json_object_get(ret_answer->json, "error"), "message");
+
+        if (code != 0 || json_object_get(ret_answer->json, key))
+                return code;
+        if (ret_answer->status != 404)
+                return fleet_complain_foreign(group, ret_answer);
+        fleet_complain(group, "%s", *message ? message : "this daemon does not know the command; it needs a later faering-fleet");
+        return CLI_FAILED;
+}
+
 int fleet_list(FleetGroup *group, const char *resource, const char *key, json_t **ret_array) {
         _cleanup_free_ char *target = str_printf("/fleet/v1/%s?alt=json" LONG_PAGES, resource);
         json_t *all = json_array();
@@ -173,6 +187,9 @@ int fleet_list(FleetGroup *group, const char *resource, const char *key, json_t 
                 const char *next;
                 int code = fleet_request(group, "GET", target, NULL, &answer);
 
+                /* every fleet has these lists, and an empty one is {} */
+                if (code == 0 && (answer.status != 200 || (json_object_size(answer.json) > 0 && !json_object_get(answer.json, key))))
+                        code = fleet_complain_foreign(group, &answer);
                 if (code != 0) {
                         json_decref(all);
                         return code;
@@ -206,6 +223,9 @@ int fleet_get_of(FleetGroup *group, const char *resource, const char *name, json
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int code = fleet_ask_of(group, resource, name, &answer);
 
+        if (code == 0 && answer.status == 200 && json_object_size(answer.json) > 0 && !*cli_text(answer.json, "name") &&
+            !*cli_text(answer.json, "unit"))
+                return fleet_complain_foreign(group, &answer);
         if (code == 0)
                 *ret = answer.status == 200 && json_object_size(answer.json) > 0 ? json_incref(answer.json) : NULL;
         return code;
@@ -295,7 +315,7 @@ static int set_timeout(void *target, const char *value, Error *error) {
 
 /* Of several endpoints the first; "file" is an old word for a unix socket. */
 static int parse_endpoint(FleetGroup *group, Error *error) {
-        const char *text = group->endpoint_text ?: ENDPOINT_DEFAULT;
+        const char *text = group->endpoint_text ?: FLEET_ENDPOINT_DEFAULT;
         bool file = str_starts_with(text, "file://");
         _cleanup_free_ char *first = NULL;
 

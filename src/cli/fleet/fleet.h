@@ -9,6 +9,8 @@
 #include "cli/verb.h"
 #include "fleet/unit/unit.h"
 
+#define FLEET_ENDPOINT_DEFAULT "unix:///run/faering/fleet.sock"
+
 /* How machines are reached; for the system's ssh. */
 typedef struct FleetSsh {
         char *tunnel;        /* HOST[:PORT] through which all goes, or NULL */
@@ -50,12 +52,19 @@ int fleet_request(FleetGroup *group, const char *method, const char *target, con
 int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
                       CliAnswer *ret_answer);
 
+/* For a resource below /faering/v1 whose answer must have the member `key`. Anything else is told, and gives the exit code. */
+int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, CliAnswer *ret_answer);
+
 /* 0 with any status, if the answer is one of fleet's API. */
 int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer);
 
 /* The words for an answer that is a refusal, and for none; the exit code. */
 int fleet_complain_answer(const FleetGroup *group, const char *what, const CliAnswer *answer);
 int fleet_complain_unanswered(const FleetGroup *group, int r, const Error *error);
+
+/* Whether the answer cannot be one of fleet's API, and the words for that; the exit code. */
+bool fleet_answer_is_foreign(const CliAnswer *answer);
+int fleet_complain_foreign(const FleetGroup *group, const CliAnswer *answer);
 
 /* Under way at a time, and kept. */
 #define FLEET_CONNECTIONS 32

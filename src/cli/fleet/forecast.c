@@ -69,7 +69,7 @@ static int ask_whatif(FleetGroup *group, const StringList *arguments, CliAnswer 
         int code = 0;
 
         if (arguments->length == 1 && str_equals(arguments->items[0], "any-1"))
-                return fleet_request(group, "GET", "/faering/v1/whatif/any-1", NULL, ret);
+                return fleet_request_own(group, "GET", "/faering/v1/whatif/any-1", NULL, "losses", ret);
         if (arguments->length < 2 || !str_equals(arguments->items[0], "node-loss")) {
                 fleet_complain(group, "whatif needs \"node-loss MACHINE…\" or \"any-1\"");
                 return CLI_USAGE;
@@ -80,7 +80,7 @@ static int ask_whatif(FleetGroup *group, const StringList *arguments, CliAnswer 
         code = fleet_find_machines(group, &names, &ids);
         target = loss_target(&ids);
         if (code == 0)
-                code = target ? fleet_request(group, "GET", target, NULL, ret) : CLI_FAILED;
+                code = target ? fleet_request_own(group, "GET", target, NULL, "losses", ret) : CLI_FAILED;
         return code;
 }
 
@@ -181,7 +181,7 @@ int fleet_verb_plan(void *userdata, int argc, char **argv) {
         text = json_dumps(body, 0);
         json_decref(body);
         if (code == 0)
-                code = text ? fleet_request(group, "POST", "/faering/v1/plan", text, &answer) : CLI_FAILED;
+                code = text ? fleet_request_own(group, "POST", "/faering/v1/plan", text, "units", &answer) : CLI_FAILED;
         if (code != 0)
                 return code;
         if (!as_json)

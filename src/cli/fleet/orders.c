@@ -20,7 +20,7 @@ bool fleet_machine_is(const json_t *machine, const char *wanted) {
 
 int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringList *ids) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        int code = fleet_request(group, "GET", "/faering/v1/machines", NULL, &answer);
+        int code = fleet_request_own(group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
 
         for (size_t i = 0; code == 0 && i < arguments->length; i++) {
                 const char *wanted = arguments->items[i], *found = NULL;
@@ -270,7 +270,7 @@ int fleet_verb_rebalance(void *userdata, int argc, char **argv) {
 
         if (verb_parse(verb_find(fleet_verbs, "rebalance", false), group->program, options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
                 return code;
-        code = fleet_request(group, dry ? "GET" : "POST", "/faering/v1/rebalance", NULL, &answer);
+        code = fleet_request_own(group, dry ? "GET" : "POST", "/faering/v1/rebalance", NULL, "moves", &answer);
         if (code != 0)
                 return code;
         moves = json_object_get(answer.json, "moves");

@@ -73,6 +73,8 @@ static void print_machine(json_t *machine, bool waits) {
 static int get_explanation(FleetGroup *group, const char *name, CliAnswer *ret_answer) {
         int code = fleet_ask_of(group, "/faering/v1/explain", name, ret_answer);
 
+        if (code == 0 && ret_answer->status == 200 && !json_object_get(ret_answer->json, "summary"))
+                return fleet_complain_foreign(group, ret_answer);
         if (code == 0 && ret_answer->status != 200) {
                 fleet_complain(group, "unit %s does not exist", name);
                 code = CLI_FAILED;

@@ -397,7 +397,7 @@ static int print_rolls(FleetGroup *group) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
         json_t *rolls, *roll;
         size_t i;
-        int code = fleet_request(group, "GET", "/faering/v1/rolls", NULL, &answer);
+        int code = fleet_request_own(group, "GET", "/faering/v1/rolls", NULL, "rolls", &answer);
 
         if (code != 0)
                 return code;
@@ -418,7 +418,7 @@ static int print_rolls(FleetGroup *group) {
 /* Of each unit that is named, or whose template is; counts them in *found. */
 static int take_back_rolls(FleetGroup *group, const char *target, const StringList *arguments, size_t *found) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        int code = fleet_request(group, "GET", target, NULL, &answer);
+        int code = fleet_request_own(group, "GET", target, NULL, "rolls", &answer);
         json_t *roll;
         size_t i;
 

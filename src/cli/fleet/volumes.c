@@ -23,7 +23,9 @@ int fleet_get_volumes(FleetGroup *group, json_t **ret) {
 
         if (code != 0)
                 return code;
-        if (!json_is_array(json_object_get(answer.json, "volumes"))) {
+        if (answer.status != 404 && !json_is_array(json_object_get(answer.json, "volumes")))
+                return fleet_complain_foreign(group, &answer);
+        if (answer.status == 404) {
                 fleet_complain(group,
                                "this faering-fleet is of a release that does not know Volume=; upgrade it first");
                 return CLI_FAILED;
