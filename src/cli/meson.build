@@ -70,6 +70,7 @@ cli_sources = files(
   'fleet/live.c',
   'fleet/look.c',
   'fleet/orders.c',
+  'fleet/revive.c',
   'fleet/show.c',
   'fleet/ssh.c',
   'fleet/submit.c',

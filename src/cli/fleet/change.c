@@ -162,7 +162,7 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
         _cleanup_string_list_ StringList arguments = {0}, names = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
-        bool replace = false, no_lint = false, unused = false;
+        bool replace = false, no_lint = false, unused = false, stuck = false;
         const Option options[] = {FLEET_WAITING_OPTIONS(waiting),
                                   {"replace", 0, OPTION_SWITCH, NULL, NULL,
                                    "replace units that the cluster already has with these files", &replace, NULL},
@@ -183,11 +183,13 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
                 code = fleet_submit_units(&look, change->name, replace, &arguments, &names);
         if (code == 0)
                 code = warn_of_data(&look, &names);
+        if (code == 0 && change == &change_start)
+                code = fleet_revive_units(&look, &names, &waiting, &stuck);
         if (code == 0)
                 code = change_units(&look, change, &names, &waiting);
         if (code == 0 && !waiting.no_block && change == &change_start)
                 code = wait_active(&look, &names);
-        return code < 0 ? CLI_OK : code;
+        return code < 0 ? CLI_OK : code ?: stuck ? CLI_FAILED : CLI_OK;
 }
 
 /* As fleetctl: a unit that is on no machine and wanted on none cannot be stopped. */
@@ -280,15 +282,21 @@ static int expand_templates(FleetGroup *group, const StringList *arguments, Stri
 }
 
 /* Old fleet waited for "launched", which still held, and so restarted nothing: here the unit must have stopped first. */
-static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *waiting) {
+int fleet_stop_for_restart(FleetGroup *group, json_t *unit, const FleetWaiting *waiting) {
         _cleanup_fleet_look_ FleetLook look = fleet_look(group, 1);
         const char *name = cli_text(unit, "name");
         int code = fleet_set_desired(group, "Error restarting units", name, "loaded");
 
-        if (code == 0 && fleet_unit_is_global(unit))
-                code = fleet_wait_stopped(group, name, waiting);
-        else if (code == 0)
-                code = fleet_wait_state(&look, name, "loaded", "stop", waiting);
+        if (code != 0)
+                return code;
+        return fleet_unit_is_global(unit) ? fleet_wait_stopped(group, name, waiting) : fleet_wait_state(&look, name, "loaded", "stop", waiting);
+}
+
+static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *waiting) {
+        _cleanup_fleet_look_ FleetLook look = fleet_look(group, 1);
+        const char *name = cli_text(unit, "name");
+        int code = fleet_stop_for_restart(group, unit, waiting);
+
         if (code == 0)
                 code = fleet_set_desired(group, "Error restarting units", name, "launched");
         if (code == 0 && fleet_unit_has_volumes(unit))

@@ -177,6 +177,14 @@ typedef struct FleetWaiting {
 /* Waits until the unit has reached `desired`, and says where. `action`: for global units, "start". 0 or the exit code. */
 int fleet_wait_state(FleetLook *look, const char *name, const char *desired, const char *action, const FleetWaiting *waiting);
 
+/* The first half of a restart: asks for "loaded", and waits until the unit has stopped. 0 or the exit code. */
+int fleet_stop_for_restart(FleetGroup *group, json_t *unit, const FleetWaiting *waiting);
+
+/* Before a start: stops those of the units that are launched and do not run. *ret_stuck is set if that cannot help one. 0 or the exit code. */
+int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWaiting *waiting, bool *ret_stuck);
+
+bool fleet_unit_is_oneshot(json_t *unit);
+
 /* Waits until a started unit is active, and complains when it will not be. */
 int fleet_wait_active(FleetLook *look, const char *name);
 
@@ -186,6 +194,9 @@ int fleet_check_settled(FleetLook *look, const StringList *names);
 
 /* Waits until nothing of a global unit is active anywhere. */
 int fleet_wait_stopped(FleetGroup *group, const char *name, const FleetWaiting *waiting);
+
+/* Waits until no machine has the unit. */
+int fleet_wait_unloaded(FleetLook *look, const char *name, const FleetWaiting *waiting);
 
 /* Waits until the unit is neither in the registry nor on any machine. */
 int fleet_wait_destroyed(FleetLook *look, const char *name, const FleetWaiting *waiting);

@@ -156,9 +156,14 @@ int fleet_wait_state(FleetLook *look, const char *name, const char *desired, con
 
 static void complain_not_active(FleetGroup *group, const char *name, const char *active) {
         if (!group->old) {
-                fleet_complain(group, "Error waiting for units: Failed to find an active unit %s: unit %s is %s; \"%s "
+                json_auto_t *own = NULL;
+                const char *why;
+
+                (void)fleet_get_of(group, "/faering/v1/states", name, &own); /* the reason is a courtesy */
+                why = cli_text(json_array_get(json_object_get(own, "states"), 0), "text");
+                fleet_complain(group, "Error waiting for units: Failed to find an active unit %s: unit %s is %s%s%s; \"%s "
                                       "status %s\" shows details",
-                               name, name, *active ? active : "not there yet", group->program, name);
+                               name, name, *active ? active : "not there yet", *why ? ": " : "", why, group->program, name);
                 return;
         }
         for (int i = 0; i < 2; i++)
@@ -167,7 +172,7 @@ static void complain_not_active(FleetGroup *group, const char *name, const char 
         hint_for_people(group, "status", name, "details");
 }
 
-static bool unit_is_oneshot(json_t *unit) {
+bool fleet_unit_is_oneshot(json_t *unit) {
         _cleanup_unitfile_ UnitFile file = {0};
         const UnitOption *type = NULL;
         bool oneshot = false;
@@ -183,7 +188,7 @@ static bool may_be_over(FleetLook *look, const char *name, json_t *state) {
         json_auto_t *unit = NULL;
 
         return !look->group->old && str_equals(cli_text(state, "systemdActiveState"), "inactive") &&
-               fleet_look_unit(look, name, &unit) == 0 && unit && unit_is_oneshot(unit);
+               fleet_look_unit(look, name, &unit) == 0 && unit && fleet_unit_is_oneshot(unit);
 }
 
 /* A unit that was started should be active soon; a failure is better told now than never. */
@@ -224,6 +229,13 @@ int fleet_check_settled(FleetLook *look, const StringList *names) {
         return 0;
 }
 
+/* A unit that has failed is not active either. Until its agent has heard of the stop, though, a new start would change nothing. */
+static bool state_is_started(json_t *state) {
+        const char *active = cli_text(state, "active");
+
+        return json_is_true(json_object_get(state, "launched")) || (!str_equals(active, "inactive") && !str_equals(active, "failed"));
+}
+
 static bool state_is_active(json_t *state) {
         const char *active = cli_text(state, "systemdActiveState");
 
@@ -236,7 +248,8 @@ int fleet_wait_stopped(FleetGroup *group, const char *name, const FleetWaiting *
 
         do {
                 json_t *states = NULL, *state;
-                int code = fleet_list(group, "state", "states", &states);
+                json_auto_t *own = NULL; /* fleet 1.0 has none */
+                int code = fleet_get_of(group, "/faering/v1/states", name, &own) ?: fleet_list(group, "state", "states", &states);
                 bool active = false;
                 size_t i;
 
@@ -245,11 +258,27 @@ int fleet_wait_stopped(FleetGroup *group, const char *name, const FleetWaiting *
                 json_array_foreach (states, i, state)
                         active = active || (str_equals(cli_text(state, "name"), name) && state_is_active(state));
                 json_decref(states);
+                json_array_foreach (json_object_get(own, "states"), i, state)
+                        active = active || (json_is_true(json_object_get(state, "present")) && state_is_started(state));
                 if (!active)
                         return 0;
         } while (wait_more(&wait));
         fleet_complain(group, "Error waiting for units: timed out waiting for global unit %s to stop on all machines",
                        name);
+        return CLI_FAILED;
+}
+
+int fleet_wait_unloaded(FleetLook *look, const char *name, const FleetWaiting *waiting) {
+        Wait wait = wait_begin(look, name, "stopped", waiting->attempts * WINDOW_SEC);
+
+        do {
+                json_auto_t *state = NULL;
+                int code = fleet_look_state(look, name, &state);
+
+                if (code != 0 || !state)
+                        return code;
+        } while (wait_more(&wait));
+        fleet_complain(look->group, "Error waiting for units: timed out waiting for unit %s to be unloaded", name);
         return CLI_FAILED;
 }
 
