@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "fleet/schedule/move.h"
-#include "world.h"
+#include "volumes.h"
 
 #define SAY(...) ((void)snprintf(ret, size, __VA_ARGS__), false)
 
@@ -83,7 +83,7 @@ static bool unit_is_here(World *world, Machine *machine, size_t unit, char *ret,
         const RegistryUnit *known = complete_unit(world, unit);
         const char *name = world->units[unit].name;
         const RegistryState *told = registry_state(world->seen, machine->id, name);
-        bool wanted = watch_wants(world, machine, unit);
+        bool wanted = watch_wants(world, machine, unit) && volumes_allow(world->seen, machine, watch_spec(world, unit));
         SupervisorState state;
         bool loaded = supervisor_state(fake_supervisor_base(machine->fake), name, &state) >= 0;
 
@@ -171,7 +171,7 @@ bool end_is_reached(World *world, char *ret, size_t size) {
         store_run(world);
         if (!people_rest(world))
                 return SAY("somebody's order is not over");
-        if (!machines_are_there(world, ret, size))
+        if (!machines_are_there(world, ret, size) || !volumes_are_settled(world, ret, size))
                 return false;
         for (size_t i = 0; i < world->plan.units; i++)
                 if (!unit_is_placed(world, i, ret, size))

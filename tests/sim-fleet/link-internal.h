@@ -31,7 +31,7 @@ typedef struct LinkCall {
 
 /* ---- link.c ---- */
 void link_call_free(LinkCall *call);
-void link_copy_reply(const StoreReply *from, StoreReply *to);
+void link_copy_reply(const Link *link, const StoreReply *from, StoreReply *to);
 Usec link_draw_delay(const Link *link);
 
 /* ---- link-stream.c ---- */

@@ -120,7 +120,7 @@ static void stream_send(LinkCall *call, ParcelKind kind, uint64_t index, const S
                 abort();
         *parcel = (Parcel){.kind = kind, .due = max_of(call->last, world->now + delay), .index = index};
         if (reply)
-                link_copy_reply(reply, &parcel->reply);
+                link_copy_reply(call->link, reply, &parcel->reply);
         call->last = parcel->due;
         list_init(&parcel->node);
         list_append(&call->parcels, &parcel->node);

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "link-internal.h"
+#include "volumes.h"
 
 enum { TIMEOUT_SEC = 5, REFUSED_MSEC = 2 };
 
@@ -55,13 +56,15 @@ static StoreNode *copy_tree(const StoreNode *from) {
         return to;
 }
 
-void link_copy_reply(const StoreReply *from, StoreReply *to) {
+void link_copy_reply(const Link *link, const StoreReply *from, StoreReply *to) {
         *to = *from;
         to->message = copy_string(from->message);
         to->cause = copy_string(from->cause);
         to->action = copy_string(from->action);
         to->node = copy_tree(from->node);
         to->prev_node = copy_tree(from->prev_node);
+        if (link->machine && link->machine->old)
+                old_release_disguise(to);
 }
 
 /* ---- the caller's end ---- */
@@ -146,7 +149,7 @@ static void call_answer(LinkCall *call, const StoreReply *reply) {
 
         call->stage = STAGE_ANSWERED;
         call->at_fake = false;
-        link_copy_reply(reply, &call->reply);
+        link_copy_reply(call->link, reply, &call->reply);
         if (call->request.verb != STORE_WATCH && draw_loss(call->link)) {
                 world_count(world, COUNT_REPLIES_LOST);
                 call->lost = true;

@@ -1,7 +1,8 @@
 /* A machine: its daemon, put together and driven as src/fleet/server.c does, and the supervisor below, which outlives it. */
 #include <stdio.h>
 
-#include "world.h"
+#include "fleet/registry/text-guard.h"
+#include "volumes.h"
 
 enum { TURNS_AT_ONCE_MAX = 2000, LEAVE_SEC = 60, GRACE_PARTS = 6, GRACE_SEC = 2, LEASE_SEC_MAX = 10 };
 
@@ -204,18 +205,28 @@ static Machine *machine_of(const Supervisor *supervisor) {
 static void watched_load(Supervisor *supervisor, const char *name, Slice text, const char *tag, SupervisorDone done, void *userdata) {
         Machine *machine = machine_of(supervisor);
         int unit = world_unit(machine->world, name);
+        _cleanup_free_ char *revealed = slice_dup(text);
 
-        if (unit != NOBODY)
+        if (!revealed)
+                abort();
+        old_release_reveal(revealed);
+        text = slice_from(revealed);
+        if (unit != NOBODY) {
                 machine->loaded[unit] = spec_find(machine->world, tag);
+                machine->guarded[unit] = text_guard_is_in(text);
+        }
         world_tell(machine->world, machine, "loads %s (%.6s)", name, tag);
         plain_ops->load(supervisor, name, text, tag, done, userdata);
 }
 
 static void watched_start(Supervisor *supervisor, const char *name, SupervisorDone done, void *userdata) {
         Machine *machine = machine_of(supervisor);
+        int unit = world_unit(machine->world, name);
 
         world_count(machine->world, COUNT_STARTS);
         world_tell(machine->world, machine, "starts %s", name);
+        if (unit != NOBODY)
+                volumes_watch_start(machine, (size_t)unit);
         (void)fake_supervisor_script_delay(machine->fake, name, random_below(&machine->world->chance, machine->world->plan.start + 1));
         plain_ops->start(supervisor, name, done, userdata);
 }
@@ -307,6 +318,8 @@ void machine_start_daemon(Machine *machine) {
             agent_new(machine->id, machine->registry, &agent_events, runs_global, machine, &machine->agent) < 0 ||
             presence_new(&machine->record, &rule, machine->registry, &presence_events, machine, &machine->presence) < 0)
                 abort();
+        if (!machine->old)
+                agent_enable_volumes(machine->agent, &machine->disk.base, machine->instance);
         agent_start(machine->agent, fake_supervisor_base(machine->fake));
         registry_start(machine->registry);
         machine_turn(machine);
@@ -404,7 +417,9 @@ void machine_init(Machine *machine, World *world, int index) {
                                           .memory = (uint64_t)1024 << 20,
                                           .cpu = 4000,
                                           .metadata = &machine->zone,
-                                          .n_metadata = 1};
+                                          .n_metadata = 1,
+                                          .applications = true};
+        fake_volume_disk_init(&machine->disk);
         machine->pace = (int64_t)random_below(&world->chance, 18001) - 9000;
         machine->retry = TIMER_INIT(on_retry);
         machine->run = TIMER_INIT(on_run);

@@ -5,8 +5,11 @@ sim_fleet_sources = files(
   'link.c',
   'machine.c',
   'main.c',
+  'old-release.c',
   'people.c',
   'units.c',
+  'volumes-faults.c',
+  'volumes-watch.c',
   'watch.c',
   'world.c',
 )

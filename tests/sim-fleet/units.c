@@ -1,7 +1,7 @@
 /* Texts of units: drawn, and remembered by their hash together with what they ask for. */
 #include <stdio.h>
 
-#include "world.h"
+#include "volumes.h"
 
 static void add_names(Buffer *text, const char *key, uint32_t units) {
         for (size_t i = 0; i < UNITS_MAX; i++)
@@ -40,6 +40,10 @@ static Spec draw(const World *world, Random *random, size_t unit) {
         spec.no_overlap = random_chance(random, 1, 3);
         if (random_chance(random, 1, 4))
                 spec.move_after = 1 + (unsigned)random_below(random, 3);
+        if (world->plan.volumes && random_chance(random, 1, 2))
+                spec.volumes = (uint32_t)1 << random_below(random, VOLUMES);
+        if (spec.volumes && random_chance(random, 1, 8))
+                spec.volumes |= (uint32_t)1 << random_below(random, VOLUMES);
         return spec;
 }
 
@@ -54,6 +58,9 @@ static void write_text(const World *world, Random *random, const Spec *spec, Buf
                 (void)buffer_printf(text, "MachineMetadata=zone=%c\n", spec->zone);
         if (spec->machine != NOBODY)
                 (void)buffer_printf(text, "MachineID=%s\n", world->machines[spec->machine].id);
+        for (size_t i = 0; i < VOLUMES; i++)
+                if (spec->volumes >> i & 1)
+                        (void)buffer_printf(text, "Volume=%s\n", volume_names[i]);
         if (spec->stop)
                 (void)buffer_append_string(text, "OnPartition=stop\n");
         if (spec->no_overlap)

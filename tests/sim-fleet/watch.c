@@ -1,7 +1,7 @@
 /* What must hold at every moment: units run where they may, stop and move only for a reason that can be named. */
 #include <stdio.h>
 
-#include "world.h"
+#include "volumes.h"
 
 /* Until what has happened is judged: what belongs together has been written by then. */
 #define JUDGE_AFTER (6 * USEC_PER_SEC)
@@ -70,11 +70,11 @@ bool watch_wants(World *world, const Machine *machine, size_t unit) {
 /* ---- what the store says ---- */
 
 /* That it is to run there, with the text that was loaded there. */
-static bool wants_running(World *world, const Machine *machine, size_t unit) {
+static bool wants_running(World *world, Machine *machine, size_t unit) {
         const RegistryUnit *known = seen_unit(world, unit);
 
         return known && known->desired == UNIT_LAUNCHED && watch_wants(world, machine, unit) &&
-               machine->loaded[unit] == watch_spec_on(world, machine, known);
+               machine->loaded[unit] == watch_spec_on(world, machine, known) && volumes_allow(world->seen, machine, machine->loaded[unit]);
 }
 
 static void note_unwanted(World *world, size_t unit) {
@@ -132,7 +132,8 @@ static void note_bans(World *world, size_t index, const RegistryUnit *known) {
                 Machine *machine = &world->machines[i];
                 _cleanup_free_ char *key = str_printf("%s/%s", world->units[index].name, machine->id);
                 const RegistryBan *ban = key ? map_get(registry_bans(world->seen), slice_from(key)) : NULL;
-                bool banned = ban && known && known->hash && str_equals(ban->record.hash, known->hash);
+                bool banned = ban && known && known->hash && str_equals(ban->record.hash, known->hash) &&
+                              !(watch_spec(world, index) && watch_spec(world, index)->volumes); /* by an old engine */
 
                 if (!banned)
                         machine->banned[index] = 0;
@@ -217,6 +218,11 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
                         note_unit(world, (size_t)index);
                 note_globals(world);
                 break;
+        case REGISTRY_VOLUME:
+                volumes_watch_record(world, subject);
+                for (size_t i = 0; i < world->plan.units; i++)
+                        note_unwanted(world, i);
+                break;
         case REGISTRY_LEASE:
                 note_leader(world);
                 break;
@@ -269,13 +275,15 @@ static const char *why_left(const World *world, const Machine *machine, size_t i
 
         if (!spec || unit->desired == UNIT_INACTIVE || spec->global || is_recent(world, unit->changed, age))
                 return "it is another, or not wanted";
-        if (is_recent(world, machine->absent, age) && is_recent(world, machine->at_fault, age + 3 * world->plan.ttl))
+        if (spec->volumes && volumes_explain_leaving(world, machine, spec, age))
+                return "of its volumes";
+        if (!spec->volumes && is_recent(world, machine->absent, age) && is_recent(world, machine->at_fault, age + 3 * world->plan.ttl))
                 return "the machine was gone";
         if (is_recent(world, machine->drained, age) && (spec->no_overlap || is_bound(world, index)))
                 return "the machine is drained";
         if (is_recent(world, unit->ordered, age) || is_recent(world, unit->handed_over, age))
                 return "it moves";
-        if (spec->move_after > 0 && machine->failed[index])
+        if (spec->move_after > 0 && !spec->volumes && machine->failed[index])
                 return "it has failed there";
         if ((spec->zone || spec->machine != NOBODY) && is_recent(world, machine->rezoned, age))
                 return "the machine is another";
@@ -305,6 +313,7 @@ static bool is_known_as_wanted(Machine *machine, size_t unit) {
         const Spec *spec = machine->loaded[unit];
 
         if (!known || !registry_unit_is_complete(known) || known->desired != UNIT_LAUNCHED || !spec ||
+            !volumes_allow(machine->registry, machine, spec) ||
             !str_equals(spec->hash, registry_unit_hash_on(machine->registry, known, machine->id)))
                 return false;
         return (known->machine && str_equals(known->machine, machine->id)) || (known->source && str_equals(known->source, machine->id)) ||
@@ -316,6 +325,8 @@ void watch_stop(Machine *machine, size_t unit) {
         const Spec *spec = machine->loaded[unit];
         bool wanted = wants_running(world, machine, unit) && !is_recent(world, machine->unwanted[unit], reason_age(world, machine));
 
+        if (spec && spec->volumes && is_recent(world, machine->disk_changed, REASON_AGE))
+                return;
         if (machine->leaving || (!wanted && !is_known_as_wanted(machine, unit)))
                 return;
         if (spec && spec->stop && machine->partitioned &&
@@ -338,7 +349,7 @@ static void judge_double(Machine *machine, Machine *other, size_t index) {
 
         world_count(world, COUNT_DOUBLES);
         world_tell(world, machine, "%s runs on %.4s, too", unit->name, other->id);
-        if (!spec || spec->global || !spec->stop || is_blind(other) || is_blind(machine))
+        if (!spec || spec->global || spec->volumes || !spec->stop || is_blind(other) || is_blind(machine))
                 return;
         if (!spec->no_overlap && (unit->hands_over || is_recent(world, unit->handed_over, REASON_AGE_TROUBLED)))
                 return;
@@ -350,14 +361,16 @@ static void judge_double(Machine *machine, Machine *other, size_t index) {
 
 void watch_unit_changed(Machine *machine, size_t unit, const SupervisorState *state) {
         World *world = machine->world;
-        bool running = str_equals(state->active, "active") || str_equals(state->active, "activating") ||
-                       str_equals(state->active, "deactivating");
+        bool running = !machine->guarded[unit] && (str_equals(state->active, "active") || str_equals(state->active, "activating") ||
+                                                   str_equals(state->active, "deactivating"));
         bool begins = running && !machine->running[unit];
 
         world_tell(world, machine, "%s is %s", world->units[unit].name, state->active);
         machine->running[unit] = running;
         if (str_equals(state->active, "failed"))
                 machine->failed[unit] = world->now;
+        if (begins)
+                volumes_watch_running(machine, unit);
         for (size_t i = 0; begins && i < world->plan.machines; i++)
                 if ((int)i != machine->index && world->machines[i].running[unit])
                         judge_double(machine, &world->machines[i], unit);

@@ -5,6 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "volumes.h"
+
 enum { EVENTS_MAX = 3000000 };
 
 /* After the last fault: until all is as it must be (moves come one after the other, and each may take two minutes); and how
@@ -34,6 +36,11 @@ const char *count_name(Count count) {
                 [COUNT_HISTORIES_CLEARED] = "histories cleared",
                 [COUNT_SCRIPTS] = "units made to fail, hang or complete",
                 [COUNT_DOUBLES] = "units seen on two machines",
+                [COUNT_VOLUME_STARTS] = "starts on a volume",
+                [COUNT_VOLUME_ORDERS] = "orders about volumes",
+                [COUNT_REINSTALLS] = "machines reinstalled",
+                [COUNT_DOWNGRADES] = "releases changed",
+                [COUNT_REWINDS] = "rewinds of the store",
         };
 
         return names[count];
@@ -170,6 +177,12 @@ static void world_init(World *world, uint64_t seed, bool verbose) {
         random_seed(&world->link_chance, seed ^ (uint64_t)1 << 40);
         random_seed(&world->people_chance, seed ^ (uint64_t)2 << 40);
         plan_draw(&world->plan, &world->chance);
+        world->plan.volumes = seed % 2 == 0;
+        if (seed % 4 == 0) { /* volumes need time, and a store that mostly works, to go through many lives */
+                world->plan.faulty = world->plan.busy = 500 * USEC_PER_SEC;
+                world->plan.fault_interval *= 8;
+                world->plan.think = 2 * USEC_PER_SEC;
+        }
         world->store = fake_store_new(world->plan.history);
         if (!world->store || registry_new(fake_store_client(world->store), REGISTRY_PREFIX_DEFAULT, &none, world, &watch_events, world, &world->seen) < 0)
                 abort();
@@ -185,6 +198,7 @@ static void world_init(World *world, uint64_t seed, bool verbose) {
                    (double)world->plan.faulty / 1e6);
         for (size_t i = 0; i < world->plan.machines; i++)
                 machine_init(&world->machines[i], world, (int)i);
+        volumes_init(world);
         for (size_t i = 0; i < world->plan.machines; i++)
                 machine_power_on(&world->machines[i]);
         world->store_tick = TIMER_INIT(on_store_tick);
@@ -198,6 +212,7 @@ static void world_deinit(World *world) {
         for (size_t i = 0; i < world->plan.machines; i++)
                 machine_deinit(&world->machines[i]);
         people_end(world);
+        volumes_deinit(world);
         world->seen = registry_free(world->seen);
         cluster_deinit(&world->cluster);
         world->store = fake_store_free(world->store);
@@ -253,6 +268,7 @@ static void check_is_quiet(World *world) {
         uint64_t writes = world->writes, turns = world->turns, machines = world->plan.machines;
         Usec lease = min_of(world->plan.ttl, 10 * USEC_PER_SEC);
         uint64_t renewals = machines * (TIME_OF_QUIET / (world->plan.ttl / 2) + 1), leases = TIME_OF_QUIET / (lease / 3) + 1;
+        uint64_t rounds = world->plan.volumes ? machines * (TIME_OF_QUIET / AGENT_VOLUME_ROUND + 1) : 0;
         char text[VIOLATION_MAX / 2];
         bool banned = registry_bans(world->seen)->length > 0; /* a ban's beginning or end is a reason to do something */
 
@@ -264,7 +280,7 @@ static void check_is_quiet(World *world) {
         else if (world->writes - writes > renewals + leases + 4)
                 world_violate(world, "an idle fleet of %" PRIu64 " machines wrote %" PRIu64 " times in %.0f s", machines, world->writes - writes,
                               (double)TIME_OF_QUIET / 1e6);
-        else if (world->turns - turns > 4 * (renewals + leases) + 20 * machines)
+        else if (world->turns - turns > 4 * (renewals + leases) + 20 * machines + rounds)
                 world_violate(world, "the daemons of an idle fleet of %" PRIu64 " machines woke %" PRIu64 " times in %.0f s", machines,
                               world->turns - turns, (double)TIME_OF_QUIET / 1e6);
 }
@@ -275,6 +291,7 @@ void world_run(World *world, uint64_t seed, bool verbose) {
         if (!world->failed) {
                 world_tell(world, NULL, "the faults are over");
                 world->healed = true;
+                volumes_heal(world);
                 faults_heal(world);
                 check_settles(world);
         }

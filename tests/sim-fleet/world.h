@@ -12,6 +12,7 @@
 #include "fleet/cluster.h"
 #include "fleet/engine.h"
 #include "fleet/presence.h"
+#include "fleet/volume/fake-disk.h"
 #include "storeclient/fake/fake-storeclient.h"
 #include "supervisor/fake/fake-supervisor.h"
 
@@ -20,6 +21,8 @@ enum {
         UNITS_MAX = 16,
         SPECS_MAX = 512,
         PEOPLE = 2,
+        VOLUMES = 3,
+        VOLUME_ORDERS_MAX = 256,
         NOBODY = -1, /* no machine */
         VIOLATION_MAX = 1024,
         STORY_LINES = 60, /* told with a violation */
@@ -62,6 +65,11 @@ typedef enum Count {
         COUNT_HISTORIES_CLEARED,
         COUNT_SCRIPTS,
         COUNT_DOUBLES,
+        COUNT_VOLUME_STARTS,
+        COUNT_VOLUME_ORDERS,
+        COUNT_REINSTALLS,
+        COUNT_DOWNGRADES,
+        COUNT_REWINDS,
         COUNT_KINDS,
 } Count;
 
@@ -72,6 +80,7 @@ typedef struct Spec {
         char hash[UNIT_HASH_HEX_SIZE];
         char *text;
         uint32_t conflicts, replaces, peers; /* bits by unit */
+        uint32_t volumes;                    /* bits by volume */
         bool global, stop, no_overlap;
         unsigned move_after;
         int machine; /* of MachineID=, or NOBODY */
@@ -91,6 +100,7 @@ typedef struct FleetPlan {
         Usec delay;          /* mean of a request's or reply's way */
         uint32_t loss;       /* of requests and of replies, out of a million */
         size_t history;      /* events that the store keeps */
+        bool volumes;        /* some units have them */
         Usec start, stop;    /* most that a unit takes */
 } FleetPlan;
 
@@ -143,6 +153,13 @@ struct Machine {
         Usec held[UNITS_MAX];          /* when the unit was last placed here */
         Usec left[UNITS_MAX];          /* when its placement went: to be judged a little later; 0: it did not */
         Usec conflict;                 /* since when two that conflict run here; 0: they do not */
+        FakeVolumeDisk disk;
+        Usec disk_changed;             /* when it was last wiped, mounted, unmounted or broken; 0: never */
+        Usec unwitnessed;              /* when it last lost what it knew of volumes, or the cluster lost track of it; 0: never */
+        bool old;                      /* it runs a release without volumes */
+        Usec was_old;                  /* when that last changed; 0: never */
+        bool guarded[UNITS_MAX];       /* the text that was loaded cannot start */
+        uint64_t uses_generation[VOLUMES]; /* at the last start */
 };
 
 typedef struct Unit {
@@ -192,6 +209,32 @@ typedef struct Person {
         char zone[2];
 } Person;
 
+typedef struct VolumeOrderGiven {
+        uint64_t generation;
+        int machine; /* NOBODY: it may start empty */
+} VolumeOrderGiven;
+
+/* What is true of a volume, whatever the store says. */
+typedef struct Volume {
+        uint32_t had_data;   /* bits by machine: before the run */
+        uint64_t stamp;      /* what the last start wrote; 0: there was none */
+        uint64_t generation; /* that start's */
+        int machine;
+        Usec since;          /* the first start of that generation */
+        Usec changed;        /* its record, or the epoch */
+        VolumeOrderGiven orders[VOLUME_ORDERS_MAX];
+        size_t n_orders;
+} Volume;
+
+typedef struct Volumes {
+        Random chance;
+        uint32_t mishaps; /* bits by kind */
+        Timer mishap, person;
+        StringList backup; /* keys and values, in turn */
+        uint64_t stamp;    /* the last that was given out */
+        Volume each[VOLUMES];
+} Volumes;
+
 typedef enum StoreState {
         STORE_WELL,
         STORE_REFUSES,   /* no leader: it says so */
@@ -224,6 +267,7 @@ struct World {
         Link people_link;
         Registry *people_registry;
         Person people[PEOPLE];
+        Volumes volumes;
         Timer fault, look;
         uint64_t writes, turns; /* that reached the store; of all daemons */
         char leader[33];

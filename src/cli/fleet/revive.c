@@ -68,7 +68,8 @@ static int revive(FleetLook *look, json_t *unit, const FleetWaiting *waiting, bo
         if (!fleet_unit_is_global(unit))
                 return fleet_stop_for_restart(group, unit, waiting);
         /* Nothing waits for a global unit to be launched, so its old states must go, or they would pass for the result. */
-        return fleet_set_desired(group, "Error starting units", name, "inactive") ?: fleet_wait_unloaded(look, name, waiting);
+        return fleet_set_desired(group, "Error starting units", name, "inactive")
+                       ?: fleet_wait_unloaded(look, name, waiting);
 }
 
 int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWaiting *waiting, bool *ret_stuck) {

@@ -159,7 +159,7 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
 
 void agent_tend_volumes(Agent *agent) {
         AgentVolumes *volumes = &agent->volumes;
-        const RegistryMachine *self = own_machine(agent);
+        const RegistryMachine *self = volumes->disk ? own_machine(agent) : NULL;
         bool due = volumes->next != 0 && agent->now >= volumes->next;
         /* Reports are compared with the mirror, so that must have the last ones. Their arrival brings the next round. */
         bool may_write = volumes->writing == 0 && registry_has_reached(agent->registry, volumes->written);

@@ -307,6 +307,9 @@ static bool remove_obstacle(Picture *picture, const char *unit_name_, const char
                         return false;
                 assert_int_equal(picture_set_target(picture, obstacle->subject, id), 0);
                 return true;
+        case OBSTACLE_VOLUME: /* these units have none */
+        case OBSTACLE_RELEASE:
+                return false;
         case OBSTACLE_CORDONED:
                 assert_int_equal(picture_set_cordon(picture, id, CORDON_NONE), 0);
                 return true;
