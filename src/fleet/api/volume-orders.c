@@ -57,16 +57,31 @@ static void on_written(void *userdata, const StoreReply *reply) {
 /* ---- forget ---- */
 
 /* The census comes second: the engine would put a machine back that still has its directory. */
-static void strike_from_census(FleetWrite *write) {
+static void strike_from_census(void *userdata, int r) {
         _cleanup_census_ Census census = {0};
-        int r = registry_take_census(write->api->registry, &census);
+        FleetWrite *write = userdata;
 
-        if (r >= 0) {
-                census_remove(&census, write->name);
-                census.incomplete = census.incomplete && *write->name;
-                r = registry_put_census(write->api->registry, &census, on_written, write);
+        if (r < 0 || registry_take_census(write->api->registry, &census) < 0) {
+                check_sent(write, -ENOMEM);
+                return;
         }
-        check_sent(write, r);
+        if (*write->name ? !census_find(&census, write->name) : !census.incomplete) {
+                fleet_write_end(write, NULL);
+                return;
+        }
+        census_remove(&census, write->name);
+        census.incomplete = census.incomplete && *write->name;
+        check_sent(write, registry_put_census(write->api->registry, &census, on_written, write));
+}
+
+static void on_unlisted(void *userdata, const StoreReply *reply) {
+        FleetWrite *write = userdata;
+
+        fleet_write_note(write, reply);
+        if (reply->r < 0)
+                on_written(write, reply);
+        else
+                check_sent(write, registry_reach(write->api->registry, write->index, strike_from_census, write));
 }
 
 static void forget(FleetApi *api, HttpRequest *request, const char *id) {
@@ -81,9 +96,9 @@ static void forget(FleetApi *api, HttpRequest *request, const char *id) {
         if (!write)
                 return;
         if (machine && machine->listed)
-                check_sent(write, registry_forget_machine(api->registry, machine->id, on_written, write));
+                check_sent(write, registry_forget_machine(api->registry, machine->id, on_unlisted, write));
         else
-                strike_from_census(write);
+                strike_from_census(write, 0);
 }
 
 /* ---- the others ---- */

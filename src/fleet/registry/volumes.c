@@ -51,6 +51,18 @@ static const char *hostname_of(const Registry *registry, const RegistryMachine *
         return machine->record.hostname ?: entry ? entry->hostname : "";
 }
 
+/* A recovered store still has the keys of machines that will never return. Only a report shows that one was here since. */
+static const char *epoch_of(const Registry *registry, const RegistryMachine *machine) {
+        const CensusEntry *known = census_find(&registry->census, machine->id);
+
+        if (!known || str_equals(known->epoch, registry_epoch(registry)))
+                return registry_epoch(registry);
+        map_foreach (&machine->reports, entry)
+                if (str_equals(((const RegistryReport *)entry->value)->report.epoch, registry_epoch(registry)))
+                        return registry_epoch(registry);
+        return known->epoch;
+}
+
 static bool census_equals(const Census *a, const Census *b) {
         if (a->length != b->length)
                 return false;
@@ -76,7 +88,7 @@ int registry_take_census(const Registry *registry, Census *ret) {
                 const RegistryMachine *machine = entry->value;
 
                 if (machine->listed &&
-                    census_put(&census, machine->id, hostname_of(registry, machine), registry_epoch(registry)) < 0)
+                    census_put(&census, machine->id, hostname_of(registry, machine), epoch_of(registry, machine)) < 0)
                         return -ENOMEM;
         }
         *ret = census;
