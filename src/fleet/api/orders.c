@@ -43,8 +43,9 @@ static void write_ending(const FleetApi *api, JsonWriter *json, const Picture *p
                 const char *active = state->record.active ?: "";
                 bool runs = !str_equals(active, "inactive") && !str_equals(active, "failed");
                 const PictureUnit *pictured = picture_unit(picture, state->unit);
+                bool stops = pictured && !pictured->target && schedule_is_tied(picture, pictured);
 
-                if (runs && unit && (unit->machine ? !str_equals(unit->machine, machine->id) : pictured && schedule_is_tied(picture, pictured)))
+                if (runs && (stops || (unit && unit->machine && !str_equals(unit->machine, machine->id))))
                         json_write_string(json, slice_from(state->unit));
         }
         json_end_array(json);
