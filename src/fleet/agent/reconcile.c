@@ -80,6 +80,12 @@ static int reconcile_loaded(const ReconcileDesired *desired, const ReconcileCurr
                 r = add_task(plan, TASK_UNLOAD, current->name, "its unit file has changed");
                 return r < 0 ? r : load(desired, "its unit file has changed", plan);
         }
+        /* Only an unload clears a start limit, which would refuse this start. */
+        if (desired->state == UNIT_LAUNCHED && !is_started(current) && !starting && current->active == ACTIVE_FAILED &&
+            str_ends_with(current->name, ".service")) {
+                r = add_task(plan, TASK_UNLOAD, current->name, "it has failed, and is to start again");
+                return r < 0 ? r : load(desired, "it has failed, and is to start again", plan);
+        }
         if (desired->state == UNIT_LAUNCHED && !is_started(current) && !starting)
                 return add_task(plan, TASK_START, current->name, "its desired state is launched");
         /* what its socket, timer or path has started runs on */

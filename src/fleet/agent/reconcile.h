@@ -66,6 +66,7 @@ void reconcile_plan_deinit(ReconcilePlan *plan);
  *   not loaded                           load, and start if launched is desired
  *   loaded from another text             unload, load, and start if launched is desired
  *   launched desired, not started        start
+ *   the same, of a service that failed   unload, load, start
  *   loaded desired, started              stop
  *
  * A task in flight is not given twice. While a unit is being loaded, unloaded or stopped it gets no other task: the
