@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from fleets import Machine, wait_for
+from fleets import Fleet, Machine, wait_for
 from hosts import Hosts, needs_hosts
 from stores import BUILD, ROOT, Cluster
 
@@ -155,3 +155,53 @@ def test_a_restart_by_systemd_ends_no_unit(released: Path, tmp_path: Path) -> No
         active = ["fleetctl", "list-units", "--no-legend", "--fields", "unit,active"]
         wait_for("the new daemon has it", lambda: host.run(*active).stdout.split(), lambda found: found == ["runs.service", "active"])
         assert host.sh("cat /run/runs.pids").split() == [pid] and host.run("test", "-e", f"/proc/{pid}").returncode == 0
+
+
+@pytest.mark.parametrize("released", ["1e49889"], indirect=True)
+def test_after_a_fall_back_units_with_volumes_wait_and_others_run(released: Path, tmp_path: Path) -> None:
+    fleet = Fleet(tmp_path, 2)
+    for one in fleet.machines:
+        one.command += ["--config", str(tmp_path / f"{one.id}.conf")]
+        (tmp_path / f"{one.id}.conf").write_text(f"volumes-dir={one.state}/engine\n")
+    for name in ("db", "late", "plain"):
+        key = "" if name == "plain" else f"[X-Fleet]\nVolume={name}\n"
+        (tmp_path / f"{name}.service").write_text(f"[Service]\nExecStart=/bin/sh -c 'echo %m >>{tmp_path}/%p.starts; exec sleep 1000'\n{key}")
+
+    def boot(one: Machine, old: bool) -> None:
+        one.command[0] = str(released / "faering-fleet" if old else BUILD / NOW["faering-fleet"])
+        (tmp_path / f"{one.id}.conf").write_text("" if old else f"volumes-dir={one.state}/engine\n")
+        one.start()
+        wait_for("it answers", lambda: one.id in one.ok("list-machines", "--full"))
+
+    def starts() -> list[str]:
+        return (tmp_path / "db.starts").read_text().split()
+
+    with fleet:
+        fleet.machines[0].ok("start", str(tmp_path / "db.service"))
+        wait_for("it has run", lambda: (tmp_path / "db.starts").exists() and starts())
+        home, other = sorted(fleet.machines, key=lambda one: one.id not in starts())
+        other.stop()
+        home.stop()
+
+        # No engine takes the unit from its machine, so the old agent finds it there.
+        home.command.append("--disable_engine")
+        boot(home, old=True)
+        wait_for("it cannot start", lambda: home.fleet("status", "db").stdout, lambda text: "does-not-know-volumes" in text)
+        assert "does not know Volume=" in home.fleet("start", str(tmp_path / "late.service")).stderr
+        home.kill()
+        boot(home, old=False)
+        wait_for("the upgrade starts it", starts, lambda found: found == [home.id] * 2)
+        home.stop()
+        home.command.pop()
+
+        # The old engine leads, until a machine that knows volumes takes over.
+        boot(home, old=True)
+        home.ok("start", str(tmp_path / "plain.service"))
+        boot(other, old=False)
+        wait_for("the new engine leads", lambda: other.api("GET", "/faering/v1/status")[1]["engine"] == other.id)
+        assert "runs a release that does not know volumes" in other.fleet("status", "db").stdout
+        assert "Upgrade all machines first" in other.fleet("start", str(tmp_path / "late.service")).stderr
+        assert starts() == [home.id] * 2
+        home.stop()
+        boot(home, old=False)
+        wait_for("it runs at home again", starts, lambda found: found == [home.id] * 3)
