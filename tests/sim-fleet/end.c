@@ -93,7 +93,7 @@ static bool unit_is_here(World *world, Machine *machine, size_t unit, char *ret,
                               : true;
         if (!loaded)
                 return SAY("machine %.4s is to have %s, and has not", machine->id, name);
-        if (machine->loaded[unit] != watch_spec_on(world, machine, known))
+        if (machine->loaded[unit] != watch_spec_on(world, machine, known) || machine->guarded[unit])
                 return SAY("machine %.4s has another text of %s", machine->id, name);
         if (!told)
                 return SAY("machine %.4s has %s, and does not say so", machine->id, name);
