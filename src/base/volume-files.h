@@ -2,7 +2,7 @@
 /* What fleet and the container engine agree on about named volumes on a machine (docs/formats/fleet-volumes.md). */
 
 /* In the engine's run directory: a symbolic link to its directory of volumes, wherever its settings put that. */
-#define VOLUMES_LINK "volumes"
+#define VOLUMES_LINK "volumes-dir"
 
 /* Beside _data: a unit's Volume= has its home here, so a prune must spare it. */
 #define VOLUME_GENERATION_FILE "generation"
