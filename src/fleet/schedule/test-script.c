@@ -7,6 +7,9 @@
  *   unit NAME STATE [ORDER]               a unit comes, or changes; indented lines below are its [X-Fleet] section
  *   cordon ID none|closed|draining
  *   capacity ID MEMORY CPU                what it has for units, as in unit files
+ *   home VOLUME ID|-                      the volume's home
+ *   choose VOLUME                         a first home for the volume's group, as the engine gives it
+ *   traits ID old|reboots|usual           its release does not know volumes; its drain is for a reboot; neither
  *   ban NAME ID                           it has failed there
  *   arrive NAME                           what is handed over runs at its target
  *   drain                                 moves one unit off machines that are being drained, as the engine does
@@ -28,6 +31,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
+#include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
 #include "fleet/schedule/test-change.h"
 #include "fleet/unit/resources.h"
@@ -68,6 +72,7 @@ static void run_machine(Script *script, const char *id, Slice rest) {
                 pairs[n++] = (MetadataPair){word, equals + 1};
         }
         assert_int_equal(picture_put_machine(&script->picture, id, address, pairs, n), 0);
+        assert_int_equal(picture_set_traits(&script->picture, id, true, false), 0);
         for (size_t i = 0; i < n; i++)
                 free(pairs[i].key);
 }
@@ -155,6 +160,30 @@ static void run_ban(Script *script, const char *name, Slice rest) {
         assert_int_equal(picture_set_bans(&script->picture, name, &ban, id ? 1 : 0), 0);
 }
 
+static void run_choose(Script *script, const char *volume) {
+        _cleanup_volume_group_ VolumeGroup group = {0};
+        const PictureMachine *machine;
+
+        assert_int_equal(schedule_group_volumes(&script->picture, volume, &group), 0);
+        machine = schedule_choose_home(&script->picture, &group, NULL, NULL);
+        for (size_t i = 0; i < group.volumes.length; i++) {
+                (void)buffer_printf(&script->output, "%s: %s\n", group.volumes.items[i], machine ? machine->id : "nowhere");
+                assert_int_equal(picture_set_home(&script->picture, group.volumes.items[i], machine ? machine->id : NULL), 0);
+        }
+}
+
+static void run_home(Script *script, const char *volume, Slice rest) {
+        _cleanup_free_ char *id = slice_word(&rest);
+
+        assert_int_equal(picture_set_home(&script->picture, volume, str_equals(id, "-") ? NULL : id), 0);
+}
+
+static void run_traits(Script *script, const char *id, Slice rest) {
+        _cleanup_free_ char *word = slice_word(&rest);
+
+        assert_int_equal(picture_set_traits(&script->picture, id, !str_equals(word, "old"), str_equals(word, "reboots")), 0);
+}
+
 static void run_plan(Script *script) {
         _cleanup_plan_ Plan plan = {0};
 
@@ -231,6 +260,12 @@ static void run_command(Script *script, const char *verb, const char *name, Slic
                 run_cordon(script, name, rest);
         } else if (str_equals(verb, "capacity")) {
                 run_capacity(script, name, rest);
+        } else if (str_equals(verb, "home")) {
+                run_home(script, name, rest);
+        } else if (str_equals(verb, "choose")) {
+                run_choose(script, name);
+        } else if (str_equals(verb, "traits")) {
+                run_traits(script, name, rest);
         } else if (str_equals(verb, "gone")) {
                 assert_int_equal(picture_remove_machine(picture, name), 0);
         } else if (str_equals(verb, "unit")) {

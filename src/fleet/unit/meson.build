@@ -21,7 +21,8 @@ fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'glob', 'health-check', 'lint', 'resources', 'unit', 'validate',
+  'glob', 'health-check', 'lint', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
 ]}]
 
-fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]}]
+fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},
+            {'name': 'run-mounts', 'dependencies': [fleet_unit_dep]}]

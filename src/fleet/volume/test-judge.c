@@ -1,0 +1,102 @@
+/* Verdicts that the simulation reaches seldom or cannot judge: disputes, ties, and records of other releases. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <errno.h>
+
+#include "fleet/volume/describe.h"
+
+#define HAS(id, content, mark, seen) {(id), "", WITNESS_ANSWERED, {(content), (mark), (seen)}, ""}
+#define CASE(record_, epoch_, witnesses_) {"db", &(record_), (epoch_), (witnesses_), ARRAY_SIZE(witnesses_), false}
+
+static const VolumeRecord settled = {VOLUME_SETTLED, "a", 1, ""};
+
+static void test_after_a_rewind_the_highest_mark_wins_and_a_tie_waits(void **state) {
+        VolumeWitness witnesses[] = {HAS("a", VOLUME_DATA, 1, 1), HAS("b", VOLUME_DATA, 5, 5)};
+        VolumeCase volume = CASE(settled, "x", witnesses);
+        VolumeVerdict verdict = volume_judge(&volume);
+
+        (void)state;
+        assert_int_equal(verdict.kind, VERDICT_WRITE);
+        assert_string_equal(verdict.next.machine, "b");
+        assert_int_equal(verdict.next.generation, 5);
+        witnesses[0].found.mark = 5;
+        assert_int_equal(volume_judge(&volume).kind, VERDICT_SEVERAL);
+        witnesses[0].found.mark = 1;
+        witnesses[1].found = (VolumeFinding){VOLUME_NOTHING, 0, 5}; /* its disk is not mounted */
+        assert_int_equal(volume_judge(&volume).kind, VERDICT_LOST);
+        volume.incomplete = true;
+        assert_int_equal(volume_judge(&volume).kind, VERDICT_UNASKED);
+}
+
+static void test_later_data_that_turns_up_stops_the_units_until_a_person_chooses(void **state) {
+        VolumeWitness witnesses[] = {HAS("a", VOLUME_DATA, 1, 1), HAS("b", VOLUME_DATA, 5, 5)};
+        VolumeCase volume = CASE(settled, "", witnesses);
+        VolumeRecord disputed = volume_judge(&volume).next, next;
+
+        (void)state;
+        assert_int_equal(disputed.state, VOLUME_DISPUTED);
+        assert_null(volume_home(&disputed, ""));
+        volume.record = &disputed;
+        assert_int_equal(volume_order(&volume, VOLUME_ORDER_CONFIRM, "", 0, &next, NULL), -EINVAL);
+        assert_int_equal(volume_order(&volume, VOLUME_ORDER_ADOPT, "a", 0, &next, NULL), 0); /* with a dead clock */
+        assert_int_equal(next.generation, 6);
+}
+
+static void test_a_home_marks_one_disk_only(void **state) {
+        const VolumeRecord creating = {VOLUME_CREATING, "a", 3, ""};
+
+        (void)state;
+        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){VOLUME_NOTHING, 0, 2}), VOLUME_DUTY_MARK);
+        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){VOLUME_NOTHING, 0, 3}), VOLUME_DUTY_NONE);
+        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){VOLUME_DATA, 0, 0}), VOLUME_DUTY_NONE);
+        assert_int_equal(volume_duty(&creating, "x", "a", &(VolumeFinding){0}), VOLUME_DUTY_NONE);
+}
+
+static void test_a_record_that_is_not_understood_is_not_a_new_volume(void **state) {
+        static const char *const texts[] = {"", "{\"name\":\"db\",\"machine\":\"a\"}",
+                                            "{\"state\":\"settled\",\"generation\":0,\"machine\":\"a\"}",
+                                            "{\"format\":2,\"state\":\"open\",\"generation\":0}"};
+        VolumeWitness witnesses[] = {HAS("a", VOLUME_NOTHING, 0, 0)};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+                VolumeRecord record, next;
+                VolumeCase volume = CASE(record, "", witnesses);
+
+                assert_int_equal(volume_record_read(texts[i], &record), 0);
+                assert_int_equal(volume_judge(&volume).kind, VERDICT_UNREADABLE);
+                assert_int_equal(volume_order(&volume, VOLUME_ORDER_ABANDON, "", 9, &next, NULL), i == 3 ? -EINVAL : 0);
+                volume_record_deinit(&record);
+        }
+}
+
+static void test_each_verdict_has_words_that_name_the_volume(void **state) {
+        VolumeWitness witnesses[] = {HAS("a", VOLUME_DATA, 1, 1)};
+        VolumeCase volume = CASE(settled, "", witnesses);
+
+        (void)state;
+        for (VolumeVerdictKind kind = VERDICT_READY; kind <= VERDICT_UNREADABLE; kind++) {
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+                volume_describe(&volume, kind, &text);
+                assert_non_null(strstr(buffer_string(&text), "volume db"));
+                assert_non_null(volume_verdict_word(kind));
+        }
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_after_a_rewind_the_highest_mark_wins_and_a_tie_waits),
+                cmocka_unit_test(test_later_data_that_turns_up_stops_the_units_until_a_person_chooses),
+                cmocka_unit_test(test_a_home_marks_one_disk_only),
+                cmocka_unit_test(test_a_record_that_is_not_understood_is_not_a_new_volume),
+                cmocka_unit_test(test_each_verdict_has_words_that_name_the_volume),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
