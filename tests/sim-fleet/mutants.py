@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Plants one fault at a time into a copy of the sources and shows that the simulation of fleet finds it.
 
-As tests/sim/mutants.py does it for the store, with the patches of tests/sim-fleet/mutants and seeds 1-200 of sim-fleet.
+As tests/sim/mutants.py does it for the store, with the patches of tests/sim-fleet/mutants and seeds 1-200 of sim-fleet. A fault that
+these do not find gets the seeds up to 2000, which ./check runs.
 
     tests/sim-fleet/mutants.py [NAME…]     only the patches whose names contain one of these
 """
@@ -13,6 +14,21 @@ import mutants  # noqa: E402
 
 mutants.PATCHES = Path(__file__).resolve().parent / "mutants"
 mutants.PROGRAM = "tests/sim-fleet/sim-fleet"
+simulate_once = mutants.simulate
+
+
+def simulate() -> tuple[str, str, float]:
+    took = 0.0
+    for first in range(1, 2000, 200):
+        mutants.SEEDS = f"{first}-{first + 199}"
+        seed, violation, seconds = simulate_once()
+        took += seconds
+        if seed:
+            break
+    return seed, violation, took
+
+
+mutants.simulate = simulate
 
 if __name__ == "__main__":
     mutants.main()

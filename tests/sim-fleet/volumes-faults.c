@@ -116,6 +116,17 @@ static void drop_machine(World *world, Machine *machine) {
         store_run(world);
 }
 
+/* The restore is hardest when just these machines are missing. Asked after it. */
+static bool knows_more_than_backup(World *world, Machine *machine) {
+        for (size_t i = 0; i < VOLUMES; i++) {
+                const RegistryVolume *volume = registry_volume(world->seen, volume_names[i]);
+
+                if (fake_volume(&machine->disk, volume_names[i])->seen > (volume ? volume->record.generation : 0))
+                        return true;
+        }
+        return false;
+}
+
 /* Only the keys of volumes go back, so that all else can still be judged. A restore also drops machines, which join
  * again later; after a recovery they still have their directories. */
 static void rewind_store(World *world) {
@@ -138,7 +149,7 @@ static void rewind_store(World *world) {
                          &(StoreRequest){.verb = STORE_SET, .key = backup->items[i], .value = backup->items[i + 1]},
                          ignore, NULL);
         for (size_t i = 0; restore && i < world->plan.machines; i++)
-                if (draw(world, 2))
+                if (knows_more_than_backup(world, &world->machines[i]) ? draw(world, 8) > 0 : draw(world, 4) == 0)
                         drop_machine(world, &world->machines[i]);
 }
 

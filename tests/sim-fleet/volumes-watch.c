@@ -65,6 +65,33 @@ bool volumes_explain_leaving(const World *world, const Machine *machine, const S
         return machine->drained + age > world->now;
 }
 
+/* A unit keeps its place while its home is away. The reasons of watch.c reach too far back to see that in a busy fleet. */
+void volumes_watch_unplaced(Machine *machine, size_t unit) {
+        World *world = machine->world;
+        const RegistryMachine *known = registry_machine(world->seen, machine->id);
+        const Spec *spec = watch_spec(world, unit);
+        const Usec age = 30 * USEC_PER_SEC;
+
+        if (!spec || !spec->volumes || !known || known->present || world->units[unit].desired == UNIT_INACTIVE ||
+            world->units[unit].changed + age > world->now || machine->rezoned + USEC_PER_SEC < world->now ||
+            spec->peers || spec->conflicts || spec->zone || volumes_explain_leaving(world, machine, spec, age))
+                return;
+        for (size_t i = 0; i < world->plan.units; i++) /* another unit may have driven it away a moment before */
+                if (i != unit && machine->held[i] + age > world->now &&
+                    (!watch_spec(world, i) || world->units[i].changed + age > world->now ||
+                     ((watch_spec(world, i)->conflicts | watch_spec(world, i)->replaces) >> unit & 1)))
+                        return;
+        for (size_t i = 0; i < VOLUMES; i++) {
+                const RegistryVolume *volume = registry_volume(world->seen, volume_names[i]);
+
+                if (uses(spec, i) &&
+                    (!volume || !volume_is_settled_on(&volume->record, registry_epoch(world->seen), machine->id)))
+                        return;
+        }
+        world_violate(world, "%s has lost its place on %.4s, its home, which is only away", world->units[unit].name,
+                      machine->id);
+}
+
 /* ---- starts ---- */
 
 static bool was_lost_with_the_store(const World *world, const Volume *volume) {

@@ -17,9 +17,10 @@ void old_release_disguise(StoreReply *reply);
 void old_release_reveal(char *text);
 
 /* ---- volumes-watch.c ---- */
-void volumes_watch_start(Machine *machine, size_t unit);   /* the agent starts it */
-void volumes_watch_running(Machine *machine, size_t unit); /* its process has begun */
-void volumes_watch_record(World *world, const char *name); /* NULL: any */
+void volumes_watch_start(Machine *machine, size_t unit);    /* the agent starts it */
+void volumes_watch_running(Machine *machine, size_t unit);  /* its process has begun */
+void volumes_watch_unplaced(Machine *machine, size_t unit); /* the store has taken it off that machine */
+void volumes_watch_record(World *world, const char *name);  /* NULL: any */
 
 /* Whether by this mirror and the machine's disk, the machine may run a unit with that text. */
 bool volumes_allow(const Registry *registry, Machine *machine, const Spec *spec);

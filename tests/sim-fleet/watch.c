@@ -107,6 +107,7 @@ static void note_placements(World *world, size_t index) {
 
                 if ((unit->placed & bit) && !(placed & bit)) {
                         world_tell(world, NULL, "%s is not placed on %.4s any more", unit->name, machine->id);
+                        volumes_watch_unplaced(machine, index);
                         if (known && known->present)
                                 unit->moved_from[i] = world->now;
                         if (unit->place == (int)i)
@@ -437,6 +438,17 @@ void watch_leaders(Machine *machine) {
         }
 }
 
+/* A disk that is mounted again causes no event, and neither does an upgrade change the unit's hash. */
+static void look_for_needless_wait(World *world, Machine *machine, size_t unit) {
+        SupervisorState state;
+
+        if (!machine->loaded[unit] || !machine->loaded[unit]->volumes || is_recent(world, machine->unwanted[unit], SIGHT_TIME) ||
+            machine_is_troubled(machine, SIGHT_TIME) || is_recent(world, world->store_troubled, SIGHT_TIME))
+                return;
+        if (machine->guarded[unit] || supervisor_state(fake_supervisor_base(machine->fake), world->units[unit].name, &state) < 0)
+                world_violate(world, "%s still waits on %.4s, which has its volumes", world->units[unit].name, machine->id);
+}
+
 static void look_for_spinning(World *world, Machine *machine) {
         if (machine->all_turns - machine->turns_seen > TURNS_IN_A_SECOND)
                 world_violate(world, "the daemon of %.4s wakes %llu times in a second", machine->id,
@@ -461,6 +473,7 @@ static void on_look(World *world, Timer *timer) {
                         if (world->units[j].placed >> i & 1)
                                 machine->held[j] = world->now;
                         judge_move(world, machine, j);
+                        look_for_needless_wait(world, machine, j);
                 }
         }
         for (size_t i = 0; i < world->plan.units; i++)
