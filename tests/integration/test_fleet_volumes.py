@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 from fleets import WAIT_SECONDS, Fleet, Machine, wait_for
+from machines import Machines
 from stores import BUILD
 
 PREFIX = "/v2/keys/_coreos.com/fleet"
@@ -276,3 +277,15 @@ def test_data_that_would_stay_behind_is_named(tmp_path: Path) -> None:
         for text in said:
             assert text.count("[X-Fleet]: Volume=records\n") == text.count("[X-Fleet]: Volume=/srv/logs\n") == 1, text
         assert one.units()["db.service"][0] != home
+
+
+@pytest.mark.skipif(os.getuid() != 0, reason="needs root: makes namespaces")
+def test_local_machines_have_volumes_of_their_own(tmp_path: Path) -> None:
+    with Machines(tmp_path) as machines:
+        wait_for("all are listed", lambda: machines.sh("m1", "fleetctl list-machines --no-legend").count("\n") == 3)
+        machines.sh("m3", "mkdir -p /srv/db; echo 1 >/srv/db/rows")
+        machines.write("m1", "/root/db.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nVolume=/srv/db records\n")
+        machines.sh("m1", "faering fleet start /root/db.service")
+        rows = [line.split() for line in machines.sh("m1", "faering volume list --no-legend").splitlines()]
+        assert [(row[0], row[1][-2:], row[2], row[3]) for row in rows] == [("/srv/db", "m3", "2B", "ready"), ("records", "m3", "0B", "ready")]
+        assert machines.sh("m3", "docker volume prune -f --all >/dev/null; docker volume ls -q") == "records\n"

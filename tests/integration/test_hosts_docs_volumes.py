@@ -1,0 +1,23 @@
+"""The page about volumes does what it says; pages.py tells how it is read."""
+import re
+from pathlib import Path
+
+from hosts import Hosts, import_image, needs_hosts, wait_until
+from pages import HostsReader
+
+pytestmark = needs_hosts
+
+
+def test_volumes(tmp_path: Path) -> None:
+    with Hosts(tmp_path, 3) as hosts:
+        reader = HostsReader(hosts)
+        hosts.power_on()
+        join = re.findall(r"faering cluster join .*", hosts[0].ok("faering", "cluster", "init"))[0]
+        for host in hosts.hosts[1:]:
+            host.sh(join)
+        for host in hosts:
+            import_image(host)
+            host.ok("docker", "tag", "bb", "busybox")
+            wait_until("fleet has all three", lambda host=host: host.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 3)
+        wait_until("all vote", lambda: len(re.findall(r" (?:leader|voter) ", hosts[0].run("faering", "cluster", "status").stdout)) == 3)
+        reader.follow("volumes")
