@@ -30,7 +30,7 @@ enum { MARK_TEXT_MAX = 64, EMPTY_FOLDERS_MAX = 32 };
 static const char *const attributes[] = {"trusted.faering.generation", "user.faering.generation"};
 
 static const char *engine_folder(const LocalVolumes *volumes) {
-        static const char *const places[] = {"/run/faering/containers/" VOLUMES_LINK,
+        static const char *const places[] = {("/run/faering/containers/" VOLUMES_LINK),
                                              "/var/lib/faering/containers/volumes", "/var/lib/docker/volumes"};
 
         if (*volumes->volumes_dir)
@@ -56,7 +56,8 @@ static char *memory_path(const LocalVolumes *volumes, const char *name) {
 }
 
 static int out_of_memory(Error *error) {
-        return error_set(error, -ENOMEM, "out of memory");
+        (void)error_set(error, -ENOMEM, "out of memory");
+        return -ENOMEM;
 }
 
 /* The number at the start. What is damaged counts as no mark, which makes units wait. */
