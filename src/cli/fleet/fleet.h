@@ -9,6 +9,8 @@
 #include "cli/verb.h"
 #include "fleet/unit/unit.h"
 
+#define FLEET_ENDPOINT_DEFAULT "unix:///run/faering/fleet.sock"
+
 /* How machines are reached; for the system's ssh. */
 typedef struct FleetSsh {
         char *tunnel;        /* HOST[:PORT] through which all goes, or NULL */
@@ -20,6 +22,9 @@ typedef struct FleetSsh {
 
 typedef struct FleetGroup {
         const char *program;
+        const Verb *verbs;
+        const char *about;    /* for the help */
+        bool knows_volumes;   /* the daemon was asked, and does */
         bool old;             /* speaks as fleetctl */
         uv_loop_t loop;
         HttpClient *http;
@@ -35,6 +40,9 @@ extern const Verb fleet_verbs[];
 
 int fleet_group_main(const char *program, int argc, char **argv);
 
+/* For another group that talks to fleet's API. Its verbs get the FleetGroup, too. */
+int fleet_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv);
+
 /* The text on stderr: as fleetctl without the program's name. */
 void fleet_complain(const FleetGroup *group, const char *format, ...) _printf_(2, 3);
 
@@ -44,9 +52,19 @@ int fleet_request(FleetGroup *group, const char *method, const char *target, con
 int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
                       CliAnswer *ret_answer);
 
+/* For a resource below /faering/v1 whose answer must have the member `key`. Anything else is told, and gives the exit code. */
+int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, CliAnswer *ret_answer);
+
+/* 0 with any status, if the answer is one of fleet's API. */
+int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer);
+
 /* The words for an answer that is a refusal, and for none; the exit code. */
 int fleet_complain_answer(const FleetGroup *group, const char *what, const CliAnswer *answer);
 int fleet_complain_unanswered(const FleetGroup *group, int r, const Error *error);
+
+/* Whether the answer cannot be one of fleet's API, and the words for that; the exit code. */
+bool fleet_answer_is_foreign(const CliAnswer *answer);
+int fleet_complain_foreign(const FleetGroup *group, const CliAnswer *answer);
 
 /* Under way at a time, and kept. */
 #define FLEET_CONNECTIONS 32
@@ -120,8 +138,8 @@ void fleet_write_options(const UnitFile *file, JsonWriter *json);
 int fleet_lint_file(FleetGroup *group, const char *path);
 
 /* Looks at the files that a verb is about to send: tells what is doubtful, and refuses what is wrong. `replace`: they are sent
- * also when the cluster has the unit. 0 or the exit code. */
-int fleet_lint_before(FleetLook *look, const StringList *arguments, bool replace);
+ * also when the cluster has the unit. `starts`: the caller warns of data with fleet_warn_of_data(). 0 or the exit code. */
+int fleet_lint_before(FleetLook *look, const StringList *arguments, bool replace, bool starts);
 
 #define FLEET_LINT_OPTION(no_lint)                                                                                            \
         {"no-lint", 0, OPTION_SWITCH, NULL, NULL, "do not check the files for errors first", &(no_lint), NULL}
@@ -149,6 +167,7 @@ int fleet_show_unit(FleetGroup *group, const char *argument, const char *complai
 typedef struct FleetWaiting {
         bool no_block;
         uint64_t attempts; /* of two seconds each; 0: no end */
+        bool yes;          /* to a question about volumes */
 } FleetWaiting;
 
 #define FLEET_WAITING_OPTIONS(waiting)                                                                                        \
@@ -157,6 +176,14 @@ typedef struct FleetWaiting {
 
 /* Waits until the unit has reached `desired`, and says where. `action`: for global units, "start". 0 or the exit code. */
 int fleet_wait_state(FleetLook *look, const char *name, const char *desired, const char *action, const FleetWaiting *waiting);
+
+/* The first half of a restart: asks for "loaded", and waits until the unit has stopped. 0 or the exit code. */
+int fleet_stop_for_restart(FleetGroup *group, json_t *unit, const FleetWaiting *waiting);
+
+/* Before a start: stops those of the units that are launched and do not run. *ret_stuck is set if that cannot help one. 0 or the exit code. */
+int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWaiting *waiting, bool *ret_stuck);
+
+bool fleet_unit_is_oneshot(json_t *unit);
 
 /* Waits until a started unit is active, and complains when it will not be. */
 int fleet_wait_active(FleetLook *look, const char *name);
@@ -167,6 +194,9 @@ int fleet_check_settled(FleetLook *look, const StringList *names);
 
 /* Waits until nothing of a global unit is active anywhere. */
 int fleet_wait_stopped(FleetGroup *group, const char *name, const FleetWaiting *waiting);
+
+/* Waits until no machine has the unit. */
+int fleet_wait_unloaded(FleetLook *look, const char *name, const FleetWaiting *waiting);
 
 /* Waits until the unit is neither in the registry nor on any machine. */
 int fleet_wait_destroyed(FleetLook *look, const char *name, const FleetWaiting *waiting);

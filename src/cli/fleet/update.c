@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "base/json-write.h"
 #include "cli/fleet/update.h"
+#include "cli/fleet/volumes.h"
 
 enum { EXIT_INTERRUPTED = 3, TIMEOUT_SEC = 60, AT_ONCE_MAX = 1000 };
 
@@ -396,7 +397,7 @@ static int print_rolls(FleetGroup *group) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
         json_t *rolls, *roll;
         size_t i;
-        int code = fleet_request(group, "GET", "/faering/v1/rolls", NULL, &answer);
+        int code = fleet_request_own(group, "GET", "/faering/v1/rolls", NULL, "rolls", &answer);
 
         if (code != 0)
                 return code;
@@ -417,7 +418,7 @@ static int print_rolls(FleetGroup *group) {
 /* Of each unit that is named, or whose template is; counts them in *found. */
 static int take_back_rolls(FleetGroup *group, const char *target, const StringList *arguments, size_t *found) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        int code = fleet_request(group, "GET", target, NULL, &answer);
+        int code = fleet_request_own(group, "GET", target, NULL, "rolls", &answer);
         json_t *roll;
         size_t i;
 
@@ -457,6 +458,8 @@ static int prepare(Update *update, const StringList *arguments, const char *file
 
         if (code == 0)
                 code = read_new_text(update, file);
+        if (code == 0)
+                code = fleet_check_knows_volumes(update->group, &update->file);
         for (size_t i = 0; code == 0 && i < arguments->length; i++)
                 code = add_argument(update, arguments->items[i]);
         return code;

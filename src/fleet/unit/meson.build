@@ -6,10 +6,13 @@ fleet_unit_sources = files(
   'lint-fleet.c',
   'lint-placement.c',
   'lint-systemd.c',
+  'lint-volumes.c',
   'lint.c',
   'resources.c',
+  'run-mounts.c',
   'unit.c',
   'validate.c',
+  'volume-name.c',
 )
 libfleet_unit = static_library('fleet-unit', fleet_unit_sources, dependencies: [unitfile_dep, libcrypto])
 fleet_unit_dep = declare_dependency(link_with: libfleet_unit, dependencies: [unitfile_dep, libcrypto])
@@ -18,7 +21,8 @@ fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'glob', 'health-check', 'lint', 'resources', 'unit', 'validate',
+  'glob', 'health-check', 'lint', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
 ]}]
 
-fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]}]
+fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},
+            {'name': 'run-mounts', 'dependencies': [fleet_unit_dep]}]
