@@ -21,6 +21,7 @@ store_sources = files(
   'server-backend.c',
   'server-peer-urls.c',
   'server-members.c',
+  'server-moved.c',
   'server-publish.c',
   'server-warnings.c',
   'server.c',

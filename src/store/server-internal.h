@@ -30,6 +30,8 @@ struct Server {
         bool members_stale;
         size_t voters, standbys; /* as logged last */
         Watcher *members_watch;
+        Usec moved_read;       /* when --moved-file was read last */
+        uint32_t moved_logged; /* checksum of its troubles as logged last */
         StringList advertised;
         bool advertises_tls; /* since the cluster takes nothing else from other machines */
         ServiceManager manager;
@@ -66,6 +68,9 @@ struct Server {
 /* server-backend.c */
 extern const StoreBackend server_backend;
 
+/* server-moved.c */
+void server_follow_moved(Server *server); /* takes up --moved-file while a member is not connected */
+
 /* server-peer-urls.c */
 bool server_is_listed_at_wildcard(const StoreMember *self);
 void server_correct_peer_urls(Server *server); /* replaces them by the advertised ones */
@@ -82,4 +87,5 @@ const Url *server_find_open_address(const UrlList *urls);       /* of plain HTTP
 bool server_is_tls_only(Server *server);                        /* the cluster is: GUARD_TLS */
 int server_advertise(Server *server, bool tls);                 /* where clients find this member */
 void server_follow_guard(Server *server);                       /* that becomes https:// with GUARD_TLS */
+bool server_waits_to_publish(const Server *server);             /* it is known by name, but there is no leader to tell its URLs */
 void server_publish(Server *server);                            /* tells the cluster this member's name and client URLs */

@@ -96,6 +96,7 @@ static void server_log_members(Server *server) {
 
 void server_refresh_members(Server *server) {
         server_watch_members(server);
+        server_follow_moved(server);
         if (!server->members_stale)
                 return;
         if (members_read(&server->members, replica_tree(server->replica)) < 0)

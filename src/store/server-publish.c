@@ -6,7 +6,7 @@
 
 #include "store/server-internal.h"
 
-enum { PUBLISH_RETRY_MSEC = 1000 };
+enum { PUBLISH_RETRY_MSEC = 1000, PUBLISH_ELECTIONS = 3 };
 
 static bool any_member_is_published(const Server *server) {
         for (size_t i = 0; i < server->members.length; i++)
@@ -141,6 +141,15 @@ static bool server_is_published(const Server *server) {
                 if (!str_equals(self->client_urls.items[i], server->advertised.items[i]))
                         return false;
         return true;
+}
+
+/* When all members have new addresses, the first of them would otherwise hold up its machine's boot until the others run. */
+bool server_waits_to_publish(const Server *server) {
+        const StoreMember *self = members_find(&server->members, replica_id(server->replica));
+
+        return self && str_equals(self->name, server->settings->name) && server->leader == RAFT_ID_NONE &&
+               clock_wall() - server->started >
+                       (WallUsec)(PUBLISH_ELECTIONS * server->settings->election_msec * USEC_PER_MSEC);
 }
 
 static void on_published(void *userdata, const StoreOutcome *outcome) {

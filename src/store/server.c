@@ -213,7 +213,7 @@ static void server_run(Server *server) {
                 server_publish(server);
                 server_correct_peer_urls(server);
                 /* the cluster has this member's name and addresses: it has a leader, and clients can find it */
-                if (server->published && !server->warned) {
+                if ((server->published || server_waits_to_publish(server)) && !server->warned) {
                         server->warned = true;
                         guard_refresh(&server->api.guard, replica_tree(server->replica));
                         server_warn_of_strangers(server);

@@ -17,7 +17,7 @@ static const struct {
         {"Clustering",
          {"initial-advertise-peer-urls", "initial-cluster", "initial-cluster-state", "initial-cluster-token",
           "strict-reconfig-check", "odd-voters", "force-new-cluster", "discovery", "discovery-proxy", "discovery-fallback",
-          "discovery-srv", "discovery-srv-name"}},
+          "discovery-srv", "discovery-srv-name", "moved-file"}},
         {"Proxy",
          {"proxy", "proxy-failure-wait", "proxy-refresh-interval", "proxy-dial-timeout", "proxy-write-timeout",
           "proxy-read-timeout"}},

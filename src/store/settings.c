@@ -39,6 +39,8 @@ const Option *settings_options(Settings *s) {
                  "unix socket through which root and the group faering may change the cluster's own keys (default: none)", &s->local_socket, NULL},
                 {"cluster-key-file", 0, OPTION_STRING, "FILE", "FAERING_STORE_CLUSTER_KEY_FILE",
                  "file with a key that all members share; peers without it are refused (default: none)", &s->cluster_key_file, NULL},
+                {"moved-file", 0, OPTION_STRING, "FILE", "FAERING_STORE_MOVED_FILE",
+                 "file with lines \"MEMBER-ID URL\": further addresses for members that cannot be reached (default: none)", &s->moved_file, NULL},
                 {"advertise-client-urls", 0, OPTION_STRING, "URLS", "ETCD_ADVERTISE_CLIENT_URLS",
                  "addresses advertised to clients (default: those of --listen-client-urls)", &s->advertise_client_urls, NULL},
                 {"listen-peer-urls", 0, OPTION_STRING, "URLS", "ETCD_LISTEN_PEER_URLS",
@@ -110,7 +112,7 @@ const Option *settings_options(Settings *s) {
 }
 
 void settings_deinit(Settings *s) {
-        char *strings[] = {s->name, s->data_dir, s->wal_dir, s->config_file, s->hand_over_to, s->local_socket, s->cluster_key_file, s->listen_client_urls, s->advertise_client_urls, s->listen_peer_urls,
+        char *strings[] = {s->name, s->data_dir, s->wal_dir, s->config_file, s->hand_over_to, s->local_socket, s->cluster_key_file, s->moved_file, s->listen_client_urls, s->advertise_client_urls, s->listen_peer_urls,
                            s->initial_advertise_peer_urls, s->initial_cluster, s->initial_cluster_state,
                            s->initial_cluster_token, s->cors, s->host_whitelist, s->log_level, s->listen_metrics_urls,
                            s->cipher_suites, s->listen_client_http_urls, s->tls_min_version, s->tls_max_version};

@@ -22,6 +22,7 @@ struct Settings {
         char *hand_over_to;  /* only this is done: data-owner.h */
         char *local_socket;  /* NULL or "": none */
         char *cluster_key_file; /* NULL or "": none */
+        char *moved_file;    /* NULL or "": none */
         char *listen_client_urls, *advertise_client_urls, *listen_peer_urls, *initial_advertise_peer_urls;
         char *initial_cluster, *initial_cluster_state, *initial_cluster_token;
         char *cors, *host_whitelist;

@@ -1,5 +1,6 @@
 #include "store/cluster/peers.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <netinet/tcp.h>
@@ -18,6 +19,7 @@ enum {
         REDIAL_MSEC = 100,        /* after a failure, growing to … */
         REDIAL_MSEC_MAX = 1000,
         UNACKNOWLEDGED_MSEC = 5000, /* a connection whose bytes nobody acknowledges for so long is given up */
+        PROBE_IDLE_SEC = 2,         /* an idle connection is probed after so long, and then each second */
         INCOMING_MAX = 256,
         PEERS_STATUS_NO_KEY = 401,
         PEERS_STATUS_REMOVED = 410,
@@ -51,6 +53,8 @@ struct Peer {
         uint64_t id;
         Url *urls;
         size_t url_count;
+        Url moved[PEERS_MOVED_MAX]; /* tried after `urls` */
+        size_t moved_count;
         Link links[2]; /* messages, bulk */
         Usec told_unreachable;
         Error trouble; /* as logged last */
@@ -159,13 +163,19 @@ static const StreamEvents link_events = {
         .closed = on_link_closed,
 };
 
-/* A machine that vanished acknowledges nothing: the kernel then ends the connection, instead of queueing for minutes. */
+/* A machine that vanished acknowledges nothing: the kernel then ends the connection, instead of queueing for minutes.
+ * Followers send each other nothing, so keepalive probes give the kernel something that must be acknowledged. */
 static void stream_set_user_timeout(Stream *stream) {
-        unsigned msec = UNACKNOWLEDGED_MSEC;
+        const unsigned msec = UNACKNOWLEDGED_MSEC;
+        const int idle = PROBE_IDLE_SEC, one = 1;
         uv_os_fd_t fd;
 
-        if (uv_fileno(&stream->uv.handle, &fd) >= 0)
-                (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &msec, sizeof(msec));
+        if (uv_fileno(&stream->uv.handle, &fd) < 0)
+                return;
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &msec, sizeof(msec));
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle, sizeof(idle));
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &one, sizeof(one));
+        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
 }
 
 static bool read_nonce(Slice text, unsigned char ret[static PEER_NONCE_SIZE]) {
@@ -240,12 +250,19 @@ static void put_nonce(Buffer *headers, const unsigned char nonce[static PEER_NON
         (void)buffer_append_string(headers, "\r\n");
 }
 
+static const Url *link_next_url(const Link *link) {
+        const Peer *peer = link->peer;
+        size_t i = link->next_url % (peer->url_count + peer->moved_count);
+
+        return i < peer->url_count ? &peer->urls[i] : &peer->moved[i - peer->url_count];
+}
+
 static void link_dial(Link *link) {
         Peer *peer = link->peer;
         _cleanup_buffer_ Buffer headers = BUFFER_INIT;
         int r;
         HttpCallSpec spec = {
-                .url = &peer->urls[link->next_url % peer->url_count],
+                .url = link_next_url(link),
                 .method = "POST",
                 .target = PEERS_PATH,
                 .want_upgrade = true,
@@ -366,6 +383,16 @@ int peers_set(Peers *peers, uint64_t id, const Url *urls, size_t count) {
                 else /* the old address may be of plain HTTP, and the new one of TLS */
                         link_lost(&peer->links[i]);
         return 0;
+}
+
+void peers_set_moved(Peers *peers, uint64_t id, const Url *urls, size_t count) {
+        Peer *peer = peers_find(peers, id);
+
+        assert(count <= PEERS_MOVED_MAX);
+        if (!peer)
+                return;
+        memcpy(peer->moved, urls, count * sizeof(*urls));
+        peer->moved_count = count;
 }
 
 void peers_keep_only(Peers *peers, const uint64_t *ids, size_t count) {

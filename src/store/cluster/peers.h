@@ -28,6 +28,11 @@ void peers_close(Peers *peers, void (*closed)(void *userdata), void *userdata);
 /* Adds a member, or gives it new URLs, tried in turn. The list is copied. -ENOMEM. */
 int peers_set(Peers *peers, uint64_t id, const Url *urls, size_t count);
 
+enum { PEERS_MOVED_MAX = 4 };
+
+/* Further URLs at which a member is dialled, in place of the earlier such ones. Connections that stand are kept. The list is copied. */
+void peers_set_moved(Peers *peers, uint64_t id, const Url *urls, size_t count);
+
 /* Forgets all members for which `keep` is false. */
 void peers_keep_only(Peers *peers, const uint64_t *ids, size_t count);
 
