@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <jansson.h>
 
+#include "base/cluster-keys.h"
 #include "base/json-write.h"
 #include "base/wire.h"
 #include "store/api/guard.h"
@@ -142,7 +143,8 @@ static int apply(Tree *tree, Command command, const char *path) {
 
         command.path = slice_from(path);
         r = tree_apply(tree, &command, NULL, NULL);
-        return r == TREE_KEY_NOT_FOUND ? 0 : r > 0 ? -EBADMSG : r;
+        /* a user may have a key where fleet would have a directory */
+        return r == TREE_KEY_NOT_FOUND || r == TREE_NOT_DIRECTORY || r == TREE_NOT_FILE ? 0 : r > 0 ? -EBADMSG : r;
 }
 
 /* What fleet keeps of machines; units, what is wanted of them, and updates under way stay. */
@@ -161,8 +163,15 @@ static int drop_machines(Tree *tree, Slice prefix, WallUsec now) {
         return r;
 }
 
-int backup_prepare(Tree *tree, WallUsec then, WallUsec now) {
-        static const char *const own[] = {"tokens", "workers", "renewal", "containers"};
+static int note_rewind(Tree *tree, const char *prefix, const char *note, WallUsec now) {
+        _cleanup_free_ char *path = str_printf("%s/" FLEET_REWOUND_KEY, prefix);
+
+        return path ? apply(tree, (Command){.kind = COMMAND_SET, .value = slice_from(note), .time = now}, path)
+                    : -ENOMEM;
+}
+
+int backup_prepare(Tree *tree, WallUsec then, WallUsec now, const char *note) {
+        static const char *const own[] = {CLUSTER_MACHINE_KEYS};
         const Command closed = {.kind = COMMAND_SET, .value = slice_from(guard_mode_name(GUARD_CLOSED)), .time = now};
         Guard guard;
         int r = guard_init(&guard);
@@ -173,9 +182,11 @@ int backup_prepare(Tree *tree, WallUsec then, WallUsec now) {
                 r = tree_rebase(tree, tree->index + BACKUP_INDEX_STEP, then, now);
         guard_refresh(&guard, tree); /* it knows all prefixes of fleet's */
         for (size_t i = 0; r >= 0 && i < guard.keys.length; i++)
-                r = drop_machines(tree, slice_from(guard.keys.items[i]), now);
+                if (!str_equals(guard.keys.items[i], TREE_KEYS "/_faering"))
+                        r = drop_machines(tree, slice_from(guard.keys.items[i]), now)
+                                    ?: note_rewind(tree, guard.keys.items[i], note, now);
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(own); i++) {
-                _cleanup_free_ char *path = str_printf(TREE_KEYS "/_faering/%s", own[i]);
+                _cleanup_free_ char *path = str_printf(TREE_KEYS "%s", own[i]);
 
                 r = path ? apply(tree, (Command){.kind = COMMAND_DELETE, .dir = true, .recursive = true, .time = now},
                                  path)

@@ -36,5 +36,5 @@ int backup_reader_finish(BackupReader *reader, BackupHead *ret_head, Tree *tree,
 #define BACKUP_INDEX_STEP ((uint64_t)1000000000000)
 
 /* Makes the tree of a backup that of a cluster which begins `now`: what belonged to machines is gone, its indexes exceed all that there were, and
- * only members may use what is guarded. `then`: of backup_reader_finish(). */
-int backup_prepare(Tree *tree, WallUsec then, WallUsec now);
+ * only members may use what is guarded. `then`: of backup_reader_finish(). `note`: a new random text, by which fleet notices the restore. */
+int backup_prepare(Tree *tree, WallUsec then, WallUsec now, const char *note);

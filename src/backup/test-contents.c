@@ -91,7 +91,7 @@ static void test_a_new_cluster_has_what_belonged_to_no_machine(void **state) {
                 modified = find(&tree, "/1/lease")->modified;
                 write_backup(&tree, &bytes);
                 read_backup(buffer_slice(&bytes), piece, &restored);
-                assert_int_equal(backup_prepare(&restored, THEN, NOW), 0);
+                assert_int_equal(backup_prepare(&restored, THEN, NOW, "note"), 0);
                 for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
                         if ((find(&restored, keys[i].path) != NULL) != keys[i].stays)
                                 fail_msg("%s", keys[i].path);

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "cluster/rules/machine.h"
+#include "cluster/rules/paths.h"
 #include "net/http-wait.h"
 
 void cli_answer_deinit(CliAnswer *answer) {

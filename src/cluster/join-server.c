@@ -5,35 +5,38 @@
 #include "base/json-write.h"
 #include "base/list.h"
 #include "base/log.h"
-#include "cluster/rules/admit.h"
+#include "cluster/rules/join.h"
+#include "cluster/rules/port.h"
+#include "cluster/system.h"
 #include "net/http-server.h"
 #include "os/file.h"
 
-enum { CONNECTIONS_MAX = 64, WAITING_MAX = 16 };
+enum { CONNECTIONS_MAX = 64, WAITING_MAX = CONNECTIONS_MAX };
 
 struct JoinServer {
         uv_loop_t *loop;
         const JoinSettings *settings;
-        Buffer certificate, key; /* the authority's */
+        Buffer authority, authority_key, certificate, key;
+        System *system; /* these two belong to the worker thread while a request is under way */
+        Port port;
         TlsContext *tls;
         HttpServer *http;
-        List waiting; /* of Admission; the first is under way */
+        List waiting; /* of Call; the first is under way */
         size_t n_waiting;
         bool stopping;
 };
 
-/* One machine that wants in. */
-typedef struct Admission {
+/* One request that waits for the store. */
+typedef struct Call {
         uv_work_t work;
         ListNode link;
         JoinServer *server;
         HttpRequest *from; /* NULL: its connection is lost */
-        JoinRequest request;
-        JoinAnswer answer;
-        bool undo; /* admitted, but it will not hear of it */
-        int r;
-        Error error;
-} Admission;
+        const char *path;
+        Buffer body;
+        PortAnswer answer;
+        bool undo; /* it was answered, but will not hear of it */
+} Call;
 
 static void begin_next(JoinServer *server);
 
@@ -49,101 +52,71 @@ static void respond_error(HttpRequest *request, unsigned status, const char *tex
         http_respond(request, status, "Content-Type: application/json\r\n", buffer_slice(&body));
 }
 
-static unsigned status_of(int r) {
-        return r == -EACCES ? 403 : r == -EEXIST ? 409 : r == -EINVAL ? 400 : 503;
-}
-
-static void respond_admission(Admission *admission) {
-        _cleanup_buffer_ Buffer body = BUFFER_INIT;
-
-        if (admission->r < 0)
-                respond_error(admission->from, status_of(admission->r), admission->error.text);
-        else if (join_answer_format(&admission->answer, &body) < 0)
-                respond_error(admission->from, 503, "out of memory");
-        else
-                http_respond(admission->from, 200, "Content-Type: application/json\r\n", buffer_slice(&body));
-        if (buffer_length(&body) > 0)
-                explicit_bzero(buffer_data(&body), buffer_length(&body));
-}
-
-/* ---- one admission ---- */
+/* ---- one call ---- */
 
 /* On a worker thread: it waits for the store. */
-static void admission_run(uv_work_t *work) {
-        Admission *admission = container_of(work, Admission, work);
-        const JoinServer *server = admission->server;
-        const Authority authority = {buffer_slice(&server->certificate), buffer_slice(&server->key)};
-        _cleanup_store_link_ StoreLink store = {0};
+static void call_run(uv_work_t *work) {
+        Call *call = container_of(work, Call, work);
+        JoinServer *server = call->server;
 
-        admission->r = store_link_open(&store, server->settings->store, NULL, &admission->error);
-        if (admission->r >= 0 && admission->undo)
-                admission->r = admission_undo(&store, admission->request.name, &admission->answer, &admission->error);
-        else if (admission->r >= 0)
-                admission->r = admit(&store, &authority, &admission->request, &admission->answer, &admission->error);
-        if (admission->r < 0 && !admission->error.text[0])
-                (void)error_set_errno(&admission->error, admission->r, "cannot admit the machine");
-}
-
-static void admission_free(Admission *admission) {
-        list_unlink(&admission->link);
-        admission->server->n_waiting--;
-        join_request_deinit(&admission->request);
-        join_answer_deinit(&admission->answer);
-        free(admission);
-}
-
-static void admission_log(const Admission *admission) {
-        const JoinRequest *request = &admission->request;
-
-        if (admission->r < 0)
-                log_warning("%s at %s was not %s: %s", request->name, request->address,
-                            admission->undo ? "removed again" : "admitted", admission->error.text);
-        else if (admission->undo)
-                log_info("%s at %s hung up while it was admitted, and was removed again", request->name,
-                         request->address);
+        if (call->undo)
+                port_take_back(server->system, &server->port);
         else
-                log_info("%s at %s was admitted as a %s", request->name, request->address,
-                         machine_role_name(admission->answer.role));
+                port_answer(server->system, &server->port, call->path, buffer_slice(&call->body), &call->answer);
 }
 
-static void admission_done(uv_work_t *work, int status) {
-        Admission *admission = container_of(work, Admission, work);
-        JoinServer *server = admission->server;
+static void call_free(Call *call) {
+        list_unlink(&call->link);
+        call->server->n_waiting--;
+        secret_deinit(&call->body);
+        secret_freep(&call->answer.body);
+        free(call);
+}
+
+static void call_done(uv_work_t *work, int status) {
+        Call *call = container_of(work, Call, work);
+        JoinServer *server = call->server;
 
         (void)status; /* works are never cancelled */
-        admission_log(admission);
-        if (!admission->from && !admission->undo && admission->r >= 0) {
-                admission->undo = true;
-                (void)uv_queue_work(server->loop, &admission->work, admission_run, admission_done);
+        if (!call->from && !call->undo) {
+                call->undo = true;
+                (void)uv_queue_work(server->loop, &call->work, call_run, call_done);
                 return;
         }
-        if (admission->from) {
-                http_request_set_gone(admission->from, NULL, false);
-                respond_admission(admission);
+        if (call->from) {
+                http_request_set_gone(call->from, NULL, false);
+                if (call->answer.body)
+                        http_respond(call->from, call->answer.status, "Content-Type: application/json\r\n",
+                                     slice_from(call->answer.body));
+                else
+                        respond_error(call->from, 503, "out of memory");
         }
-        admission_free(admission);
+        call_free(call);
         begin_next(server);
 }
 
 /* One at a time, so that each sees the members that the one before has left. */
 static void begin_next(JoinServer *server) {
-        if (!list_is_empty(&server->waiting)) {
-                Admission *next = container_of(server->waiting.next, Admission, link);
+        list_foreach (&server->waiting, node) {
+                Call *next = container_of(node, Call, link);
 
-                (void)uv_queue_work(server->loop, &next->work, admission_run, admission_done);
-        } else if (server->stopping && server->http) {
-                http_server_close(take_ptr(server->http), NULL, NULL);
+                if (next->from) {
+                        (void)uv_queue_work(server->loop, &next->work, call_run, call_done);
+                        return;
+                }
+                call_free(next);
         }
+        if (server->stopping && server->http)
+                http_server_close(take_ptr(server->http), NULL, NULL);
 }
 
 static void on_gone(HttpRequest *request) {
-        ((Admission *)http_request_data(request))->from = NULL;
+        ((Call *)http_request_data(request))->from = NULL;
 }
 
-static void handle_join(JoinServer *server, HttpRequest *request) {
-        Admission *admission;
-        Error error = ERROR_NONE;
-        int r;
+static void handle_call(JoinServer *server, HttpRequest *request, const char *path) {
+        const Slice body = http_request_body(request);
+        Call *call;
 
         if (http_request_method(request) != HTTP_METHOD_POST) {
                 respond_error(request, 405, "POST is the only method here");
@@ -153,18 +126,18 @@ static void handle_join(JoinServer *server, HttpRequest *request) {
                 respond_error(request, 503, "too many machines are joining right now: try again in a moment");
                 return;
         }
-        admission = calloc(1, sizeof(*admission));
-        r = admission ? join_request_parse(http_request_body(request), &admission->request, &error) : -ENOMEM;
-        if (r < 0) {
-                respond_error(request, status_of(r), error.text[0] ? error.text : "out of memory");
-                free(admission);
+        call = calloc(1, sizeof(*call));
+        if (!call || buffer_append(&call->body, body.data, body.length) < 0) {
+                respond_error(request, 503, "out of memory");
+                free(call);
                 return;
         }
-        admission->server = server;
-        admission->from = request;
-        http_request_set_data(request, admission);
+        call->server = server;
+        call->from = request;
+        call->path = path;
+        http_request_set_data(request, call);
         http_request_set_gone(request, on_gone, false);
-        list_append(&server->waiting, &admission->link);
+        list_append(&server->waiting, &call->link);
         if (server->n_waiting++ == 0)
                 begin_next(server);
 }
@@ -174,10 +147,12 @@ static void on_request(void *userdata, HttpRequest *request) {
         Slice path = http_request_path(request);
 
         if (slice_equals(path, slice_from(JOIN_PATH)))
-                handle_join(server, request);
+                handle_call(server, request, JOIN_PATH);
+        else if (slice_equals(path, slice_from(HELLO_PATH)))
+                handle_call(server, request, HELLO_PATH);
         else if (slice_equals(path, slice_from(JOIN_AUTHORITY_PATH)) && http_request_method(request) == HTTP_METHOD_GET)
                 http_respond(request, 200, "Content-Type: application/x-pem-file\r\n",
-                             buffer_slice(&server->certificate));
+                             buffer_slice(&server->authority));
         else
                 respond_error(request, 404, "this port only serves \"faering cluster join\"");
 }
@@ -190,11 +165,23 @@ static int read_files(JoinServer *server, Error *error) {
         const JoinSettings *settings = server->settings;
         const TlsSettings tls = {
                 .cert_file = settings->cert_file, .key_file = settings->key_file, .note = tls_log_note};
-        int r = file_read(settings->ca_file, JOIN_BODY_MAX, &server->certificate, error);
+        const struct {
+                const char *path;
+                Buffer *text;
+                const char **ret;
+        } files[] = {{settings->ca_file, &server->authority, &server->port.trusted},
+                     {settings->ca_key_file, &server->authority_key, &server->port.authority_key},
+                     {settings->cert_file, &server->certificate, &server->port.certificate},
+                     {settings->key_file, &server->key, &server->port.key}};
 
-        if (r >= 0)
-                r = file_read(settings->ca_key_file, JOIN_BODY_MAX, &server->key, error);
-        return r < 0 ? r : tls_context_new(&tls, &server->tls, error);
+        for (size_t i = 0; i < ARRAY_SIZE(files); i++) {
+                int r = file_read(files[i].path, FILE_SMALL_MAX, files[i].text, error);
+
+                if (r < 0)
+                        return r;
+                *files[i].ret = text_of(files[i].text);
+        }
+        return tls_context_new(&tls, &server->tls, error);
 }
 
 static int listen_at(JoinServer *server, Error *error) {
@@ -226,7 +213,8 @@ int join_server_new(uv_loop_t *loop, const JoinSettings *settings, JoinServer **
         *server = (JoinServer){.loop = loop, .settings = settings};
         list_init(&server->waiting);
         *ret = server;
-        r = read_files(server, error);
+        server->system = system_new(&(SystemConfig){.store = settings->store, .logs = true});
+        r = server->system ? read_files(server, error) : -ENOMEM;
         return r < 0 ? r : listen_at(server, error);
 }
 
@@ -243,10 +231,12 @@ void join_server_stop(JoinServer *server) {
 JoinServer *join_server_free(JoinServer *server) {
         if (!server)
                 return NULL;
-        if (buffer_length(&server->key) > 0)
-                explicit_bzero(buffer_data(&server->key), buffer_length(&server->key));
-        buffer_deinit(&server->key);
+        secret_deinit(&server->authority_key);
+        secret_deinit(&server->key);
+        buffer_deinit(&server->authority);
         buffer_deinit(&server->certificate);
+        port_deinit(&server->port);
+        (void)system_free(server->system);
         (void)tls_context_free(server->tls);
         free(server);
         return NULL;

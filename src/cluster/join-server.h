@@ -1,5 +1,5 @@
 #pragma once
-/* The port that answers strangers: it admits machines that know a token, one after the other, and serves nothing else. */
+/* The port that answers strangers: it passes their requests to cluster/rules/port.h, one after the other. */
 #include <uv.h>
 
 #include "base/options.h"

@@ -18,7 +18,7 @@ static Authority authority(void) {
 
 static int make(void **state) {
         (void)state;
-        return authority_make("a41c3f9e", &certificate, &key, NULL) < 0 ||
+        return authority_make("a41c3f9e", 0, &certificate, &key, NULL) < 0 ||
                authority_make_request(&request, &machine_key, NULL) < 0;
 }
 
@@ -174,23 +174,92 @@ static void test_only_a_request_of_a_key_that_its_sender_has_is_signed(void **st
 static void test_another_authority_signs_the_same_machine_again(void **state) {
         const Identity worker = {.name = "w1", .address = "10.0.0.9", .role = MACHINE_WORKER};
         _cleanup_buffer_ Buffer made = BUFFER_INIT, again = BUFFER_INIT, next = BUFFER_INIT, next_key = BUFFER_INIT;
+        char digest[KEY_DIGEST_MAX], digest_again[KEY_DIGEST_MAX];
         const Authority by = authority();
         Authority then;
         Identity read;
 
         (void)state;
-        assert_int_equal(authority_make("a41c3f9e", &next, &next_key, NULL), 0);
+        assert_int_equal(authority_make("a41c3f9e", 7, &next, &next_key, NULL), 0);
         then = (Authority){buffer_slice(&next), buffer_slice(&next_key)};
         assert_int_equal(authority_sign(&by, buffer_slice(&request), &worker, 0, &made, NULL), 0);
-        assert_int_equal(authority_sign_again(&then, by.certificate, buffer_slice(&made), &again, NULL), 0);
+        assert_int_equal(authority_sign_again(&then, buffer_slice(&made), &worker, &again, NULL), 0);
         assert_int_equal(identity_read(buffer_slice(&again), &read, NULL), 0);
         assert_string_equal(read.name, "w1");
         assert_int_equal(read.role, MACHINE_WORKER);
         assert_int_not_equal(verify(&again, X509_PURPOSE_SSL_CLIENT, 0), X509_V_OK);
-        assert_int_equal(authority_sign_again(&by, by.certificate, buffer_slice(&again), &made, NULL),
-                         -EINVAL); /* of a stranger */
-        assert_int_equal(authority_sign_again(&then, by.certificate, by.certificate, &again, NULL),
-                         -EINVAL); /* not a machine's */
+        assert_true(authority_trusts(then.certificate, buffer_slice(&again)));
+        assert_false(authority_trusts(by.certificate, buffer_slice(&again)));
+        assert_int_equal(authority_generation_of(buffer_slice(&made)), 0);
+        assert_int_equal(authority_generation_of(buffer_slice(&again)), 7);
+        assert_int_equal(authority_key_digest(buffer_slice(&made), digest, NULL), 0);
+        assert_int_equal(authority_key_digest(buffer_slice(&again), digest_again, NULL), 0);
+        assert_string_equal(digest, digest_again);
+}
+
+static void test_of_several_authorities_the_one_with_the_key_signs(void **state) {
+        const Identity voter = {.name = "m1", .address = "10.0.0.1"};
+        _cleanup_buffer_ Buffer both = BUFFER_INIT, next_key = BUFFER_INIT, made = BUFFER_INIT;
+        char name[MACHINE_NAME_MAX + 1];
+        Generations generations;
+        Authority by;
+
+        (void)state;
+        assert_int_equal(authority_make("a41c3f9e", 2, &both, &next_key, NULL), 0);
+        assert_false(authority_has_key(buffer_slice(&both), buffer_slice(&key)));
+        (void)buffer_append(&both, buffer_data(&certificate), buffer_length(&certificate));
+        assert_true(authority_has_key(buffer_slice(&both), buffer_slice(&key)));
+        assert_true(authority_has_key(buffer_slice(&both), buffer_slice(&next_key)));
+        assert_int_equal(authority_read_name(buffer_slice(&both), name, NULL), 0);
+        assert_string_equal(name, "a41c3f9e");
+        generations = authority_generations(buffer_slice(&both));
+        assert_int_equal(generations.count, 2);
+        assert_int_equal(generations.lowest, 0);
+        assert_int_equal(generations.highest, 2);
+        assert_int_equal(authority_generations(slice_from("hello")).count, 0);
+        by = (Authority){buffer_slice(&both), buffer_slice(&key)};
+        assert_int_equal(authority_sign(&by, buffer_slice(&request), &voter, 0, &made, NULL), 0);
+        assert_int_equal(verify(&made, X509_PURPOSE_SSL_SERVER, 0), X509_V_OK);
+        assert_true(authority_trusts(buffer_slice(&both), buffer_slice(&made)));
+        by.key = buffer_slice(&machine_key);
+        assert_int_equal(authority_sign(&by, buffer_slice(&request), &voter, 0, &made, NULL), -EINVAL);
+}
+
+static void test_only_a_valid_full_name_gets_into_the_certificate(void **state) {
+        static const char *const hosts[][2] = {
+                {"w1.example.org", "w1.example.org"}, {"voter.faering", ""}, {"a.b,DNS:voter.faering", ""}, {"", ""}};
+        const Authority by = authority();
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(hosts); i++) {
+                Identity worker = {.name = "w1", .address = "10.0.0.9", .role = MACHINE_WORKER}, read;
+                _cleanup_buffer_ Buffer made = BUFFER_INIT;
+                X509 *leaf;
+
+                (void)snprintf(worker.host, sizeof(worker.host), "%s", hosts[i][0]);
+                assert_int_equal(authority_sign(&by, buffer_slice(&request), &worker, 0, &made, NULL), 0);
+                assert_int_equal(identity_read(buffer_slice(&made), &read, NULL), 0);
+                assert_string_equal(read.host, hosts[i][1]);
+                leaf = read_pem(&made);
+                assert_int_equal(X509_check_host(leaf, AUTHORITY_VOTER_HOST, 0, 0, NULL), 0);
+                X509_free(leaf);
+        }
+}
+
+static void test_signature_fits_one_text_and_one_key(void **state) {
+        const Identity voter = {.name = "m1", .address = "10.0.0.1"};
+        _cleanup_buffer_ Buffer made = BUFFER_INIT, signature = BUFFER_INIT;
+        const Authority by = authority();
+        const Slice text = slice_from("hello");
+
+        (void)state;
+        assert_int_equal(authority_sign(&by, buffer_slice(&request), &voter, 0, &made, NULL), 0);
+        assert_int_equal(authority_sign_text(buffer_slice(&machine_key), text, &signature, NULL), 0);
+        assert_true(authority_verify_text(buffer_slice(&made), text, buffer_slice(&signature)));
+        assert_false(authority_verify_text(buffer_slice(&made), slice_from("hallo"), buffer_slice(&signature)));
+        assert_false(authority_verify_text(by.certificate, text, buffer_slice(&signature)));
+        assert_false(authority_verify_text(buffer_slice(&made), text, slice_from("")));
+        assert_false(authority_verify_text(buffer_slice(&made), text, slice_from("xyz")));
 }
 
 static void test_sealed_key_is_read_by_its_receiver_only(void **state) {
@@ -221,7 +290,7 @@ static void test_only_the_certificate_of_the_token_is_taken(void **state) {
         uint8_t fingerprint[TOKEN_PART];
 
         (void)state;
-        assert_int_equal(authority_make("a41c3f9e", &other, &other_key, NULL), 0);
+        assert_int_equal(authority_make("a41c3f9e", 0, &other, &other_key, NULL), 0);
         assert_int_equal(authority_fingerprint(buffer_slice(&certificate), fingerprint, NULL), 0);
         (void)buffer_append(&both, buffer_data(&certificate), buffer_length(&certificate));
         (void)buffer_append(&both, buffer_data(&other), buffer_length(&other));
@@ -238,7 +307,7 @@ static void test_authority_is_known_by_name_and_fingerprint(void **state) {
         Error error = ERROR_NONE;
 
         (void)state;
-        assert_int_equal(authority_make("a41c3f9e", &other, &other_key, NULL), 0);
+        assert_int_equal(authority_make("a41c3f9e", 0, &other, &other_key, NULL), 0);
         assert_int_equal(authority_fingerprint(buffer_slice(&certificate), one, NULL), 0);
         assert_int_equal(authority_fingerprint(buffer_slice(&other), two, NULL), 0);
         assert_memory_not_equal(one, two, TOKEN_PART);
@@ -284,6 +353,9 @@ int main(void) {
                 cmocka_unit_test(test_unsuitable_names_and_addresses_are_not_signed),
                 cmocka_unit_test(test_only_a_request_of_a_key_that_its_sender_has_is_signed),
                 cmocka_unit_test(test_another_authority_signs_the_same_machine_again),
+                cmocka_unit_test(test_of_several_authorities_the_one_with_the_key_signs),
+                cmocka_unit_test(test_only_a_valid_full_name_gets_into_the_certificate),
+                cmocka_unit_test(test_signature_fits_one_text_and_one_key),
                 cmocka_unit_test(test_sealed_key_is_read_by_its_receiver_only),
                 cmocka_unit_test(test_only_the_certificate_of_the_token_is_taken),
                 cmocka_unit_test(test_authority_is_known_by_name_and_fingerprint),

@@ -13,6 +13,7 @@
 enum { COPY_PIECE = 1 << 20 };
 
 #define UNITS "usr/lib/systemd/system"
+#define KEEPER_COMMAND "faering cluster keep --before"
 
 /* ---- copying and linking ---- */
 
@@ -84,6 +85,21 @@ typedef struct Gathering {
         const char *to;
 } Gathering;
 
+/* A local machine has no certificates, so it needs no keeper, and its supervisor refuses units with ExecCondition=. */
+static int take_unit(const char *from, const char *to, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT, kept = BUFFER_INIT;
+        Slice rest, line;
+        int r = file_read(from, FILE_SMALL_MAX, &text, error);
+
+        if (r < 0)
+                return r;
+        rest = buffer_slice(&text);
+        while (rest.length > 0 && slice_split(&rest, '\n', &line))
+                if (!memmem(line.data, line.length, KEEPER_COMMAND, strlen(KEEPER_COMMAND)))
+                        (void)buffer_printf(&kept, "%.*s\n", (int)line.length, line.data);
+        return buffer_failed(&kept) ?: file_replace(to, 0644, buffer_slice(&kept), false, error);
+}
+
 static int take(const Gathering *g, const char *from, const char *folder, const char *name, Error *error) {
         _cleanup_free_ char *path = str_printf("%s/%s/%s", g->to, folder, name);
         struct stat status;
@@ -97,6 +113,8 @@ static int take(const Gathering *g, const char *from, const char *folder, const 
                 return 0;
         if (unlink(path) < 0 && errno != ENOENT)
                 return error_set_errno(error, -errno, "cannot replace %s", path);
+        if (str_equals(folder, UNITS))
+                return take_unit(from, path, error);
         r = copy_file(from, path, status.st_mode);
         return r < 0 ? error_set_errno(error, r, "cannot copy %s to %s", from, path) : 0;
 }

@@ -4,7 +4,7 @@
 #include <glob.h>
 
 #include "cluster/http-link.h"
-#include "cluster/rules/machine.h"
+#include "cluster/rules/paths.h"
 #include "os/file.h"
 #include "storeclient/node-walk.h"
 #include "storeclient/wait.h"

@@ -33,7 +33,7 @@ static void use(BackupReader *contents) {
         r = backup_reader_finish(contents, &head, &tree, &time, NULL);
         assert(r == 0 || r == -EBADMSG);
         if (r == 0) {
-                r = backup_prepare(&tree, time, 1);
+                r = backup_prepare(&tree, time, 1, "note");
                 assert(r == 0 || r == -EBADMSG);
         }
         tree_deinit(&tree);

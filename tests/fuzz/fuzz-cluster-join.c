@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "cluster/rules/hello.h"
 #include "cluster/rules/join.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -32,6 +33,24 @@ static void read_request(Slice text) {
         assert(strcmp(request.address, second.address) == 0);
 }
 
+static void read_roster(Slice text) {
+        json_auto_t *json = json_loadb(text.data ?: "", text.length, 0, NULL);
+        json_auto_t *again = NULL;
+        _cleanup_roster_ Roster roster = {0}, second = {0};
+
+        if (roster_from_json(json, &roster, NULL) < 0)
+                return;
+        again = roster_to_json(&roster);
+        assert(roster_from_json(again, &second, NULL) == 0 && second.count == roster.count);
+}
+
+static void read_hello(Slice text) {
+        _cleanup_opened_ Opened opened = {0};
+
+        if (hello_open(text, "hello", &opened) >= 0)
+                assert(*opened.key && *opened.address);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         static const Identity identity = {.name = "m1", .address = "10.0.0.1"};
         const Slice text = {(const char *)data, size};
@@ -42,6 +61,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
 
         read_token(text);
         read_request(text);
+        read_roster(text);
+        read_hello(text);
         if (join_answer_parse(text, &answer, NULL) >= 0)
                 assert(answer.id != 0 && !strchr(answer.members, '\n'));
         assert(authority_sign(&none, text, &identity, 0, &made, NULL) == -EINVAL);

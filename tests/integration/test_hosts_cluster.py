@@ -329,7 +329,7 @@ def test_renewal_ends_earlier_certificates_while_all_goes_on(hosts):
     authority = one.read("/etc/faering/cluster/ca.pem")
     one.write("/etc/faering/cluster/ca.pem", authority * 2)  # two, as a renewal that has failed leaves them
     assert "has not finished" in refused(one, "token") and "has not finished" in refused(one, "client-cert", "laptop")
-    assert "All machines have new certificates" in one.ok("faering", "cluster", "renew")
+    assert "All machines that run have new certificates" in one.ok("faering", "cluster", "renew")
     for host in hosts:
         assert host.read("/etc/faering/cluster/ca.pem") != authority
         assert host.read("/etc/faering/cluster/ca.pem").count("BEGIN") == 1

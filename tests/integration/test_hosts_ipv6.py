@@ -128,7 +128,7 @@ def test_daemons_start_before_the_address_is_there(hosts: Hosts) -> None:
     one, two, worker = hosts
     for host, unit in ((worker, "faering-fleet"), (two, "faering-containers")):
         host.sh(f"ip addr del {host.address}/64 dev host0; systemctl restart {unit}; ip addr add {host.address}/64 dev host0 nodad")
-        assert "does not have the address" in host.journal(unit)
+        assert re.search("does not have (the|its) address", host.journal(unit))
     wait_until("the worker's log is read", lambda: "hello from h3" in one.run("fleetctl", "journal", "on-h3").stdout)
 
 

@@ -339,7 +339,7 @@ def test_what_root_wrote_is_handed_over_to_the_stores_own_user(open_folder):
 def test_the_units_sandbox_is_tight(tmp_path):
     unit = tmp_path / "faering-store.service"
     text = (ROOT / "data/systemd/faering-store.service.in").read_text()
-    unit.write_text(text.replace("@sbindir@/faering-store", "/bin/true").replace("@store_alias@", "Alias=etcd2.service"))
+    unit.write_text(re.sub("@s?bindir@/faering(-store)?", "/bin/true", text).replace("@store_alias@", "Alias=etcd2.service"))
     (tmp_path / "faering-store.socket").write_text((ROOT / "data/systemd/faering-store.socket").read_text())
     if not shutil.which("systemd-analyze"):
         pytest.skip("systemd-analyze is not installed")

@@ -7,16 +7,20 @@
 #include "cli/backup/backup.h"
 #include "cli/backup/target.h"
 #include "cli/cluster/this-machine.h"
-#include "os/file.h"
+#include "cluster/rules/keys.h"
+#include "cluster/rules/self.h"
+#include "cluster/system.h"
 
 enum { REFUSAL_MAX = 4096, HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };
 
 typedef struct Backup {
         BackupTarget target;
         SealedWriter *sealed;
+        BackupReader *trial; /* reads what is written, as a restore would */
         BackupHead head;
         bool is_worker;
         bool without_key; /* the authority's */
+        bool is_renewing;
         uint64_t index;
         /* the answer under way */
         bool done;
@@ -28,6 +32,7 @@ typedef struct Backup {
 
 static void backup_deinit(Backup *backup) {
         backup->sealed = sealed_writer_free(backup->sealed);
+        backup->trial = backup_reader_free(backup->trial);
         backup_target_close(&backup->target);
         backup_head_deinit(&backup->head);
         buffer_deinit(&backup->refusal);
@@ -35,34 +40,29 @@ static void backup_deinit(Backup *backup) {
 
 /* ---- what this machine knows ---- */
 
-static char *read_text(const char *path, int *ret_r) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-
-        *ret_r = file_read(path, FILE_SMALL_MAX, &text, NULL);
-        return *ret_r < 0 ? strdup("") : buffer_steal_string(&text, NULL);
-}
-
 /* A cluster that was set up by hand has no authority, and this machine no name in it. */
 static int describe(Backup *backup, Error *error) {
-        ThisMachine machine;
-        int r = this_machine_read(&machine, error);
+        _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
+        _cleanup_self_ Self self = {0};
+        BackupHead *head = &backup->head;
+        int r = system ? self_read(system, &self, error) : -ENOMEM;
 
         if (r < 0 && r != -ENOENT)
                 return r;
-        if (r == -ENOENT) {
-                backup->head.cluster = strdup("");
-                backup->head.machine = strdup("");
-                return backup->head.cluster && backup->head.machine ? 0 : -ENOMEM;
-        }
-        backup->is_worker = machine.identity.role == MACHINE_WORKER;
-        backup->head.cluster = strdup(machine.cluster);
-        backup->head.machine = strdup(machine.identity.name);
-        backup->head.authority = read_text(MACHINE_AUTHORITY, &r);
-        backup->head.authority_key = read_text(MACHINE_AUTHORITY_KEY, &r);
-        backup->without_key = r < 0;
-        return backup->head.cluster && backup->head.machine && backup->head.authority && backup->head.authority_key
-                       ? 0
-                       : -ENOMEM;
+        head->cluster = strdup(self.cluster);
+        head->machine = strdup(self.own.name);
+        if (!head->cluster || !head->machine)
+                return -ENOMEM;
+        if (r == -ENOENT)
+                return 0;
+        backup->is_worker = self.own.role == MACHINE_WORKER;
+        backup->without_key = !*self.authority_key;
+        /* Between a voter's removal and the end of the renewal, the CA is one whose key that voter has. Without the key,
+         * every version restores the backup with a new CA. */
+        backup->is_renewing = self_check_single_authority(&self, NULL) < 0 || unfinished_removes_voter(system);
+        head->authority = take_ptr(self.trusted);
+        head->authority_key = backup->is_renewing ? NULL : take_ptr(self.authority_key);
+        return 0;
 }
 
 /* ---- the store's answer ---- */
@@ -71,11 +71,28 @@ static int on_sealed(void *userdata, Slice bytes, Error *error) {
         return backup_target_write(&((Backup *)userdata)->target, bytes, error);
 }
 
+static int add(Backup *backup, Slice bytes) {
+        int r = backup_reader_feed(backup->trial, bytes, &backup->error);
+
+        if (r < 0)
+                return error_prefix(&backup->error, r, "it could not be restored, so it is not saved");
+        return sealed_writer_add(backup->sealed, bytes, &backup->error);
+}
+
+static int finish(Backup *backup) {
+        _cleanup_(restored_deinit) Restored restored = {0};
+        int r = restored_prepare(backup->trial, &restored, &backup->error);
+
+        if (r < 0)
+                return error_prefix(&backup->error, r, "it could not be restored, so it is not saved");
+        return sealed_writer_finish(backup->sealed, &backup->error);
+}
+
 static int write_head(Backup *backup) {
         _cleanup_passphrase_ Buffer head = BUFFER_INIT;
         int r = backup_head_format(&backup->head, &head);
 
-        return r < 0 ? r : sealed_writer_add(backup->sealed, buffer_slice(&head), &backup->error);
+        return r < 0 ? r : add(backup, buffer_slice(&head));
 }
 
 static void on_head(HttpCall *call) {
@@ -94,7 +111,7 @@ static void on_body(HttpCall *call, Slice bytes) {
         if (http_call_status(call) != HTTP_OK)
                 (void)buffer_append(&backup->refusal, bytes.data, bytes.length);
         else if (backup->r >= 0)
-                backup->r = sealed_writer_add(backup->sealed, bytes, &backup->error);
+                backup->r = add(backup, bytes);
 }
 
 static void on_done(HttpCall *call, int r, const Error *error) {
@@ -148,7 +165,7 @@ static int fetch_all(Backup *backup, StoreLink *store) {
         }
         if (status >= 0 && status != HTTP_OK)
                 return explain_refusal(backup, (unsigned)status);
-        return status < 0 ? status : sealed_writer_finish(backup->sealed, &backup->error);
+        return status < 0 ? status : finish(backup);
 }
 
 /* ---- the verb ---- */
@@ -168,6 +185,10 @@ static void print_done(const Backup *backup) {
         else if (backup->head.without_users)
                 (void)fprintf(to,
                               "The backup lacks users and roles, as this machine has no certificate of the cluster.\n");
+        else if (backup->is_renewing)
+                (void)fprintf(to,
+                              "The cluster's CA is being replaced, so the backup lacks its key, and a restore makes a "
+                              "new CA. \"faering cluster status\" says what is unfinished.\n");
         else if (backup->without_key)
                 (void)fprintf(to, "The backup lacks the key of the cluster's CA, which only root can read.\n");
 }
@@ -177,6 +198,8 @@ static int save(Backup *backup, const char *path, const char *passphrase_file, E
         _cleanup_store_link_ StoreLink store = {0};
         int r = this_machine_store(&store, error);
 
+        if (r >= 0)
+                r = backup_reader_new(NULL, &backup->trial);
         if (r >= 0)
                 r = passphrase_get(passphrase_file, true, &passphrase, error);
         if (r >= 0)

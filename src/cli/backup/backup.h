@@ -1,5 +1,6 @@
 #pragma once
 /* `faering backup` and `faering restore`: the whole cluster in one file. */
+#include "backup/contents.h"
 #include "base/buffer.h"
 #include "cli/verb.h"
 
@@ -18,6 +19,21 @@ int backup_parse(const Verb *verb, const Option *options, bool optional, int arg
 
 /* Says what went wrong; returns the exit code. */
 int backup_fail(const Verb *verb, const Error *error);
+
+/* A backup that has been read. */
+typedef struct Restored {
+        BackupHead head;
+        Tree tree;
+        bool has_tree;
+        WallUsec time;  /* of the backup */
+        uint64_t index; /* of its store */
+} Restored;
+
+void restored_deinit(Restored *restored);
+
+/* Ends the reading, and does all that a restore does before it touches the machine. `ret` is zeroed. "backup" and
+ * "restore --check" call it, too, so that neither accepts what "restore" would refuse. */
+int restored_prepare(BackupReader *reader, Restored *ret, Error *error);
 
 /* The first line of `file`; NULL: what somebody types at the terminal, twice if it is `new`. To be ended with passphrase_deinit(). */
 int passphrase_get(const char *file, bool new, Buffer *ret, Error *error);

@@ -6,9 +6,12 @@
 
 #include "backup/contents.h"
 #include "backup/sealed.h"
+#include "base/random.h"
 #include "cli/backup/backup.h"
-#include "cli/cluster/this-machine.h"
+#include "cli/cluster/cluster.h"
 #include "cli/store/new-member.h"
+#include "cluster/rules/founding.h"
+#include "cluster/system.h"
 #include "os/file.h"
 #include "store/log/data-directory.h"
 #include "store/log/disk-directory.h"
@@ -17,15 +20,36 @@
 
 enum { PIECE_BYTES = 256 << 10 };
 
-typedef struct Restored {
-        BackupHead head;
-        Tree tree;
-        WallUsec time; /* of the backup */
-} Restored;
-
-static void restored_deinit(Restored *restored) {
+void restored_deinit(Restored *restored) {
         backup_head_deinit(&restored->head);
-        tree_deinit(&restored->tree);
+        if (restored->has_tree)
+                tree_deinit(&restored->tree);
+}
+
+static SavedAuthority authority_of(const Restored *restored) {
+        return (SavedAuthority){restored->head.authority, restored->head.authority_key};
+}
+
+int restored_prepare(BackupReader *reader, Restored *ret, Error *error) {
+        char note[sizeof("0123456789abcdef")];
+        SavedAuthority authority;
+        uint64_t number;
+        int r = tree_init(&ret->tree, NULL);
+
+        if (r < 0)
+                return r;
+        ret->has_tree = true;
+        r = backup_reader_finish(reader, &ret->head, &ret->tree, &ret->time, error);
+        if (r < 0)
+                return r;
+        ret->index = ret->tree.index;
+        random_secret(&number, sizeof(number));
+        (void)snprintf(note, sizeof(note), "%llx", (unsigned long long)number);
+        r = backup_prepare(&ret->tree, ret->time, clock_wall(), note);
+        if (r < 0)
+                return error_set_errno(error, r, "its keys cannot become those of a new cluster");
+        authority = authority_of(ret);
+        return restore_check_authority(&authority, error);
 }
 
 /* ---- reading ---- */
@@ -65,54 +89,17 @@ static int read_backup(const char *path, Slice passphrase, Restored *restored, E
         if (r >= 0)
                 r = read_pieces(fd, sealed, error);
         if (r >= 0)
-                r = backup_reader_finish(contents, &restored->head, &restored->tree, &restored->time, error);
+                r = restored_prepare(contents, restored, error);
         return r < 0 && error->text[0] ? error_prefix(error, r, "%s", is_input ? "standard input" : path) : r;
 }
 
 /* ---- the new cluster ---- */
 
-typedef struct Founding {
-        char name[MACHINE_NAME_MAX + 1]; /* of the cluster */
-        Buffer authority, authority_key, certificate, key;
-} Founding;
-
-static void founding_deinit(Founding *founding) {
-        passphrase_deinit(&founding->authority_key);
-        passphrase_deinit(&founding->key);
-        buffer_deinit(&founding->authority);
-        buffer_deinit(&founding->certificate);
-}
-
-/* The authority goes on, so that certificates of people stay valid, unless the backup has no key of it. */
-static int take_authority(const Restored *restored, Founding *founding, Error *error) {
-        const BackupHead *head = &restored->head;
-        uint32_t number;
-        int r;
-
-        if (*head->authority_key) {
-                r = buffer_append_string(&founding->authority, head->authority);
-                if (r >= 0)
-                        r = buffer_append_string(&founding->authority_key, head->authority_key);
-                return r < 0 ? r : authority_read_name(buffer_slice(&founding->authority), founding->name, error);
-        }
-        random_secret(&number, sizeof(number));
-        (void)snprintf(founding->name, sizeof(founding->name), "%08x", number);
-        return authority_make(founding->name, &founding->authority, &founding->authority_key, error);
-}
-
-static int make_certificate(Founding *founding, const Identity *identity, Error *error) {
-        const Authority authority = {buffer_slice(&founding->authority), buffer_slice(&founding->authority_key)};
-        _cleanup_buffer_ Buffer request = BUFFER_INIT;
-        int r = authority_make_request(&request, &founding->key, error);
-
-        return r < 0 ? r
-                     : authority_sign(&authority, buffer_slice(&request), identity, 0, &founding->certificate, error);
-}
-
 /* As the first member of a new store would have it on disk. */
-static int write_data(Tree *tree, const char *peer_url, Error *error) {
+static int write_data(void *userdata, const char *peer_url, Error *error) {
         _cleanup_(disk_directory_freep) Disk *disk = NULL;
         _cleanup_free_ char *attributes = str_printf("{\"peerURLs\":[\"%s\"]}", peer_url);
+        Tree *tree = userdata;
         const ReplicaConfig config = new_member_config();
         /* the store's user has to reach what is in it */
         int r = attributes ? file_make_folder(MACHINE_STATE, 0755, error) : -ENOMEM;
@@ -122,72 +109,59 @@ static int write_data(Tree *tree, const char *peer_url, Error *error) {
         return r < 0 ? r : replica_found_with(&config, tree, 1, 1, attributes, disk, error);
 }
 
-static int found(const MachineHost *host, const Identity *identity, Restored *restored, Error *error) {
-        _cleanup_(founding_deinit) Founding founding = {0};
-        _cleanup_free_ char *members = NULL;
-        char url[URL_TEXT_MAX];
-        MachineSetup setup;
-        int r = take_authority(restored, &founding, error);
-
-        if (r >= 0)
-                r = make_certificate(&founding, identity, error);
-        if (r < 0)
-                return r;
-        machine_peer_url(identity, url);
-        members = str_printf("%s=%s", identity->name, url);
-        r = members ? backup_prepare(&restored->tree, restored->time, clock_wall()) : -ENOMEM;
-        if (r >= 0)
-                r = write_data(&restored->tree, url, error);
-        if (r < 0) {
-                (void)file_remove_tree(MACHINE_STORE_DATA, NULL);
-                return r;
-        }
-        setup = (MachineSetup){
-                .authority = {buffer_slice(&founding.authority), buffer_slice(&founding.authority_key)},
-                .certificate = buffer_slice(&founding.certificate),
-                .key = buffer_slice(&founding.key),
-                .cluster = founding.name,
-                .members = members,
-        };
-        return machine_set_up(host, &setup, error);
-}
-
 /* ---- the verb ---- */
 
 static void print_contents(const Restored *restored) {
         time_t seconds = (time_t)(restored->time / (WallUsec)USEC_PER_SEC);
         const char *cluster = restored->head.cluster;
+        const SavedAuthority authority = authority_of(restored);
+        const char *why = restore_needs_new_authority(&authority);
         char when[40] = "?";
         struct tm utc;
 
         if (gmtime_r(&seconds, &utc))
                 (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S UTC", &utc);
         printf("Backup of cluster %s%s%sat index %llu, made %s%s%s.\n", *cluster ? "\"" : "", cluster,
-               *cluster ? "\" " : "", (unsigned long long)restored->tree.index, when,
-               *restored->head.machine ? " on " : "", restored->head.machine);
+               *cluster ? "\" " : "", (unsigned long long)restored->index, when, *restored->head.machine ? " on " : "",
+               restored->head.machine);
         if (restored->head.without_users)
                 printf("It lacks users and roles: if the cluster had some, create them again.\n");
-        if (!*restored->head.authority_key)
-                printf("It lacks the key of the cluster's CA, so a new one is made: certificates of \"faering "
-                       "cluster "
-                       "client-cert\" have to be made again.\n");
+        if (why)
+                printf("%s, so a new one is made: certificates of \"faering cluster client-cert\" have to be made "
+                       "again.\n",
+                       why);
 }
 
-static int restore(const char *path, const char *passphrase_file, const MachineHost *host, const Identity *identity,
+/* The user hears of it before the passphrase is asked for. */
+static int check_machine(const ClusterGroup *group, const Newcomer *newcomer, Error *error) {
+        Identity identity;
+        Arrival arrival;
+        int r = cluster_take_machine(group, error) ?: arrival_check(group->system, "restore", &arrival, error);
+
+        return r < 0 ? r : machine_identify(group->system, newcomer, NULL, &identity, error);
+}
+
+/* `newcomer` NULL: it is only checked. */
+static int restore(const ClusterGroup *group, const char *path, const char *passphrase_file, const Newcomer *newcomer,
                    Error *error) {
         _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT;
         _cleanup_(restored_deinit) Restored restored = {0};
-        int r = tree_init(&restored.tree, NULL);
+        int r = newcomer ? check_machine(group, newcomer, error) : 0;
 
-        if (r >= 0)
-                r = passphrase_get(passphrase_file, false, &passphrase, error);
-        if (r >= 0)
-                r = read_backup(path, buffer_slice(&passphrase), &restored, error);
+        if (r < 0)
+                return r;
+        r = passphrase_get(passphrase_file, false, &passphrase, error);
+        if (r < 0)
+                return r;
+        r = read_backup(path, buffer_slice(&passphrase), &restored, error);
         if (r < 0)
                 return r;
         print_contents(&restored);
         cli_flush();
-        return identity ? found(host, identity, &restored, error) : 0;
+        if (!newcomer)
+                return 0;
+        return command_restore(group->system, newcomer,
+                               &(Restoration){authority_of(&restored), write_data, &restored.tree}, error);
 }
 
 int backup_verb_restore(void *group, int argc, char **argv) {
@@ -196,35 +170,31 @@ int backup_verb_restore(void *group, int argc, char **argv) {
         const Option options[] = {
                 {"address", 0, OPTION_STRING, "ADDRESS", NULL,
                  "address at which other machines reach this one (default: that of the default route)", &address, NULL},
-                {"check", 0, OPTION_SWITCH, NULL, NULL, "only read the whole file and say what it contains", &check,
-                 NULL},
+                {"check", 0, OPTION_SWITCH, NULL, NULL,
+                 "only check that the file can be restored, and say what it contains", &check, NULL},
                 {"name", 0, OPTION_STRING, "NAME", NULL, "name of this machine (default: the host name)", &name, NULL},
                 {"passphrase-file", 0, OPTION_STRING, "FILE", "FAERING_BACKUP_PASSPHRASE_FILE",
                  "read the passphrase from the first line of FILE instead of the terminal", &passphrase_file, NULL},
                 {0},
         };
-        const ClusterGroup cluster = {.program = "faering"};
+        _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
+        const ClusterGroup cluster = {.program = "faering", .system = system};
+        _cleanup_self_ Self self = {0};
         const Verb *verb = group;
         Error error = ERROR_NONE;
-        MachineHost host = {0};
-        Identity identity;
-        int code, r = 0;
+        int code, r;
 
         if (backup_parse(verb, options, false, argc, argv, &path, &code) < 0)
                 return code;
-        if (!check)
-                r = this_machine_host(&host, &error);
-        if (r >= 0 && !check)
-                r = machine_check_free(&host, &error);
-        if (r >= 0 && !check)
-                r = this_machine_identify(name, address, NULL, &identity, &error);
-        if (r >= 0)
-                r = path ? restore(path, passphrase_file, &host, check ? NULL : &identity, &error) : -ENOMEM;
-        if (r < 0)
+        r = system && path ? restore(&cluster, path, passphrase_file, check ? NULL : &(Newcomer){name, address}, &error)
+                           : -ENOMEM;
+        if (r != 0)
                 return backup_fail(verb, &error);
         if (check)
                 return CLI_OK;
-        printf("The cluster runs on %s with this data. ", identity.address);
+        if (self_read(system, &self, &error) < 0)
+                return backup_fail(verb, &error);
+        printf("The cluster runs on %s with this data. ", self.own.address);
         return cluster_print_token(&cluster, "restore",
                                    &(TokenOffer){.role = MACHINE_VOTER, .lifetime = TOKEN_LIFETIME});
 }

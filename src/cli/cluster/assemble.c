@@ -4,9 +4,11 @@
 #include <sys/stat.h>
 
 #include "cli/cluster/cluster-link.h"
-#include "cli/cluster/this-machine.h"
+#include "cli/cluster/cluster.h"
 #include "cluster/invitation/founding.h"
-#include "cluster/rules/join.h"
+#include "cluster/rules/machine.h"
+#include "cluster/rules/port.h"
+#include "cluster/system.h"
 
 /* Whoever has it ends the token. It expires, since its holder may crash. */
 #define LOCK "/_faering/founding"
@@ -14,7 +16,7 @@ enum { LOCK_SECONDS = 300, PAUSE_SECONDS = 30, LOOK_SECONDS = 1 };
 
 typedef struct Assembly {
         const ClusterGroup *group;
-        MachineHost host;
+        System *system;
         StringList machines;
         const char *own; /* the one of them that is this machine */
         Token token;
@@ -41,10 +43,11 @@ static void say(Assembly *assembly, const char *text) {
         cli_flush();
 }
 
-static void pause_for(unsigned seconds) {
-        const struct timespec time = {seconds, 0};
-
-        (void)nanosleep(&time, NULL);
+/* Meanwhile the keeper, or a person's command, may change the machine. */
+static int pause_for_others(const Assembly *assembly, Error *error) {
+        system_unlock(assembly->system);
+        system_sleep(assembly->system, LOOK_SECONDS * USEC_PER_SEC);
+        return system_lock(assembly->system, true, error);
 }
 
 /* ---- the other machines ---- */
@@ -92,14 +95,14 @@ static bool is_elsewhere(const Assembly *assembly, const char *address) {
 /* ---- this machine ---- */
 
 static FoundingPlace find_place(const Assembly *assembly) {
-        _cleanup_buffer_ Buffer authority = BUFFER_INIT;
+        _cleanup_free_ char *trusted = NULL;
 
-        if (access(MACHINE_CERTIFICATE, F_OK) < 0)
+        if (!system_has(assembly->system, MACHINE_CERTIFICATE))
                 return FOUNDING_FREE;
-        if (this_machine_file(MACHINE_AUTHORITY, &authority, NULL) < 0 ||
-            !authority_is_derived(buffer_slice(&authority), assembly->token.secret))
+        if (system_read(assembly->system, MACHINE_AUTHORITY, &trusted, NULL) < 0 ||
+            !authority_is_derived(slice_from(trusted), assembly->token.secret))
                 return FOUNDING_MEMBER;
-        return machine_has_data(&assembly->host) ? FOUNDING_STARTED : FOUNDING_READY;
+        return system_has(assembly->system, MACHINE_STORE_DATA) ? FOUNDING_STARTED : FOUNDING_READY;
 }
 
 /* By the wall clock: the machine may have been off. */
@@ -118,13 +121,9 @@ static char *list_founders(const Assembly *assembly, const Identity *identity) {
 
         for (size_t i = 0; i < assembly->machines.length; i++) {
                 const char *address = assembly->machines.items[i];
-                Identity founder = {0};
-                char url[URL_TEXT_MAX];
 
-                (void)snprintf(founder.address, sizeof(founder.address), "%s", address);
-                machine_peer_url(&founder, url);
                 (void)buffer_printf(&text, "%s%s=%s", i ? "," : "", address == assembly->own ? identity->name : address,
-                                    url);
+                                    address_url(address, PEER_PORT).text);
         }
         return buffer_steal_string(&text, NULL);
 }
@@ -140,25 +139,24 @@ static void name_by_address(Assembly *assembly, const char *name) {
 
 /* A name may be missing at the first boot of an image, where others have "localhost". */
 static int identify(Assembly *assembly, Identity *ret, Error *error) {
-        int r = this_machine_identify(*assembly->name ? assembly->name : NULL, assembly->own, NULL, ret, error);
+        int r = machine_identify(assembly->system, &(Newcomer){*assembly->name ? assembly->name : NULL, assembly->own},
+                                 NULL, ret, error);
 
         if (r != -EINVAL || *assembly->name)
                 return r;
         name_by_address(assembly, "machine");
-        return this_machine_identify(assembly->name, assembly->own, NULL, ret, error);
+        return machine_identify(assembly->system, &(Newcomer){assembly->name, assembly->own}, NULL, ret, error);
 }
 
 static int get_ready(Assembly *assembly, Error *error) {
-        const Authority authority = {buffer_slice(&assembly->authority), buffer_slice(&assembly->authority_key)};
+        const Authority authority = {slice_from(text_of(&assembly->authority)),
+                                     slice_from(text_of(&assembly->authority_key))};
         _cleanup_buffer_ Buffer request = BUFFER_INIT, key = BUFFER_INIT, certificate = BUFFER_INIT;
         _cleanup_free_ char *members = NULL;
-        char cluster[MACHINE_NAME_MAX + 1];
         Identity identity;
         MachineSetup setup;
         int r = identify(assembly, &identity, error);
 
-        if (r >= 0)
-                r = authority_read_name(authority.certificate, cluster, error);
         if (r >= 0)
                 r = authority_make_request(&request, &key, error);
         if (r >= 0)
@@ -168,12 +166,15 @@ static int get_ready(Assembly *assembly, Error *error) {
         members = list_founders(assembly, &identity);
         if (!members)
                 return -ENOMEM;
-        setup = (MachineSetup){.authority = authority,
-                               .certificate = buffer_slice(&certificate),
-                               .key = buffer_slice(&key),
-                               .cluster = cluster,
+        setup = (MachineSetup){.trusted = text_of(&assembly->authority),
+                               .authority_key = text_of(&assembly->authority_key),
+                               .certificate = text_of(&certificate),
+                               .key = text_of(&key),
                                .members = members};
-        r = machine_get_ready(&assembly->host, &setup, error);
+        /* only the port for strangers starts, at which the founders find each other */
+        r = machine_write(assembly->system, &setup, error) ?: system_start(assembly->system, MACHINE_JOIN_UNIT, error);
+        if (r < 0)
+                (void)machine_take_down(assembly->system, false, NULL);
         explicit_bzero(buffer_data(&key), buffer_length(&key));
         return r;
 }
@@ -211,7 +212,7 @@ static const char *ask_others(const Assembly *assembly, const char *name, Foundi
 }
 
 static int give_up(const Assembly *assembly, FoundingPlace place, const char *elsewhere, Error *error) {
-        int r = place == FOUNDING_READY ? machine_take_down(&assembly->host, error) : 0;
+        int r = place == FOUNDING_READY ? machine_take_down(assembly->system, false, error) : 0;
 
         return r < 0 ? r
                      : error_set(error, -EPERM,
@@ -221,84 +222,66 @@ static int give_up(const Assembly *assembly, FoundingPlace place, const char *el
                                  elsewhere);
 }
 
-/* Whether all founders have started. *ret_members: as the store lists them, to be released. */
-static int check_joined(const Assembly *assembly, StoreLink *store, bool *ret_joined, json_t **ret_members,
-                        Error *error) {
-        json_auto_t *members = NULL;
-        bool joined = true;
-        json_t *member;
-        size_t i;
-        int r = store_link_list_members(store, &members, error);
-
-        json_array_foreach (members, i, member)
-                joined = joined && *json_text(member, "name");
-        if (r < 0)
-                return r;
-        *ret_joined = joined && json_array_size(members) >= assembly->machines.length;
-        *ret_members = take_ptr(members);
-        return 0;
+static bool have_all_started(const Assembly *assembly, const Members *members) {
+        for (size_t i = 0; i < members->count; i++)
+                if (!*members->items[i].name)
+                        return false;
+        return members->count >= assembly->machines.length;
 }
 
 /* Nobody can have data that never started. */
-static int remove_missing(StoreLink *store, const json_t *members, Error *error) {
-        json_t *member;
-        size_t i;
-        int r = 0;
+static int remove_missing(System *system, const Members *members, Error *error) {
+        for (size_t i = 0; i < members->count; i++) {
+                int r = *members->items[i].name ? 0
+                                                : system_remove_member(system, STORE_HERE, members->items[i].id, error);
 
-        json_array_foreach (members, i, member)
-                if (r >= 0 && !*json_text(member, "name"))
-                        r = store_link_remove_member(store, store_member_id(member), error);
-        return r;
-}
-
-static int lock(StoreLink *store, StoreExist exist, uint64_t seconds, Error *error) {
-        const StoreRequest request = {
-                .verb = STORE_SET, .key = LOCK, .value = "renewal", .exist = exist, .has_ttl = true, .ttl = seconds};
-
-        return store_link_ask(store, &request, NULL, error);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }
 
 /* The token's authority is replaced by one that no token tells. One machine does that, and all take part. */
-static int end_token(StoreLink *store, const json_t *members, Error *error) {
-        int r = lock(store, STORE_EXIST_MUST_NOT, LOCK_SECONDS, error);
+static int end_token(System *system, const Members *members, Error *error) {
+        int r = system_swap(system, STORE_HERE, LOCK, NULL, "renewal", LOCK_SECONDS, error);
 
-        if (r < 0) /* a refusal: another machine has the lock, or there is no majority just now */
-                return r == -EREMOTEIO ? 0 : r;
-        r = remove_missing(store, members, error);
-        if (r >= 0)
-                r = cluster_renew(error);
-        if (r < 0)
-                (void)lock(store, STORE_EXIST_MUST, PAUSE_SECONDS, NULL);
-        return r;
+        if (r < 0) /* another machine has the lock, or there is no majority just now */
+                return r == -EEXIST || r == -EREMOTEIO ? 0 : r;
+        r = remove_missing(system, members, error) ?: command_renew(system, error);
+        if (r == 0)
+                return 0;
+        (void)system_swap(system, STORE_HERE, LOCK, "renewal", "renewal", PAUSE_SECONDS, NULL);
+        return -EAGAIN;
 }
 
 static int look_after_token(Assembly *assembly, Error *error) {
         FoundingView view = {.place = FOUNDING_STARTED, .machines = assembly->machines.length, .age = find_age()};
-        _cleanup_store_link_ StoreLink store = {0};
-        json_auto_t *members = NULL;
-        int r = machine_is_complete(&assembly->host) ? 0 : machine_start(&assembly->host, error);
+        System *system = assembly->system;
+        Members members;
+        /* fleet starts last */
+        int r = system_is_active(system, MACHINE_FLEET_UNIT) ? 0 : machine_start(system, error);
 
-        if (r >= 0)
-                r = this_machine_store(&store, error);
-        if (r >= 0)
-                r = check_joined(assembly, &store, &view.joined, &members, error);
-        if (r >= 0 && founding_next(&view) == FOUNDING_END_TOKEN)
-                return end_token(&store, members, error);
-        if (r >= 0)
-                say(assembly,
-                    "the cluster runs. Its token ends when all of the listed machines have joined, or after a day");
-        return r;
+        if (r < 0)
+                return r;
+        r = system_members(system, STORE_HERE, &members, error);
+        if (r < 0)
+                return r;
+        view.joined = have_all_started(assembly, &members);
+        if (founding_next(&view) == FOUNDING_END_TOKEN)
+                return end_token(system, &members, error);
+        say(assembly, "the cluster runs. Its token ends when all of the listed machines have joined, or after a day");
+        return 0;
 }
 
 /* Until there is a majority. Errors of this can be waited out. */
 static int found(Assembly *assembly, FoundingPlace place, Error *error) {
         FoundingView view = {.place = place, .machines = assembly->machines.length};
-        ThisMachine machine = {0};
+        _cleanup_self_ Self machine = {0};
         bool same_name = false;
         const char *elsewhere;
 
         if (place == FOUNDING_READY)
-                (void)this_machine_read(&machine, NULL);
+                (void)self_read(assembly->system, &machine, NULL);
         elsewhere = ask_others(assembly, machine.identity.name, &view, &same_name);
         if (same_name)
                 return change_name(assembly, machine.identity.name, error);
@@ -307,7 +290,7 @@ static int found(Assembly *assembly, FoundingPlace place, Error *error) {
                 return get_ready(assembly, error);
         case FOUNDING_START:
                 say(assembly, "most of the listed machines are here, and have no data: starting the cluster");
-                return machine_start(&assembly->host, error);
+                return machine_start(assembly->system, error);
         case FOUNDING_GIVE_UP:
                 return give_up(assembly, place, elsewhere, error);
         case FOUNDING_WAIT:
@@ -322,7 +305,7 @@ static int found(Assembly *assembly, FoundingPlace place, Error *error) {
 
 static int find_own(Assembly *assembly) {
         for (size_t i = 0; i < assembly->machines.length; i++)
-                if (this_machine_has(assembly->machines.items[i])) {
+                if (system_has_address(assembly->system, assembly->machines.items[i])) {
                         assembly->own = assembly->machines.items[i];
                         return 0;
                 }
@@ -342,7 +325,7 @@ static int found_together(Assembly *assembly, Error *error) {
                 if (place == FOUNDING_MEMBER)
                         return 0;
                 if (place == FOUNDING_FREE)
-                        r = machine_check_free(&assembly->host, error);
+                        r = machine_check_free(assembly->system, error);
                 if (r < 0)
                         return r;
                 if (!assembly->own && find_own(assembly) < 0)
@@ -357,8 +340,7 @@ static int found_together(Assembly *assembly, Error *error) {
                 }
                 if (r < 0)
                         say(assembly, why.text[0] ? why.text : "out of memory");
-                r = 0;
-                pause_for(LOOK_SECONDS);
+                r = pause_for_others(assembly, error);
         }
         return r;
 }
@@ -370,17 +352,19 @@ static int join_any(Assembly *assembly, Error *error) {
                 bool later = false;
 
                 for (size_t i = 0; i < assembly->machines.length; i++) {
-                        const Invitation invitation = {.voter = assembly->machines.items[i], .token = assembly->token};
-                        int r = cluster_join(assembly->group, &invitation, error);
+                        bool is_worth_waiting = false;
+                        int r = cluster_join(assembly->group, assembly->machines.items[i], &assembly->token,
+                                             &(Newcomer){0}, &is_worth_waiting, error);
 
-                        if (r >= 0 || r == -EEXIST)
-                                return r;
-                        later = later || r == -EAGAIN;
+                        if (r == 0)
+                                return 0;
+                        later = later || is_worth_waiting;
                 }
                 if (!later)
                         return -EACCES;
                 say(assembly, error->text);
-                pause_for(LOOK_SECONDS);
+                if (pause_for_others(assembly, error) < 0)
+                        return -ENOLCK;
         }
 }
 
@@ -392,19 +376,22 @@ static int assemble(Assembly *assembly, const char *machines, const char *token,
         if (r >= 0)
                 r = token_parse(token ?: "", &assembly->token, error);
         if (r >= 0)
-                r = this_machine_host(&assembly->host, error);
+                r = cluster_take_machine(assembly->group, error);
         if (r < 0)
                 return r;
         if (token_is_founding(&assembly->token))
                 return found_together(assembly, error);
-        return access(MACHINE_CERTIFICATE, F_OK) == 0 ? 0 : join_any(assembly, error);
+        if (system_has(assembly->system, MACHINE_CERTIFICATE) &&
+            !str_equals(unfinished_read(assembly->system).verb, "join"))
+                return 0;
+        return join_any(assembly, error);
 }
 
 int cluster_verb_assemble(void *userdata, int argc, char **argv) {
         const ClusterGroup *group = userdata;
         _cleanup_free_ char *machines = NULL, *token = NULL;
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_(assembly_deinit) Assembly assembly = {.group = group};
+        _cleanup_(assembly_deinit) Assembly assembly = {.group = group, .system = group->system};
         const Option options[] = {
                 {"machines", 0, OPTION_STRING, "ADDRESSES", "FAERING_CLUSTER_MACHINES",
                  "addresses of the machines that create the cluster, or of some members", &machines, NULL},
@@ -413,12 +400,12 @@ int cluster_verb_assemble(void *userdata, int argc, char **argv) {
                 {0},
         };
         Error error = ERROR_NONE;
-        ThisMachine machine;
+        _cleanup_self_ Self machine = {0};
         int code;
 
         if (cluster_parse(group, "assemble", options, argc, argv, &arguments, 0, &code) < 0)
                 return code;
-        if (assemble(&assembly, machines, token, &error) < 0 || this_machine_read(&machine, &error) < 0)
+        if (assemble(&assembly, machines, token, &error) < 0 || self_read(group->system, &machine, &error) < 0)
                 return cluster_fail(group, "assemble", &error);
         printf("%s belongs to cluster \"%s\".\n", machine.identity.name, machine.cluster);
         return CLI_OK;

@@ -4,7 +4,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "cli/cluster/this-machine.h"
+#include "cli/cluster/cluster.h"
+#include "cluster/rules/self.h"
 #include "os/file.h"
 
 #define DAY (24 * 3600 * USEC_PER_SEC)
@@ -17,13 +18,12 @@ static int write_one(const char *folder, const char *name, mode_t mode, Slice te
 }
 
 /* The folder is new, so that nobody's files are replaced. */
-static int write_all(const char *name, const Buffer *authority, const Buffer *certificate, const Buffer *key,
-                     Error *error) {
+static int write_all(const char *name, Slice authority, const Buffer *certificate, const Buffer *key, Error *error) {
         int r;
 
         if (mkdir(name, 0700) < 0)
                 return error_set_errno(error, -errno, "cannot make the folder %s here", name);
-        r = write_one(name, "ca.pem", 0644, buffer_slice(authority), error);
+        r = write_one(name, "ca.pem", 0644, authority, error);
         if (r >= 0)
                 r = write_one(name, "cert.pem", 0644, buffer_slice(certificate), error);
         if (r >= 0)
@@ -33,28 +33,23 @@ static int write_all(const char *name, const Buffer *authority, const Buffer *ce
         return r;
 }
 
-static int make(const char *name, Usec lifetime, Error *error) {
-        _cleanup_buffer_ Buffer authority = BUFFER_INIT, authority_key = BUFFER_INIT, request = BUFFER_INIT;
-        _cleanup_buffer_ Buffer certificate = BUFFER_INIT, key = BUFFER_INIT;
+static int make(const Self *self, const char *name, Usec lifetime, Error *error) {
+        const Authority by = {slice_from(self->trusted), slice_from(self->authority_key)};
+        _cleanup_buffer_ Buffer request = BUFFER_INIT, certificate = BUFFER_INIT;
+        _cleanup_secret_ Buffer key = BUFFER_INIT;
         Identity identity = {.role = MACHINE_CLIENT};
-        Authority by;
-        int r = machine_name_check(name, error);
+        int r = machine_name_check(name, error) ?: self_check_single_authority(self, error);
 
         if (r < 0)
                 return r;
-        memcpy(identity.name, name, strlen(name) + 1); /* the check has measured it */
-        r = this_machine_file(MACHINE_AUTHORITY, &authority, error);
-        if (r >= 0)
-                r = authority_check_single(buffer_slice(&authority), error);
-        if (r >= 0)
-                r = this_machine_file(MACHINE_AUTHORITY_KEY, &authority_key, error);
-        if (r >= 0)
-                r = authority_make_request(&request, &key, error);
+        if (!*self->authority_key)
+                return error_set(error, -EACCES, "only root can read the key of the cluster's CA");
+        TEXT_COPY(identity.name, name);
+        r = authority_make_request(&request, &key, error);
         if (r < 0)
                 return r;
-        by = (Authority){buffer_slice(&authority), buffer_slice(&authority_key)};
         r = authority_sign(&by, buffer_slice(&request), &identity, lifetime, &certificate, error);
-        return r < 0 ? r : write_all(name, &authority, &certificate, &key, error);
+        return r < 0 ? r : write_all(name, by.certificate, &certificate, &key, error);
 }
 
 int cluster_verb_client_cert(void *userdata, int argc, char **argv) {
@@ -67,7 +62,7 @@ int cluster_verb_client_cert(void *userdata, int argc, char **argv) {
                 {0},
         };
         Error error = ERROR_NONE;
-        ThisMachine machine;
+        _cleanup_self_ Self self = {0};
         const char *name;
         int code, r;
 
@@ -78,17 +73,17 @@ int cluster_verb_client_cert(void *userdata, int argc, char **argv) {
                 return CLI_USAGE;
         }
         name = arguments.items[0];
-        r = this_machine_read(&machine, &error);
+        r = self_read_voter(group->system, &self, &error);
         if (r >= 0)
-                r = make(name, lifetime, &error);
+                r = make(&self, name, lifetime, &error);
         if (r < 0)
                 return cluster_fail(group, "client-cert", &error);
         printf("The folder %s contains a certificate and its key. Anyone who has them can run programs as root on all "
                "machines. "
                "Use:\n\n"
-               "    etcdctl --endpoints https://%s:2379 --ca-file %s/ca.pem --cert-file %s/cert.pem --key-file "
+               "    etcdctl --endpoints %s --ca-file %s/ca.pem --cert-file %s/cert.pem --key-file "
                "%s/key.pem "
                "cluster-health\n\n",
-               name, machine.identity.address, name, name, name);
+               name, address_url(self.own.address, CLIENT_PORT).text, name, name, name);
         return CLI_OK;
 }

@@ -1,6 +1,11 @@
 #include "cli/cluster/cluster.h"
 
+#include <errno.h>
 #include <stdlib.h>
+
+#include "cli/confirm.h"
+#include "cluster/rules/keys.h"
+#include "cluster/system.h"
 
 const Verb cluster_verbs[] = {
         {"init", "", "start a cluster on this machine", cluster_verb_init, "init --address 10.0.0.1"},
@@ -12,6 +17,8 @@ const Verb cluster_verbs[] = {
         {"status", "", "list the machines of the cluster, and whether they answer", cluster_verb_status, "status"},
         {"leave", "", "take this machine out of its cluster", cluster_verb_leave, "leave"},
         {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3"},
+        {"readdress", "[ADDRESS…]", "go on with this machine's new address; ADDRESS: where other members are now",
+         cluster_verb_readdress, "readdress 10.9.0.1 10.9.0.2 10.9.0.3"},
         {"renew", "", "replace all certificates, so that those of earlier machines and clients are refused",
          cluster_verb_renew, "renew"},
         {"restart", "", "restart this machine's store when no other machine restarts its own", cluster_verb_restart,
@@ -22,6 +29,7 @@ const Verb cluster_verbs[] = {
          "client-cert laptop --ttl 720h"},
         {"secure", "", "give a running cluster certificates, and close it to everybody else", cluster_verb_secure,
          "secure --finish"},
+        {"keep", "", "keep this machine in its cluster; the daemons' units start it", cluster_verb_keep, "keep"},
         {0},
 };
 
@@ -47,6 +55,34 @@ int cluster_fail(const ClusterGroup *group, const char *verb, const Error *error
         return CLI_FAILED;
 }
 
+int cluster_conclude(const ClusterGroup *group, const char *verb, int r, const Error *error) {
+        return r == 0 ? CLI_OK : cluster_fail(group, verb, error);
+}
+
+int cluster_take_machine(const ClusterGroup *group, Error *error) {
+        int r = system_check_root(error);
+
+        return r < 0 ? r : system_lock(group->system, true, error);
+}
+
+int cluster_follow(System *system, int (*step)(System *system, void *userdata, Error *error), void *userdata,
+                   Error *error) {
+        const Usec end = system_now(system) + BOARD_SECONDS * USEC_PER_SEC;
+
+        while (system_now(system) < end) {
+                int r = step(system, userdata, error);
+
+                if (r <= 0)
+                        return r;
+                system_sleep(system, BOARD_PAUSE);
+        }
+        return error_set(error, -ETIMEDOUT, "the machine that leads this did not finish it: run the command again");
+}
+
+static int confirm(void *userdata, const char *facts, Error *error) {
+        return cli_confirm(facts, ((const ClusterGroup *)userdata)->yes, error);
+}
+
 int cluster_group_main(const char *program, int argc, char **argv) {
         ClusterGroup group = {.program = program};
         const Verb *verb;
@@ -65,7 +101,9 @@ int cluster_group_main(const char *program, int argc, char **argv) {
         if (uv_loop_init(&group.loop) < 0)
                 return CLI_FAILED;
         group.http = http_client_new(&group.loop, NULL);
-        code = group.http ? verb->run(&group, argc - 1, argv + 1) : CLI_FAILED;
+        group.system = system_new(&(SystemConfig){.confirm = confirm, .userdata = &group});
+        code = group.http && group.system ? verb->run(&group, argc - 1, argv + 1) : CLI_FAILED;
+        (void)system_free(group.system);
         if (group.http)
                 http_client_close(group.http);
         (void)uv_run(&group.loop, UV_RUN_DEFAULT);

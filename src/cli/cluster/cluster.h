@@ -2,12 +2,15 @@
 /* `faering cluster`: what concerns all machines at once. */
 #include "cli/request.h"
 #include "cli/verb.h"
+#include "cluster/rules/commands.h"
 
 typedef struct ClusterGroup {
         const char *program;
         uv_loop_t loop;
         HttpClient *http;
         char *store; /* URLs of this machine's store */
+        System *system;
+        bool yes; /* of --yes */
 } ClusterGroup;
 
 extern const Verb cluster_verbs[];
@@ -21,25 +24,22 @@ int cluster_parse(const ClusterGroup *group, const char *verb, const Option *opt
 /* Says what went wrong; returns the exit code. */
 int cluster_fail(const ClusterGroup *group, const char *verb, const Error *error);
 
+/* The same for what a function of commands.h has returned, which may also be success. */
+int cluster_conclude(const ClusterGroup *group, const char *verb, int r, const Error *error);
+
+/* Before a command changes this machine: checks that the caller is root, and waits for other commands and the keeper. */
+int cluster_take_machine(const ClusterGroup *group, Error *error);
+
+/* Calls `step` until it returns 0 or an error, for as long as a board lives. It is what an errand's unit runs. */
+int cluster_follow(System *system, int (*step)(System *system, void *userdata, Error *error), void *userdata,
+                   Error *error);
+
 /* Makes a token and prints how it is used. */
-struct TokenOffer;
-int cluster_print_token(const ClusterGroup *group, const char *verb, struct TokenOffer *offer);
+int cluster_print_token(const ClusterGroup *group, const char *verb, const TokenOffer *offer);
 
-/* Gives the members certificates while they run; the other takes part in that, on each machine. */
-int cluster_convert(Error *error);
-int cluster_convert_follow(Error *error);
-
-/* Members speak TLS to each other, and to other machines nothing else. */
-int cluster_convert_finish(Error *error);
-
-/* Whether that can be asked for here: as root, and with a store that systemd runs. */
-bool cluster_can_convert(void);
-
-/* -ENOENT with `error`: this machine has no certificates. Others: a member does not show its own. */
-int cluster_check_tls(Error *error);
-
-/* Replaces the authority, on all machines. */
-int cluster_renew(Error *error);
+/* `voter`: an address or a name, also with a port. *ret_later: see command_join(). */
+int cluster_join(const ClusterGroup *group, const char *voter, const Token *token, const Newcomer *newcomer,
+                 bool *ret_later, Error *error);
 
 int cluster_verb_init(void *group, int argc, char **argv);
 int cluster_verb_join(void *group, int argc, char **argv);
@@ -49,6 +49,8 @@ int cluster_verb_leave(void *group, int argc, char **argv);
 int cluster_verb_remove(void *group, int argc, char **argv);
 int cluster_verb_client_cert(void *group, int argc, char **argv);
 int cluster_verb_recover(void *group, int argc, char **argv);
+int cluster_verb_readdress(void *group, int argc, char **argv);
+int cluster_verb_keep(void *group, int argc, char **argv);
 int cluster_verb_renew(void *group, int argc, char **argv);
 int cluster_verb_restart(void *group, int argc, char **argv);
 int cluster_verb_token(void *group, int argc, char **argv);

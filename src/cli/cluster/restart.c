@@ -4,8 +4,10 @@
 #include <stdio.h>
 
 #include "base/clock.h"
+#include "cli/cluster/cluster.h"
 #include "cli/cluster/this-machine.h"
-#include "cluster/rules/board.h"
+#include "cluster/rules/keys.h"
+#include "cluster/rules/paths.h"
 #include "os/run-program.h"
 
 /* The machine that wrote it restarts. It expires, since that machine may be switched off meanwhile. */
@@ -25,7 +27,7 @@ static bool is_over(Usec since, Usec seconds) {
 
 /* *ret_mine: the lock's index, for its release. 0: there is none, as the cluster has no majority that a restart could take away, or this
  * machine is a worker, whose store keeps nothing. */
-static int wait_for_turn(const char *name, uint64_t *ret_mine, Error *error) {
+static int wait_for_turn(System *system, const char *name, uint64_t *ret_mine, Error *error) {
         const StoreRequest take = {.verb = STORE_SET,
                                    .key = LOCK,
                                    .value = name,
@@ -57,7 +59,7 @@ static int wait_for_turn(const char *name, uint64_t *ret_mine, Error *error) {
                         cli_flush();
                         told = true;
                 }
-                board_pause();
+                system_sleep(system, BOARD_PAUSE);
         }
         return error_set(error, -EBUSY,
                          "stores of other machines have been restarting for %d minutes, so this one still runs as it "
@@ -67,7 +69,7 @@ static int wait_for_turn(const char *name, uint64_t *ret_mine, Error *error) {
 }
 
 /* Until a majority has it again: from then on another may restart. */
-static int wait_until_back(Error *error) {
+static int wait_until_back(System *system, Error *error) {
         Usec begin = clock_monotonic();
 
         while (!is_over(begin, LOCK_SECONDS)) {
@@ -75,7 +77,7 @@ static int wait_until_back(Error *error) {
 
                 if (this_machine_store(&store, NULL) >= 0 && store_link_has_majority(&store))
                         return 0;
-                board_pause();
+                system_sleep(system, BOARD_PAUSE);
         }
         return error_set(error, -ETIMEDOUT,
                          "the store has restarted, but does not reach a majority of the cluster. \"journalctl "
@@ -90,19 +92,19 @@ static void release(uint64_t mine) {
                 (void)store_link_ask(&store, &request, NULL, NULL);
 }
 
-static int restart_in_turn(Error *error) {
+static int restart_in_turn(System *system, Error *error) {
         const char *const restart[] = {"systemctl", "restart", MACHINE_STORE_UNIT, NULL};
         char name[HOST_NAME_MAX + 1] = "";
         uint64_t mine;
         int r;
 
         (void)gethostname(name, sizeof(name) - 1);
-        r = wait_for_turn(name, &mine, error);
+        r = wait_for_turn(system, name, &mine, error);
         if (r < 0)
                 return r;
         r = run_program(restart, (Slice){"", 0}, error);
         if (mine && (r >= 0 || r == -ETIMEDOUT)) /* a large store takes longer, and goes on starting */
-                r = wait_until_back(error);
+                r = wait_until_back(system, error);
         if (mine)
                 release(mine);
         return r;
@@ -116,5 +118,5 @@ int cluster_verb_restart(void *userdata, int argc, char **argv) {
 
         if (cluster_parse(group, "restart", NULL, argc, argv, &arguments, 0, &code) < 0)
                 return code;
-        return restart_in_turn(&error) < 0 ? cluster_fail(group, "restart", &error) : CLI_OK;
+        return restart_in_turn(group->system, &error) < 0 ? cluster_fail(group, "restart", &error) : CLI_OK;
 }

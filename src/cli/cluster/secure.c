@@ -3,6 +3,11 @@
 
 #include "cli/cluster/cluster.h"
 #include "cli/table.h"
+#include "cluster/rules/conversion.h"
+#include "cluster/rules/keys.h"
+#include "cluster/rules/paths.h"
+#include "cluster/system.h"
+#include "net/member-list.h"
 #include "storeclient/http-storeclient.h"
 
 #define ASK_TIMEOUT (3 * USEC_PER_SEC)
@@ -13,6 +18,7 @@ static int ask(ClusterGroup *group, const Url *url, const char *method, const ch
                 .url = url,
                 .method = method,
                 .target = target,
+                .headers = MEMBER_LIST_AS_ADVERTISED,
                 .body = body ? slice_from(body) : (Slice){NULL, 0},
                 .connect_timeout = ASK_TIMEOUT,
                 .head_timeout = ASK_TIMEOUT,
@@ -121,11 +127,35 @@ static void print_visitors(const Table *table) {
 /* Closes it: with certificates plain HTTP ends, too. */
 static int close_cluster(ClusterGroup *group, const Url *store, Error *error) {
         _cleanup_cli_answer_ CliAnswer closed = {0};
-        int r = cluster_check_tls(error);
+        int r = conversion_check(group->system, error);
 
         if (r == -ENOENT)
                 return ask(group, store, "PUT", "/faering/v1/guard", "closed", &closed, error);
-        return r < 0 ? r : cluster_convert_finish(error);
+        if (r < 0)
+                return r;
+        r = cluster_take_machine(group, error) ?: command_secure_finish(group->system, error);
+        return r > 0 ? -EBUSY : r;
+}
+
+/* As root, and with a store that systemd runs. */
+static bool can_convert(const ClusterGroup *group) {
+        return geteuid() == 0 && system_is_active(group->system, MACHINE_STORE_UNIT);
+}
+
+static int convert_cluster(const ClusterGroup *group, Error *error) {
+        int r = cluster_take_machine(group, error) ?: command_secure(group->system, error);
+
+        return r > 0 ? -EBUSY : r;
+}
+
+static int follow_step(System *system, void *userdata, Error *error) {
+        return conversion_follow(system, userdata, error);
+}
+
+static int follow_conversion(const ClusterGroup *group, Error *error) {
+        _cleanup_(conversion_follower_deinit) ConversionFollower follower = {0};
+
+        return system_check_root(error) ?: cluster_follow(group->system, follow_step, &follower, error);
 }
 
 static int look_and_close(ClusterGroup *group, bool convert, bool finish, Error *error) {
@@ -143,10 +173,13 @@ static int look_and_close(ClusterGroup *group, bool convert, bool finish, Error 
         mode = cli_text(guard.json, "mode");
         printf("The cluster is %s.\n", describe(mode));
         cli_flush();
+        /* --finish may have been cut short after its last change but one */
+        if (str_equals(mode, "tls") && finish && can_convert(group) && unfinished_check(group->system, NULL) == -EBUSY)
+                return close_cluster(group, &store, error);
         if (str_equals(mode, "closed") || str_equals(mode, "tls"))
                 return 0;
-        if (convert && !finish && cluster_can_convert() && cluster_check_tls(NULL) < 0) {
-                r = cluster_convert(error);
+        if (convert && !finish && can_convert(group)) {
+                r = convert_cluster(group, error);
                 if (r < 0)
                         return r;
         }
@@ -186,6 +219,6 @@ int cluster_verb_secure(void *userdata, int argc, char **argv) {
         elsewhere = group->store;
         if (option_default(&group->store, STORECLIENT_LOCAL) < 0)
                 return CLI_FAILED;
-        r = follow ? cluster_convert_follow(&error) : look_and_close(group, !look && !elsewhere, finish, &error);
+        r = follow ? follow_conversion(group, &error) : look_and_close(group, !look && !elsewhere, finish, &error);
         return r < 0 ? cluster_fail(group, "secure", &error) : CLI_OK;
 }

@@ -3,7 +3,8 @@
 #include <stdio.h>
 
 #include "base/random.h"
-#include "cli/cluster/this-machine.h"
+#include "cli/cluster/cluster.h"
+#include "cluster/rules/self.h"
 
 #define LIFETIME_MIN (60 * USEC_PER_SEC)
 #define LIFETIME_MAX (7 * 24 * 3600 * USEC_PER_SEC)
@@ -19,36 +20,21 @@ static void print_time(Usec time) {
                 printf("%llu hours", (unsigned long long)(minutes / 60));
 }
 
-int cluster_print_token(const ClusterGroup *group, const char *verb, TokenOffer *offer) {
-        _cleanup_buffer_ Buffer trusted = BUFFER_INIT;
-        _cleanup_store_link_ StoreLink store = {0};
+int cluster_print_token(const ClusterGroup *group, const char *verb, const TokenOffer *offer) {
+        _cleanup_self_ Self self = {0};
         char text[TOKEN_TEXT_MAX];
         Error error = ERROR_NONE;
-        ThisMachine machine;
         Token token;
-        int r = this_machine_read(&machine, &error);
 
-        if (r >= 0 && machine.identity.role != MACHINE_VOTER)
-                r = error_set(&error, -EPERM, "%s is a worker: run this on a voter", machine.identity.name);
-        if (r >= 0)
-                r = this_machine_file(MACHINE_AUTHORITY, &trusted, &error);
-        if (r >= 0)
-                r = authority_check_single(buffer_slice(&trusted), &error);
-        if (r >= 0)
-                r = this_machine_store(&store, &error);
-        if (r >= 0) {
-                memcpy(offer->authority, machine.authority, TOKEN_PART);
-                r = token_create(&store, offer, &token, &error);
-        }
-        if (r < 0)
+        if (command_token(group->system, offer, &token, &error) != 0 || self_read(group->system, &self, &error) < 0)
                 return cluster_fail(group, verb, &error);
         token_format(&token, text);
         if (str_equals(verb, "init"))
-                printf("Cluster \"%s\" started on %s. ", machine.cluster, machine.identity.address);
+                printf("Cluster \"%s\" started on %s. ", self.cluster, self.own.address);
         printf("To add a %s, run there within the next ", offer->role == MACHINE_WORKER ? "worker" : "machine");
         print_time(offer->lifetime);
-        printf(":\n\n    faering cluster join %s %s\n\n", machine.identity.address, text);
-        if (machine.provisional)
+        printf(":\n\n    faering cluster join %s %s\n\n", self.own.address, text);
+        if (authority_is_provisional(slice_from(self.trusted)))
                 printf("It ends earlier if the last machine of the cloud-configs joins before.\n");
         return CLI_OK;
 }

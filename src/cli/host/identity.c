@@ -3,8 +3,9 @@
 #include <stdio.h>
 
 #include "boot/config/plan.h"
-#include "cli/cluster/this-machine.h"
 #include "cli/host/host.h"
+#include "cluster/rules/machine.h"
+#include "cluster/system.h"
 #include "os/run-program.h"
 
 #define STORE "faering-store.service"
@@ -23,9 +24,12 @@ static int release(Error *error) {
         return systemctl("daemon-reload", NULL, error);
 }
 
-static int keep(Error *error) {
-        int r = release(error);
+/* With no hardware on record, "faering cluster readdress" does not take the machine for a copy. */
+static int keep(System *system, Error *error) {
+        int r = system_has(system, MACHINE_HARDWARE) ? system_write(system, MACHINE_HARDWARE, 0644, "\n", error) : 0;
 
+        if (r >= 0)
+                r = release(error);
         if (r >= 0)
                 r = systemctl("start", STORE, error);
         if (r >= 0)
@@ -35,12 +39,9 @@ static int keep(Error *error) {
 }
 
 /* The copy forgets its cluster, where the original goes on. */
-static int become_new(Error *error) {
-        MachineHost host;
-        int r = this_machine_host(&host, error);
+static int become_new(System *system, Error *error) {
+        int r = machine_take_down(system, true, error);
 
-        if (r >= 0)
-                r = machine_take_down(&host, error);
         if (r >= 0)
                 r = release(error);
         if (r >= 0)
@@ -56,7 +57,8 @@ static int tell(void) {
         }
         printf("this machine's disk was copied from another one, and its store waits:\n"
                "  faering host identity keep   if the other machine is gone: this one takes its place\n"
-               "  faering host identity new    if the other machine goes on: this one removes its copy of the store\n");
+               "  faering host identity new    if the other machine goes on: this one sets its copy of the store "
+               "aside\n");
         return CLI_FAILED;
 }
 
@@ -64,6 +66,7 @@ int host_verb_identity(void *userdata, int argc, char **argv) {
         const char *program = userdata;
         const Option options[] = {{0}};
         _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
         Error error = ERROR_NONE;
         int code, r;
 
@@ -84,7 +87,9 @@ int host_verb_identity(void *userdata, int argc, char **argv) {
                              "there is nothing to decide: this machine's disk was not copied, or that is settled");
                 return CLI_FAILED;
         }
-        r = str_equals(arguments.items[0], "keep") ? keep(&error) : become_new(&error);
+        r = system ? system_check_root(&error) ?: system_lock(system, true, &error) : -ENOMEM;
+        if (r >= 0)
+                r = str_equals(arguments.items[0], "keep") ? keep(system, &error) : become_new(system, &error);
         if (r >= 0)
                 return CLI_OK;
         cli_complain(program, "%s", error.text[0] ? error.text : "out of memory");

@@ -1,38 +1,16 @@
 #pragma once
-/*
- * Admits a machine that asks with a token: signs its certificate and makes it a member of the store. Also keeps the list of
- * tokens, which is in the store, without their secrets.
- */
+/* Admits a machine that asks with a token: signs its certificate, and makes it a member of the store or a worker. */
 #include "cluster/rules/join.h"
-#include "cluster/rules/json-text.h"
-#include "storeclient/store-link.h"
 
-#define TOKEN_LIFETIME ((Usec)3600 * USEC_PER_SEC)
+/* Tokens are keys below this one, without their secrets. */
+#define TOKENS_KEY "/_faering/tokens"
 
-typedef struct TokenOffer {
-        uint8_t authority[TOKEN_PART]; /* fingerprint */
-        MachineRole role;              /* of those that join with it */
-        Usec lifetime;
-        bool others_end; /* no earlier one counts any more */
-} TokenOffer;
+/* -EACCES: no such token counts now. -EEXIST: the name, the address or the ID is another machine's. -EINVAL: the request makes no
+ * sense. -EHOSTUNREACH: the newcomer cannot be reached. Others: the store could not do it. All with `error`, for the newcomer. */
+int admit(System *system, const Authority *authority, const JoinRequest *request, JoinAnswer *ret, Error *error);
 
-/* Writes a new token into the store's list. */
-int token_create(StoreLink *store, const TokenOffer *offer, Token *ret, Error *error);
+/* Takes a member or a worker off the store's lists. Its record stays, which is harmless. */
+int admission_undo(System *system, const char *at, const Machine *machine, Error *error);
 
-/* None counts any more. */
-int tokens_end(StoreLink *store, Error *error);
-
-/* -EACCES: no such token counts now. -EEXIST: the name or the address is another member's. -EINVAL: the request makes no sense. Others: the
- * store could not do it. All with `error`, for the one who asks; the store is then as it was. */
-int admit(StoreLink *store, const Authority *authority, const JoinRequest *request, JoinAnswer *ret, Error *error);
-
-/* A renewal (renewal.h) is under way as long as "trust" is there. */
-#define RENEWAL_KEY "/_faering/renewal"
-
-/* Workers are a list in the store, too, where its guard finds them. *ret: a directory with a node for each, never NULL; the caller's. */
-int workers_list(StoreLink *store, StoreNode **ret, Error *error);
-const char *worker_address(const StoreNode *worker); /* its name is store_node_name() */
-int worker_remove(StoreLink *store, const char *name, Error *error);
-
-/* Takes back what admit() did for a machine of that name. */
-int admission_undo(StoreLink *store, const char *name, const JoinAnswer *answer, Error *error);
+/* A worker may have only a DNS name that begins with its own name. Otherwise it could pose as a voter to clients. */
+void admit_host(Identity *identity, const char *host);

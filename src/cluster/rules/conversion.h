@@ -1,20 +1,23 @@
 #pragma once
 /*
- * Gives the members of a cluster without certificates an authority and certificates, while it runs. One machine leads: all members ask for a
- * certificate, and then start their stores again, one after the other. From then on each takes TLS beside plain HTTP. What they tell each other stands
- * in the store, where in such a cluster everybody can write: it is as safe as the network.
+ * Gives the members of a cluster without certificates a CA and certificates, while it runs. One machine leads: all members ask for
+ * a certificate, and then start their stores again, one after the other. From then on each takes TLS beside plain HTTP. What they
+ * tell each other stands in the store, where in such a cluster everybody can write: it is as safe as the network.
  */
-#include "cluster/rules/admit.h"
-#include "cluster/rules/machine.h"
+#include "cluster/rules/system.h"
 
-/* `addresses`: of the members, as conversion_address() has them. After an error it can be begun again. `told` hears of each machine that is through. */
-int conversion_lead(StoreLink *store, const StringList *addresses, void (*told)(const char *address), Error *error);
+#define CONVERSION_KEY "/_faering/conversion"
+#define CONVERSION_DONE "yes" /* otherwise a machine says why not */
 
-/* Takes part, as the machine of that identity. */
-int conversion_follow(StoreLink *store, const MachineHost *host, const Identity *identity, Error *error);
+/* What a machine remembers between its steps. Zeroed at first. */
+typedef struct ConversionFollower {
+        Buffer request, key;
+} ConversionFollower;
 
-/* Where the other members reach this one. -EOPNOTSUPP with `error`: by a name, which no certificate here has. */
-int conversion_address(const json_t *member, char ret[static MACHINE_ADDRESS_MAX], Error *error);
+void conversion_follower_deinit(ConversionFollower *follower);
 
-/* The last step: members speak TLS to each other, and plain HTTP from other machines is refused everywhere. */
-int conversion_finish(StoreLink *store, Error *error);
+/* Takes the step that the store asks of this machine. 1: call it again after BOARD_PAUSE. 0: this machine is through. */
+int conversion_follow(System *system, ConversionFollower *follower, Error *error);
+
+/* -ENOENT with `error`: this machine has no certificates. Others: a member does not show its own. */
+int conversion_check(System *system, Error *error);

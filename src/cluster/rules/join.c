@@ -1,3 +1,4 @@
+/* Writes and reads the two messages. Fields that version 0.2.0 does not know are optional. */
 #include "cluster/rules/join.h"
 
 #include <errno.h>
@@ -7,6 +8,8 @@
 #include "base/encode.h"
 #include "base/json-write.h"
 
+const uint16_t join_ports[5] = {FLEET_PORT, PEER_PORT, CLIENT_PORT, JOIN_PORT, IMAGES_PORT};
+
 /* A string with something in it, and without line ends where it becomes part of a file with settings. */
 static char *take_text(const json_t *object, const char *key, bool one_line) {
         const char *text = json_string_value(json_object_get(object, key));
@@ -14,8 +17,8 @@ static char *take_text(const json_t *object, const char *key, bool one_line) {
         return text && *text && !(one_line && strpbrk(text, "\r\n\"\\")) ? strdup(text) : NULL;
 }
 
-static json_t *read_object(Slice text) {
-        json_t *object = text.length <= JOIN_BODY_MAX ? json_loadb(text.data ?: "", text.length, 0, NULL) : NULL;
+static json_t *read_object(Slice text, size_t max) {
+        json_t *object = text.length <= max ? json_loadb(text.data ?: "", text.length, 0, NULL) : NULL;
 
         if (json_is_object(object))
                 return object;
@@ -42,6 +45,9 @@ int join_request_format(const JoinRequest *request, Buffer *to) {
         json_field_string(&json, "name", request->name);
         json_field_string(&json, "address", request->address);
         json_field_string(&json, "machine", request->machine);
+        json_field_string(&json, "host", request->host);
+        json_field_bool(&json, "listens", request->listens);
+        json_field_bool(&json, "keeper", request->has_keeper);
         json_field_string(&json, "request", request->request);
         json_end_object(&json);
         return buffer_failed(to);
@@ -58,16 +64,6 @@ static int read_secret(const json_t *object, uint8_t secret[static TOKEN_PART]) 
         return 0;
 }
 
-/* 32 lower-case hexadecimal digits, as machine-id(5) has it: it becomes part of keys. */
-static int read_machine(const json_t *object, char machine[static MACHINE_ID_MAX]) {
-        const char *text = json_string_value(json_object_get(object, "machine")) ?: "";
-
-        if (strlen(text) != MACHINE_ID_MAX - 1 || strspn(text, "0123456789abcdef") != MACHINE_ID_MAX - 1)
-                return -EINVAL;
-        memcpy(machine, text, MACHINE_ID_MAX);
-        return 0;
-}
-
 static int read_request(const json_t *object, JoinRequest *request, Error *error) {
         const char *name = json_string_value(json_object_get(object, "name")) ?: "";
         const char *address = json_string_value(json_object_get(object, "address")) ?: "";
@@ -81,15 +77,20 @@ static int read_request(const json_t *object, JoinRequest *request, Error *error
         if (r < 0)
                 return r;
         (void)snprintf(request->name, sizeof(request->name), "%s", name);
-        if (read_machine(object, request->machine) < 0)
+        if (!machine_id_is_valid(json_text(object, "machine"))) /* it becomes part of keys */
                 return error_set(error, -EINVAL, "the request has no ID of its machine");
+        TEXT_COPY(request->machine, json_text(object, "machine"));
+        if (machine_host_is_valid(json_text(object, "host")))
+                TEXT_COPY(request->host, json_text(object, "host"));
+        request->listens = json_is_true(json_object_get(object, "listens"));
+        request->has_keeper = json_is_true(json_object_get(object, "keeper"));
         request->request = take_text(object, "request", false);
         return request->request ? 0 : error_set(error, -EINVAL, "the request has no key");
 }
 
 int join_request_parse(Slice text, JoinRequest *ret, Error *error) {
         _cleanup_join_request_ JoinRequest request = {0};
-        json_t *object = read_object(text);
+        json_t *object = read_object(text, JOIN_BODY_MAX);
         int r = object ? read_request(object, &request, error) : error_set(error, -EINVAL, "the request is not JSON");
 
         json_decref(object);
@@ -108,13 +109,23 @@ void join_answer_deinit(JoinAnswer *answer) {
         free(answer->certificate);
         free(answer->authority_key);
         free(answer->members);
+        free(answer->warning);
+        roster_deinit(&answer->roster);
         *answer = (JoinAnswer){0};
 }
 
 int join_answer_format(const JoinAnswer *answer, Buffer *to) {
+        json_auto_t *roster = roster_to_json(&answer->roster);
+        _cleanup_free_ char *machines = roster ? json_dumps(roster, JSON_COMPACT) : NULL;
         JsonWriter json = json_writer(to);
 
+        if (!machines)
+                return -ENOMEM;
         json_begin_object(&json);
+        json_key(&json, "roster");
+        json_write_raw(&json, slice_from(machines));
+        if (answer->warning)
+                json_field_string(&json, "warning", answer->warning);
         json_field_string(&json, "role", machine_role_name(answer->role));
         json_field_string(&json, "certificate", answer->certificate);
         json_field_string(&json, "members", answer->members);
@@ -128,7 +139,7 @@ int join_answer_format(const JoinAnswer *answer, Buffer *to) {
 
 int join_answer_parse(Slice text, JoinAnswer *ret, Error *error) {
         _cleanup_join_answer_ JoinAnswer answer = {0};
-        json_t *object = read_object(text);
+        json_t *object = read_object(text, JOIN_ANSWER_MAX);
         const char *id = json_string_value(json_object_get(object, "id")) ?: "";
         int r = machine_role_parse(json_string_value(json_object_get(object, "role")) ?: "", &answer.role);
         char *end = NULL;
@@ -136,6 +147,8 @@ int join_answer_parse(Slice text, JoinAnswer *ret, Error *error) {
         answer.certificate = take_text(object, "certificate", false);
         answer.authority_key = take_text(object, "authorityKey", false);
         answer.members = take_text(object, "members", true);
+        answer.warning = take_text(object, "warning", false);
+        (void)roster_from_json(json_object_get(object, "roster"), &answer.roster, NULL); /* or the keeper gets it */
         answer.id = strtoull(id, &end, 16);
         if (*end)
                 answer.id = 0;

@@ -3,20 +3,23 @@
  * What a machine that joins and a voter say to each other at the join port, as JSON over TLS (docs/formats/cluster-join.md). The
  * newcomer knows the authority by its token and speaks first. Pure.
  */
-#include "cluster/rules/authority.h"
+#include "cluster/rules/roster.h"
 
-#define JOIN_PORT 2378
-#define JOIN_AUTHORITY_PATH "/v1/authority" /* GET: the authority's certificate, which is public */
-#define JOIN_PATH "/v1/join"
 #define JOIN_BODY_MAX ((size_t)64 << 10)
+#define JOIN_ANSWER_MAX ((size_t)4 << 20) /* it has the roster */
 
-#define MACHINE_ID_MAX 33
+/* The ports at which a newcomer listens while it asks, so that the voter can try them. */
+extern const uint16_t join_ports[5];
+#define JOIN_PORTS_OF(role) ((role) == MACHINE_VOTER ? ARRAY_SIZE(join_ports) : 1) /* a worker needs only the first */
 
 typedef struct JoinRequest {
         uint8_t secret[TOKEN_PART];
         char name[MACHINE_NAME_MAX + 1];
         char address[MACHINE_ADDRESS_MAX];
         char machine[MACHINE_ID_MAX]; /* of /etc/machine-id */
+        char host[HOST_TEXT_MAX];     /* its full DNS name; "": none */
+        bool listens;                 /* at join_ports */
+        bool has_keeper;              /* version 0.2.0 has none */
         char *request;                /* for a certificate; owned */
 } JoinRequest;
 
@@ -35,6 +38,8 @@ typedef struct JoinAnswer {
         char *authority_key; /* of voters; else NULL */
         char *members;       /* "m1=https://10.0.0.1:2380,…", a new voter among them */
         uint64_t id;         /* of the new member; 0: a worker */
+        Roster roster;       /* with the newcomer; empty from version 0.2.0 */
+        char *warning;       /* for the user; NULL: none */
 } JoinAnswer;
 
 void join_answer_deinit(JoinAnswer *answer);

@@ -1,0 +1,28 @@
+/* readdress: this machine, or the whole cluster, has new addresses. */
+#include "cli/cluster/cluster.h"
+#include "cli/confirm.h"
+
+int cluster_verb_readdress(void *userdata, int argc, char **argv) {
+        ClusterGroup *group = userdata;
+        _cleanup_string_list_ StringList others = {0};
+        _cleanup_free_ char *address = NULL;
+        Readdressing readdressing = {.others = &others};
+        const Option options[] = {
+                {"address", 0, OPTION_STRING, "ADDRESS", NULL,
+                 "address at which other machines reach this one now (default: it is found out)", &address, NULL},
+                {"new-hardware", 0, OPTION_SWITCH, NULL, NULL,
+                 "the disk was moved to this machine, and the earlier one is gone for good", &readdressing.new_hardware,
+                 NULL},
+                {"yes", 0, OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &group->yes, NULL},
+                {0},
+        };
+        Error error = ERROR_NONE;
+        int code, r;
+
+        if (verb_parse(verb_find(cluster_verbs, "readdress", false), group->program, options, OPTIONS_GNU, argc, argv,
+                       &others, &code) < 0)
+                return code;
+        readdressing.address = address;
+        r = cluster_take_machine(group, &error) ?: command_readdress(group->system, &readdressing, &error);
+        return cluster_conclude(group, "readdress", r, &error);
+}

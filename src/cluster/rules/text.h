@@ -1,0 +1,53 @@
+#pragma once
+/* Small helpers for texts: those in JSON that stores and other machines answer with, and those of a fixed size. */
+#include <jansson.h>
+
+#include "base/buffer.h"
+
+/* A member of an object as text; "" when it is none. Borrowed. */
+static inline const char *json_text(const json_t *object, const char *key) {
+        return json_string_value(json_object_get(object, key)) ?: "";
+}
+
+/* A member of an object that counts something; 0 when it is none. */
+static inline unsigned json_count(const json_t *object, const char *key) {
+        json_int_t number = json_integer_value(json_object_get(object, key));
+
+        return number > 0 && number < INT32_MAX ? (unsigned)number : 0;
+}
+
+/* Copies as much as fits. */
+static inline void text_copy(char *to, size_t size, const char *from) {
+        size_t length = min_of(strlen(from), size - 1);
+
+        memmove(to, from, length);
+        to[length] = '\0';
+}
+
+#define TEXT_COPY(array, from) text_copy(array, sizeof(array), from)
+
+/* What a buffer holds; "" if there is no memory. */
+static inline const char *text_of(Buffer *buffer) {
+        return buffer_string(buffer) ?: "";
+}
+
+/* Adds a name to a list for people: "m1, m2". */
+static inline void text_list(Buffer *list, const char *name) {
+        (void)buffer_printf(list, "%s%s", buffer_length(list) > 0 ? ", " : "", name);
+}
+
+/* Wipes a key or a secret before its memory is released. */
+static inline void secret_deinit(Buffer *buffer) {
+        if (buffer_length(buffer) > 0)
+                explicit_bzero(buffer_data(buffer), buffer_length(buffer));
+        buffer_deinit(buffer);
+}
+
+static inline void secret_freep(char **text) {
+        if (*text)
+                explicit_bzero(*text, strlen(*text));
+        free(take_ptr(*text));
+}
+
+#define _cleanup_secret_ _cleanup_(secret_deinit)
+#define _cleanup_secret_text_ _cleanup_(secret_freep)

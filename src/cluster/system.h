@@ -1,0 +1,27 @@
+#pragma once
+/* The real side of cluster/rules/system.h: this machine, its systemd and its network. */
+#include "cluster/rules/system.h"
+
+typedef struct SystemConfig {
+        const char *store; /* URL of STORE_HERE; NULL: the store's unix socket */
+        bool logs;         /* system_say() writes to the log, not to standard output */
+        /* Does the work of system_confirm(). NULL: the answer is always no. */
+        int (*confirm)(void *userdata, const char *facts, Error *error);
+        void *userdata;
+} SystemConfig;
+
+/* The texts of `config` are borrowed. NULL without memory. A System is used by one thread at a time. */
+System *system_new(const SystemConfig *config);
+System *system_free(System *system); /* NULL is allowed; returns NULL */
+CLEANUP_DEFINE(System, system_free)
+
+/* -EPERM with `error`: the caller is not root. -ENOENT: the store's user is missing. */
+int system_check_root(Error *error);
+
+/* Makes this process the only one that changes the machine, until system_unlock() or its end. Without `wait`, -EBUSY if another
+ * one is. */
+int system_lock(System *system, bool wait, Error *error);
+void system_unlock(System *system);
+
+/* Starts "faering cluster keep" as the transient unit MACHINE_KEEPER_UNIT unless that runs, and does not wait for it. */
+int system_start_keeper(Error *error);
