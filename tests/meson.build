@@ -1,5 +1,6 @@
 subdir('sim')
 subdir('sim-fleet')
+subdir('sim-cluster')
 subdir('raft-transcript')
 subdir('bench/schedule')
 subdir('bench/supervisor')

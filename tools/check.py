@@ -37,8 +37,8 @@ def build_and_simulate(report: Report, full: bool) -> bool:
     """What has no time limit, and so can use the cores while the integration tests wait. False: the build has failed."""
     built = make(report, SANITIZERS)
     if built:
-        simulate(report, SANITIZERS, *((100, 100) if full else (20, 30)))
-    simulate(report, RELEASE, *((2000, 5000) if full else (1000, 1000)))
+        simulate(report, SANITIZERS, *((100, 100, 50) if full else (20, 30, 10)))
+    simulate(report, RELEASE, *((2000, 5000, 2000) if full else (1000, 1000, 300)))
     return built
 
 
@@ -81,6 +81,7 @@ def check(report: Report, what: str) -> None:
     elif what == "mutants":
         run_program(report, "mutants of the store", [sys.executable, ROOT / "tests/sim/mutants.py"])
         run_program(report, "mutants of fleet", [sys.executable, ROOT / "tests/sim-fleet/mutants.py"])
+        run_program(report, "mutants of faering cluster", [sys.executable, ROOT / "tests/sim-cluster/mutants.py"])
     else:
         check_all(report, what == "full")
 

@@ -28,12 +28,13 @@ def run_program(report: Report, what: str, command: list[str | Path], env: dict[
     return not code
 
 
-def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int) -> None:
+def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int, cluster_seeds: int) -> None:
     """Half of the store's seeds have an odd number of voters, as the clusters of `faering cluster` do."""
     half = store_seeds // 2
     for name, program, arguments in (("store", "sim/sim-store", [f"1-{half}"]),
                                      ("store, odd voters", "sim/sim-store", [f"{half + 1}-{store_seeds}", "--odd-voters"]),
-                                     ("fleet", "sim-fleet/sim-fleet", [f"1-{fleet_seeds}"])):
+                                     ("fleet", "sim-fleet/sim-fleet", [f"1-{fleet_seeds}"]),
+                                     ("faering cluster", "sim-cluster/sim-cluster", [f"1-{cluster_seeds}"])):
         run_program(report, f"simulation of {name} ({build.name}, seeds {arguments[0]})",
                     [build.folder / "tests" / program, "--jobs", str(min(CORES, 64)), "--seeds", *arguments], SANITIZER_OPTIONS)
 
