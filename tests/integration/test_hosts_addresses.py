@@ -1,0 +1,76 @@
+"""`faering cluster readdress`: one machine, or all of them, get new addresses."""
+from collections.abc import Iterator
+
+import pytest
+from hosts import NET, Host, Hosts, needs_hosts, run, wait_until
+from test_hosts_cluster import refused, roles
+from test_hosts_safety import invitation, is_healthy
+
+pytestmark = [needs_hosts, pytest.mark.in_order]
+
+
+def move(host: Host, address: str) -> None:
+    """While it is off."""
+    host.address = address
+    run(*host.hosts.inside("ip", "netns", "exec", host.name, "sh", "-ec", f"""
+        ip -4 addr flush dev host0; ip addr add {address}/24 dev host0; ip route add default via {address.rsplit(".", 1)[0]}.1"""))
+
+
+@pytest.fixture(scope="module")
+def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
+    with Hosts(tmp_path_factory.mktemp("addresses"), 5) as made:
+        made[0].write("/etc/hostname", "h1.example.org\n")
+        for host in made.hosts[:4]:
+            host.power_on()
+        yield made
+
+
+def test_cluster_of_one_goes_on_and_its_worker_follows(hosts: Hosts) -> None:
+    one, _, _, worker, _ = hosts
+    one.ok("faering", "cluster", "init")
+    assert "DNS:h1.example.org" in one.sh("openssl x509 -noout -ext subjectAltName -in /etc/faering/cluster/machine.pem")
+    worker.ok("faering", "cluster", *invitation(one, "--worker"))
+    one.ok("etcdctl", "set", "/kept", "yes")
+    old = one.address
+    one.power_off()
+    move(one, f"{NET}.21")
+    one.power_on()
+    told = f"has the address {one.address} now, but its cluster knows it as {old}"
+    assert told in one.run("faering", "cluster", "status").stdout and told in one.journal("faering-store")
+    assert one.show("faering-store", "ActiveState", "NRestarts") == {"ActiveState": "inactive", "NRestarts": "0"}
+    assert "readdress" in refused(one, "leave")
+    assert "The cluster works" in one.ok("faering", "cluster", "readdress")
+    wait_until("the worker follows", lambda: worker.run("etcdctl", "get", "/kept").returncode == 0 and is_healthy(one))
+
+
+def test_copy_of_a_disk_cannot_pose_as_its_original(hosts: Hosts) -> None:
+    one, two, three, _, copy = hosts
+    for host in (two, three):
+        host.ok("faering", "cluster", *invitation(one))
+    wait_until("three vote", lambda: roles(one) == ["leader", "voter", "voter", "worker"])
+    three.power_off()
+    run("sh", "-ec", f"cd {three.root}; tar c etc/faering etc/machine-id etc/systemd/system var/lib/faering/store | tar xp -C {copy.root}")
+    copy.power_on()
+    assert "set up in another machine" in refused(copy, "readdress", "--yes")
+    three.power_on()
+    wait_until("the original is back", lambda: is_healthy(one))
+    assert f"still runs at {three.address}" in refused(copy, "readdress", "--new-hardware")
+    copy.ok("faering", "cluster", "leave", "--force")
+    copy.power_off()
+    assert is_healthy(one) and "h3" in one.ok("faering", "cluster", "status")
+
+
+def test_whole_cluster_moves_to_another_network(hosts: Hosts) -> None:
+    one, two, three, worker, _ = hosts
+    for host in (one, two, three, worker):
+        host.pull_plug()
+        move(host, f"10.88.0.{host.number + 10}")
+    for host in (one, two, three, worker):
+        host.power_on()
+    for host in (worker, three, one, two):
+        assert f"to {host.address}." in host.ok("faering", "cluster", "readdress", one.address, two.address, three.address)
+    for host in (one, two, three, worker):
+        wait_until("all is well", lambda host=host: is_healthy(host))
+        assert host.ok("etcdctl", "get", "/kept") == "yes\n"
+    wait_until("the store lists the new addresses", lambda: NET not in one.ok("faering", "store", "member", "list"))
+    wait_until("fleet lists them", lambda: one.ok("fleetctl", "list-machines").count("10.88.0.") == 4)

@@ -1,0 +1,72 @@
+"""Machines of release 0.2.0 and of the tested version in one cluster, in both directions. It builds all of that release."""
+import subprocess
+from pathlib import Path
+
+import pytest
+from hosts import NET, Host, Hosts, needs_hosts, run, wait_until
+from stores import BUILD, ROOT
+from test_hosts_addresses import move
+from test_hosts_cluster import roles
+from test_hosts_safety import CA, WITH_PASSPHRASE, invitation, is_healthy
+
+pytestmark = [needs_hosts, pytest.mark.full]
+RELEASE = "1e49889"
+
+
+@pytest.fixture(scope="module", name="released")
+def released_fixture() -> Path:
+    """Its build folder, which is kept."""
+    source = BUILD / f"whole-{RELEASE}"
+    if not (source / "b/build.ninja").exists():
+        source.mkdir(exist_ok=True)
+        subprocess.run(["sh", "-ec", f"git -C {ROOT} archive {RELEASE} | tar x; meson setup b -Dtests=disabled -Dwerror=false --buildtype=plain"],
+                       cwd=source, check=True)
+    subprocess.run(["ninja", "-j", "2", "-C", source / "b"], check=True)
+    return source / "b"
+
+
+def boot(host: Host, build: Path) -> None:
+    if host.leader:
+        host.power_off()
+    run(*host.hosts.inside("meson", "install", "-C", str(build), "--no-rebuild", "--quiet", "--destdir", f"{host.disk}/root"))
+    host.power_on()
+
+
+def test_versions_mix_and_a_machine_falls_back(released: Path, tmp_path: Path) -> None:
+    with Hosts(tmp_path, 3) as hosts:
+        one, two, three = hosts
+        for host, build in ((one, released), (two, BUILD), (three, released)):
+            boot(host, build)
+        one.ok("faering", "cluster", "init")
+        two.ok("faering", "cluster", *invitation(one))
+        three.ok("faering", "cluster", *invitation(two))
+        wait_until("three vote", lambda: roles(one) == ["leader", "voter", "voter"])
+        two.ok("faering", "cluster", "renew")
+        boot(three, BUILD)
+        wait_until("its key is recorded", lambda: '"returns":true' in two.run("etcdctl", "get", "/_faering/machines/h3").stdout)
+        three.power_off()
+        move(three, f"{NET}.23")
+        three.power_on()
+        assert "The cluster works" in three.ok("faering", "cluster", "readdress")
+        boot(three, released)
+        wait_until("all is well", lambda: is_healthy(three) and is_healthy(two))
+        three.ok("faering", "cluster", "renew")
+        assert one.read(CA) == two.read(CA) == three.read(CA)
+        wait_until("all is well", lambda: is_healthy(one) and is_healthy(two))
+
+
+def test_faulty_backup_of_the_release_restores(released: Path, tmp_path: Path) -> None:
+    with Hosts(tmp_path, 3) as hosts:
+        one, two, new = hosts
+        for host, build in ((one, released), (two, released), (new, BUILD)):
+            boot(host, build)
+        one.ok("faering", "cluster", "init")
+        two.ok("faering", "cluster", *invitation(one))
+        one.ok("etcdctl", "set", "/kept", "yes")
+        two.pull_plug()
+        one.ok("systemd-run", "faering", "cluster", "renew")  # it waits for the machine that is off
+        wait_until("it trusts two CAs", lambda: one.read(CA).count("BEGIN") == 2)
+        one.sh(WITH_PASSPHRASE.format("backup", "saved"))
+        new.path("/root/saved").write_bytes(one.path("/root/saved").read_bytes())
+        assert "so a new one is made" in new.sh(WITH_PASSPHRASE.format("restore", "saved"))
+        assert new.ok("etcdctl", "get", "/kept") == "yes\n"
