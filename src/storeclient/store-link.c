@@ -87,22 +87,6 @@ int store_link_ask(StoreLink *link, const StoreRequest *request, StoreReply *ret
         return explain(reply, error);
 }
 
-int store_link_get(StoreLink *link, const char *key, StoreNode **ret, Error *error) {
-        const StoreRequest request = {.verb = STORE_GET, .key = key, .recursive = true, .quorum = true};
-        _cleanup_store_reply_ StoreReply reply = {0};
-
-        if (ask_keys(link, &request, &reply) < 0 && reply.code != STORE_KEY_NOT_FOUND)
-                return explain(&reply, error);
-        *ret = take_ptr(reply.node);
-        return 0;
-}
-
-int store_link_set(StoreLink *link, const char *key, const char *value, uint64_t ttl, Error *error) {
-        const StoreRequest request = {.verb = STORE_SET, .key = key, .value = value, .has_ttl = ttl > 0, .ttl = ttl};
-
-        return store_link_ask(link, &request, NULL, error);
-}
-
 int store_link_clear(StoreLink *link, const char *key, Error *error) {
         const StoreRequest request = {.verb = STORE_DELETE, .key = key, .recursive = true};
         _cleanup_store_reply_ StoreReply reply = {0};

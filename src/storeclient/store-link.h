@@ -25,17 +25,8 @@ void store_link_close(StoreLink *link);
 
 /* ---- keys ---- */
 
-CLEANUP_DEFINE(StoreNode, store_node_free)
-#define _cleanup_store_node_ _cleanup_(store_node_freep)
-
 /* *ret may be NULL. Otherwise it is written in every case, so that the caller can tell refusals apart. */
 int store_link_ask(StoreLink *link, const StoreRequest *request, StoreReply *ret, Error *error);
-
-/* A quorum read of a key with all below it. *ret is the caller's; NULL: there is no such key. */
-int store_link_get(StoreLink *link, const char *key, StoreNode **ret, Error *error);
-
-/* `ttl`: seconds; 0: the key stays. */
-int store_link_set(StoreLink *link, const char *key, const char *value, uint64_t ttl, Error *error);
 
 /* Deletes a key with all below it. A key that is not there is no error. */
 int store_link_clear(StoreLink *link, const char *key, Error *error);
