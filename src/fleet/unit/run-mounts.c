@@ -168,7 +168,8 @@ static int read_run(Search *search, const StringList *words, size_t at) {
         return 0;
 }
 
-/* The position after "run" or "create" if words[at] is a client that is told so, and otherwise 0. */
+/* If a command such as "docker run" or "docker create" begins at words[at], returns the position of its first argument.
+ * Otherwise returns 0. */
 static size_t find_run(const StringList *words, size_t at) {
         const char *program = words->items[at];
 
