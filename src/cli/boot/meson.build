@@ -1,0 +1,6 @@
+cli_sources += files(
+  'boot.c',
+  'plan.c',
+  'status.c',
+  'verbs.c',
+)

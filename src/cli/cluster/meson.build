@@ -1,0 +1,18 @@
+cli_sources += files(
+  'assemble.c',
+  'client-cert.c',
+  'cluster-link.c',
+  'cluster.c',
+  'init.c',
+  'join.c',
+  'keep.c',
+  'leave.c',
+  'readdress.c',
+  'recover.c',
+  'renew.c',
+  'restart.c',
+  'secure.c',
+  'status.c',
+  'this-machine.c',
+  'token.c',
+)

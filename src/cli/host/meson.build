@@ -1,0 +1,7 @@
+cli_sources += files(
+  'host.c',
+  'identity.c',
+  'status.c',
+  'unlock.c',
+  'update.c',
+)
