@@ -8,6 +8,7 @@ cli_sources += files(
   'lint.c',
   'list.c',
   'live.c',
+  'log-tail.c',
   'look.c',
   'orders.c',
   'revive.c',

@@ -1,0 +1,55 @@
+/* Reads the end of one unit's log on one machine. journal.c merges and follows logs. */
+#include "cli/fleet/log-tail.h"
+
+#include <time.h>
+
+enum { CONNECT_SEC = 3, ANSWER_SEC = 10 };
+
+static void print_line(const json_t *line, const char *indent, FILE *to) {
+        time_t seconds = (time_t)(json_integer_value(json_object_get(line, "time")) / (json_int_t)USEC_PER_SEC);
+        struct tm parts;
+        char at[32] = "";
+
+        if (localtime_r(&seconds, &parts))
+                (void)strftime(at, sizeof(at), "%b %d %H:%M:%S", &parts);
+        (void)fprintf(to, "%s%s ", indent, at);
+        /* What a program wrote must not control the reader's terminal. */
+        for (const char *c = cli_text(line, "text"); *c; c++)
+                (void)fputc((unsigned char)*c < ' ' && *c != '\t' ? ' ' : *c, to);
+        (void)fputc('\n', to);
+}
+
+void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machine, unsigned lines, const char *indent,
+                          FILE *to) {
+        _cleanup_free_ char *base = fleet_unit_target("/faering/v1/logs", unit);
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        HttpCallSpec spec = {
+                .url = &group->endpoint,
+                .connect_timeout = CONNECT_SEC * USEC_PER_SEC,
+                .head_timeout = ANSWER_SEC * USEC_PER_SEC,
+                .idle_timeout = ANSWER_SEC * USEC_PER_SEC,
+        };
+        Error error = {"out of memory"};
+        Slice rest, text;
+
+        (void)buffer_printf(&target, "%s?lines=%u", base ?: "", lines);
+        if (machine) {
+                (void)buffer_append_string(&target, "&machine=");
+                (void)url_encode(&target, URL_SEGMENT, slice_from(machine));
+        }
+        spec.target = buffer_string(&target);
+        if (!base || !spec.target || cli_request(&group->loop, group->http, &spec, &answer, &error) < 0 ||
+            answer.status != 200) {
+                (void)fprintf(to, "%s(cannot read the log: %s)\n", indent,
+                              answer.status ? cli_text(json_object_get(answer.json, "error"), "message") : error.text);
+                return;
+        }
+        rest = slice_from(answer.body ?: "");
+        while (slice_split(&rest, '\n', &text)) {
+                json_auto_t *line = json_loadb(text.data, text.length, 0, NULL);
+
+                if (line)
+                        print_line(line, indent, to);
+        }
+}
