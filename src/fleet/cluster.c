@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "fleet/registry/disks.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/homes.h"
 
@@ -46,6 +47,8 @@ static int update_machine(Cluster *cluster, const char *id) {
         if (r >= 0)
                 r = picture_set_traits(&cluster->picture, id, machine->record.applications,
                                        machine->rebooting && machine->cordon != CORDON_DRAINING);
+        if (r >= 0)
+                r = picture_set_disk_full(&cluster->picture, id, registry_disk_full(cluster->registry, id));
         return r < 0 ? r : picture_set_cordon(&cluster->picture, id, machine->rebooting ? CORDON_DRAINING : machine->cordon);
 }
 

@@ -40,6 +40,13 @@ typedef struct AgentVolumes {
         uint64_t written; /* index of the last that was taken */
 } AgentVolumes;
 
+typedef struct AgentDisks {
+        Disks known;  /* of the last round */
+        char *full;   /* why the machine takes no new units; NULL: it does */
+        Usec next;    /* of the next round */
+        bool writing;
+} AgentDisks;
+
 struct Agent {
         const char *machine;
         Registry *registry;
@@ -60,6 +67,8 @@ struct Agent {
         Usec now;        /* of the last run */
         Health *health;  /* NULL: nothing is asked */
         AgentVolumes volumes;
+        AgentMachine *host; /* NULL: nothing is healed */
+        AgentDisks disks;
         void (*left)(void *userdata);
         size_t tasks; /* under way */
 };
@@ -106,6 +115,9 @@ bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit);
 
 /* Marks and reports, if anything has changed or a round is due. */
 void agent_tend_volumes(Agent *agent);
+
+/* agent-disks.c: measures and reports, if a round is due. */
+void agent_tend_disks(Agent *agent);
 
 /* agent-health.c: begins or ends the unit's check, as the unit is active or not. */
 void agent_follow_health(AgentUnit *unit);

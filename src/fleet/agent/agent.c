@@ -261,6 +261,7 @@ void agent_run(Agent *agent, Usec now) {
                 return;
         agent_retry_states(agent);
         agent_tend_volumes(agent);
+        agent_tend_disks(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);
         if (agent->health)
@@ -275,6 +276,8 @@ Usec agent_next(const Agent *agent) {
                 return USEC_INFINITY;
         if (agent->volumes.next && !agent->leaving)
                 again = min_of(again, agent->volumes.next);
+        if (agent->host && !agent->leaving)
+                again = min_of(again, agent->disks.next);
         return min_of(again, agent->health ? health_next(agent->health) : USEC_INFINITY);
 }
 
@@ -367,6 +370,8 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
                 break;
         case REGISTRY_MACHINE: /* where global units run */
                 agent->volumes.changed |= str_equals(subject, agent->machine);
+                if (str_equals(subject, agent->machine)) /* it may just have registered */
+                        agent->disks.next = 0;
                 agent_touch_all(agent);
                 break;
         case REGISTRY_UNIT:
@@ -400,6 +405,10 @@ int agent_new(const char *machine, Registry *registry, const AgentEvents *events
         return 0;
 }
 
+void agent_enable_healing(Agent *agent, AgentMachine *host) {
+        agent->host = host;
+}
+
 Agent *agent_free(Agent *agent) {
         if (!agent)
                 return NULL;
@@ -409,6 +418,7 @@ Agent *agent_free(Agent *agent) {
         words_deinit(&agent->words);
         health_free(agent->health);
         touched_deinit(&agent->touched);
+        free(agent->disks.full);
         free(agent);
         return NULL;
 }

@@ -6,6 +6,7 @@
  * does so again whenever either side changes. No unit waits for another.
  */
 #include "fleet/agent/health.h"
+#include "fleet/agent/machine.h"
 #include "fleet/agent/reconcile.h"
 #include "fleet/registry/registry.h"
 #include "fleet/volume/disk.h"
@@ -45,6 +46,12 @@ void agent_disable_health(Agent *agent);
 
 /* Takes part in volumes from now on; without it no unit with Volume= is loaded. `instance` is that of this machine's record. Borrows both. */
 void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance);
+
+/* Looks after the machine from now on: a nearly full disk keeps new units away. Borrows `host`. */
+void agent_enable_healing(Agent *agent, AgentMachine *host);
+
+/* The machine's file systems as they are now. There are none without agent_enable_healing(). */
+void agent_list_disks(const Agent *agent, Disks *ret);
 
 extern const SupervisorEvents agent_supervisor_events;
 

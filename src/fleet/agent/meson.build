@@ -3,14 +3,17 @@ libfleet_reconcile = static_library('fleet-reconcile', files('reconcile.c'), dep
 fleet_reconcile_dep = declare_dependency(link_with: libfleet_reconcile, dependencies: [fleet_unit_dep])
 
 fleet_agent_sources = files(
+  'agent-disks.c',
   'agent-health.c',
   'agent-states.c',
   'agent-tasks.c',
   'agent-volumes.c',
   'agent.c',
+  'disk-room.c',
   'failures.c',
   'health-probe.c',
   'health.c',
+  'local-machine.c',
   'touched.c',
   'volume-disk.c',
 )
@@ -21,5 +24,5 @@ fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fl
 
 unit_tests += [
   {'folder': 'fleet/agent', 'dependencies': [fleet_reconcile_dep], 'names': ['reconcile']},
-  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['failures', 'health']},
+  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['disk-room', 'failures', 'health']},
 ]

@@ -29,7 +29,7 @@ enum { MARK_TEXT_MAX = 64, EMPTY_FOLDERS_MAX = 32 };
 /* Containers cannot touch the first. The second is for a daemon that is not root, and for NFS. */
 static const char *const attributes[] = {"trusted.faering.generation", "user.faering.generation"};
 
-static const char *engine_folder(const LocalVolumes *volumes) {
+const char *local_volumes_folder(const LocalVolumes *volumes) {
         static const char *const places[] = {("/run/faering/containers/" VOLUMES_LINK),
                                              "/var/lib/faering/containers/volumes", "/var/lib/docker/volumes"};
 
@@ -43,7 +43,7 @@ static const char *engine_folder(const LocalVolumes *volumes) {
 
 /* Something in the directory of a named volume. */
 static char *beside(const LocalVolumes *volumes, const char *name, const char *file) {
-        return str_printf("%s/%s/%s", engine_folder(volumes), name, file);
+        return str_printf("%s/%s/%s", local_volumes_folder(volumes), name, file);
 }
 
 char *local_volumes_files(const LocalVolumes *volumes, const char *name) {
@@ -233,7 +233,7 @@ static int mark_path(const char *path, uint64_t generation, Error *error) {
 /* As the engine would make it, but with a note that its first user may still give it labels and options. */
 static int make_named(const LocalVolumes *volumes, const char *name, const char *files, Error *error) {
         _cleanup_free_ char *folder = beside(volumes, name, "."), *unused = beside(volumes, name, VOLUME_UNUSED_FILE);
-        int r = folder && unused ? file_make_folder(engine_folder(volumes), 0700, error) : out_of_memory(error);
+        int r = folder && unused ? file_make_folder(local_volumes_folder(volumes), 0700, error) : out_of_memory(error);
 
         if (r < 0)
                 return r;

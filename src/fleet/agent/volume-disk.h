@@ -13,3 +13,6 @@ void local_volumes_init(LocalVolumes *volumes, const char *state_dir, const char
 
 /* Where the volume's files are, as a heap string. NULL without memory. */
 char *local_volumes_files(const LocalVolumes *volumes, const char *name);
+
+/* The container engine's directory of volumes, which need not exist. Borrowed. */
+const char *local_volumes_folder(const LocalVolumes *volumes);

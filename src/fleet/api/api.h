@@ -4,6 +4,7 @@
  * registry's mirror, writes go to the store and are answered when it has taken them.
  */
 #include "base/list.h"
+#include "fleet/agent/agent.h"
 #include "fleet/registry/registry.h"
 #include "fleet/schedule/schedule.h"
 #include "net/http-client.h"
@@ -23,6 +24,7 @@ typedef struct FleetApi {
         const char *machine;        /* this one's ID */
         const char *state_dir;      /* for files of a moment */
         Supervisor *supervisor;     /* whose logs are read; may be NULL until it is there */
+        Agent *agent;               /* knows this machine's disks and containers; may be NULL */
         HttpClient *http;           /* to other machines' daemons */
         Picture *(*picture)(void *userdata); /* for explanations; NULL without memory */
         bool (*registered)(void *userdata);  /* this machine is in the registry */

@@ -61,6 +61,8 @@ static void write_machine(const FleetApi *api, JsonWriter *json, const Picture *
         json_field_string(json, "hostname", known && known->record.hostname ? known->record.hostname : "");
         json_field_string(json, "state", cordon_to_string(machine->cordon));
         json_field_bool(json, "rebooting", known && known->rebooting);
+        if (machine->disk_full)
+                json_field_string(json, "diskFull", machine->disk_full);
         json_field_u64(json, "units", picture_machine_load(machine));
         json_field_u64(json, "memory", machine->memory);
         json_field_u64(json, "memoryPromised", machine->memory_used);

@@ -1,5 +1,7 @@
 /* usage: what this machine's units use of it, or another machine's of that; ?machine=ID. */
 #include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
 
 #include "fleet/api/handlers.h"
 #include "net/url.h"
@@ -46,6 +48,31 @@ static int write_units(FleetApi *api, JsonWriter *json) {
         return 0;
 }
 
+static void write_machine(const FleetApi *api, JsonWriter *json) {
+        Disks disks = {0};
+        double load = 0;
+        char text[32];
+
+        (void)getloadavg(&load, 1);
+        (void)snprintf(text, sizeof(text), "%.2f", load); /* with a point, so that readers always find a real */
+        json_key(json, "load");
+        json_write_raw(json, slice_from(text));
+        json_field_i64(json, "cpus", max_of(sysconf(_SC_NPROCESSORS_ONLN), 1L));
+        if (api->agent)
+                agent_list_disks(api->agent, &disks);
+        json_key(json, "disks");
+        json_begin_array(json);
+        for (size_t i = 0; i < disks.length; i++) {
+                json_begin_object(json);
+                json_field_string(json, "path", disks.items[i].path);
+                json_field_u64(json, "free", disks.items[i].free);
+                json_field_u64(json, "size", disks.items[i].size);
+                json_field_bool(json, "nearlyFull", disks.items[i].nearly_full);
+                json_end_object(json);
+        }
+        json_end_array(json);
+}
+
 static void respond_own(FleetApi *api, HttpRequest *request) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
@@ -53,6 +80,7 @@ static void respond_own(FleetApi *api, HttpRequest *request) {
         json_begin_object(&json);
         json_field_string(&json, "machine", api->machine);
         json_field_u64(&json, "time", clock_monotonic());
+        write_machine(api, &json);
         if (write_units(api, &json) < 0) {
                 fleet_fail(request, 500, "cannot find this machine's control groups");
                 return;

@@ -6,6 +6,7 @@
 #include "fleet/volume/records.h"
 
 #define REGISTRY_CENSUS_KEY "census"
+#define REGISTRY_DISK_KEY "disk-full"
 
 struct Registry {
         StoreClient *client;
@@ -19,6 +20,7 @@ struct Registry {
         Map bans;  /* "NAME/ID" → RegistryBan */
         Map moves; /* name → RegistryMove */
         Map rolls; /* name → RegistryRoll */
+        Map full_disks; /* a RegistryMachine's id → heap string */
         Map texts; /* hash → RegistryText */
         List lacking; /* RegistryUnit: they have a hash whose text is not here */
         Map volumes;  /* name → RegistryVolume */
@@ -96,6 +98,10 @@ int mirror_move(Registry *registry, const char *unit, const char *value);
 void mirror_ban_gone(Registry *registry, const char *unit, const char *machine);
 void mirror_move_gone(Registry *registry, const char *unit);
 void mirror_clear_orders(Registry *registry);
+
+/* disks.c: the mark of a listed machine. `value` NULL: it is gone, which cannot fail and is not told. */
+int mirror_disk_full(Registry *registry, const char *id, const char *value, bool quiet);
+void mirror_clear_disks(Registry *registry);
 
 /* roll.c: updates under way. */
 int mirror_roll(Registry *registry, const char *unit, const char *value);

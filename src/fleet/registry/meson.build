@@ -1,5 +1,6 @@
 fleet_registry_sources = files(
   'backlog.c',
+  'disks.c',
   'follow.c',
   'mirror-orders.c',
   'mirror-placement.c',

@@ -341,6 +341,8 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
                 return mirror_machine(registry, part[1], value, created, quiet);
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], "rebooting"))
                 return mirror_rebooting(registry, part[1], quiet);
+        if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], REGISTRY_DISK_KEY))
+                return mirror_disk_full(registry, part[1], value, quiet);
         if (str_equals(part[0], "machines") && key.length == 4 && str_equals(part[2], "metadata"))
                 return mirror_metadata(registry, part[1], part[3], value, quiet);
         if (str_equals(part[0], "unit") && key.length == 2)
@@ -371,6 +373,8 @@ static void machine_gone(Registry *registry, const char *id, const char *what, c
                 machine->present = false;
         if (!what || str_equals(what, "rebooting"))
                 machine->rebooting = false;
+        if (!what || str_equals(what, REGISTRY_DISK_KEY))
+                (void)mirror_disk_full(registry, id, NULL, quiet);
         if (!what || str_equals(what, "metadata"))
                 for (size_t i = machine->n_changed; i > 0; i--) {
                         MetadataPair *pair = &machine->changed[i - 1];
@@ -455,6 +459,7 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
 void mirror_clear(Registry *registry) {
         mirror_clear_orders(registry);
         mirror_clear_rolls(registry);
+        mirror_clear_disks(registry);
         mirror_clear_volumes(registry);
         map_foreach(&registry->machines, entry)
                 machine_free(entry->value);

@@ -203,6 +203,13 @@ static int explain_cordon(MachineVerdict *verdict) {
                    str_printf("uncordon %s", machine->id));
 }
 
+static int explain_disk(MachineVerdict *verdict) {
+        if (!verdict->machine->disk_full)
+                return 0;
+        return add(verdict, OBSTACLE_DISK, "", strdup(verdict->machine->disk_full),
+                   strdup("free space there; \"faering containers system df\" shows what images and containers use"));
+}
+
 static int explain_ban(const PictureUnit *unit, MachineVerdict *verdict) {
         const PictureBan *ban = picture_ban(unit, verdict->machine);
 
@@ -305,6 +312,8 @@ static int explain(const Picture *picture, const PictureUnit *unit, MachineVerdi
                 r = explain_occupants(picture, unit, verdict);
         if (r >= 0)
                 r = explain_resources(unit, verdict);
+        if (r >= 0)
+                r = explain_disk(verdict);
         if (r < 0)
                 return r;
         sort_obstacles(verdict);

@@ -133,6 +133,17 @@ int picture_set_cordon(Picture *picture, const char *id, PictureCordon cordon) {
         return 0;
 }
 
+int picture_set_disk_full(Picture *picture, const char *id, const char *why) {
+        PictureMachine *machine = picture_machine(picture, id);
+
+        if (!machine)
+                return -ENOENT;
+        free(machine->disk_full);
+        machine->disk_full = why ? strdup(why) : NULL;
+        picture_touch_machine(picture, machine);
+        return why && !machine->disk_full ? -ENOMEM : 0;
+}
+
 int picture_set_traits(Picture *picture, const char *id, bool knows_volumes, bool only_reboots) {
         PictureMachine *machine = picture_machine(picture, id);
 
@@ -214,6 +225,8 @@ static int copy_machine(const PictureMachine *machine, Picture *to) {
                 r = picture_set_capacity(to, machine->id, machine->memory, machine->cpu);
         if (r >= 0)
                 r = picture_set_traits(to, machine->id, machine->knows_volumes, machine->only_reboots);
+        if (r >= 0)
+                r = picture_set_disk_full(to, machine->id, machine->disk_full);
         return r < 0 ? r : picture_set_cordon(to, machine->id, machine->cordon);
 }
 

@@ -167,6 +167,7 @@ static void machine_free(PictureMachine *machine) {
         free(machine->occupants.items);
         free(machine->id);
         free(machine->address);
+        free(machine->disk_full);
         free(machine);
 }
 

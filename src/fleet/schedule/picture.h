@@ -56,6 +56,7 @@ struct PictureMachine {
         MetadataPair *metadata;
         size_t n_metadata;
         PictureCordon cordon;
+        char *disk_full;    /* why its disk keeps new units away; NULL: it has room */
         bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
         bool knows_volumes; /* its release does */
         uint64_t memory, cpu;           /* for units: bytes, thousandths of a CPU; 0: not told */
@@ -205,6 +206,9 @@ int picture_put_machine(Picture *picture, const char *id, const char *address, c
 /* What the machine has for units (0: not told), and what people said of it. -ENOENT: no such machine. */
 int picture_set_capacity(Picture *picture, const char *id, uint64_t memory, uint64_t cpu);
 int picture_set_cordon(Picture *picture, const char *id, PictureCordon cordon);
+
+/* Copies `why`, which is NULL for a machine with room. -ENOENT: no such machine. */
+int picture_set_disk_full(Picture *picture, const char *id, const char *why);
 
 /* Sets the fields of these names. -ENOENT: no such machine. */
 int picture_set_traits(Picture *picture, const char *id, bool knows_volumes, bool only_reboots);

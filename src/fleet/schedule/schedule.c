@@ -121,6 +121,8 @@ static ObstacleKind first_obstacle(const Picture *picture, const PictureUnit *un
                 return OBSTACLE_MEMORY;
         if (!staying && cpu_is_short(unit, machine))
                 return OBSTACLE_CPU;
+        if (!staying && machine->disk_full)
+                return OBSTACLE_DISK;
         return OBSTACLE_KINDS;
 }
 
@@ -315,6 +317,7 @@ const char *obstacle_phrase(ObstacleKind kind) {
                 [OBSTACLE_REPLACED] = "has a unit that replaces it",
                 [OBSTACLE_MEMORY] = "has too little memory left",
                 [OBSTACLE_CPU] = "has too little CPU left",
+                [OBSTACLE_DISK] = "has a nearly full disk",
         };
 
         return words[kind];
@@ -346,6 +349,7 @@ int schedule_describe(const Decision *decision, Buffer *to) {
                 [OBSTACLE_REPLACED] = "with a unit that replaces it",
                 [OBSTACLE_MEMORY] = "with too little memory left",
                 [OBSTACLE_CPU] = "with too little CPU left",
+                [OBSTACLE_DISK] = "with a nearly full disk",
         };
         const char *separator;
 

@@ -21,6 +21,7 @@ typedef enum ObstacleKind {
         OBSTACLE_REPLACED, /* a unit there replaces this one */
         OBSTACLE_MEMORY,   /* too little is left there */
         OBSTACLE_CPU,
+        OBSTACLE_DISK,     /* its disk is nearly full */
         OBSTACLE_KINDS,
 } ObstacleKind;
 
@@ -66,7 +67,7 @@ Decision schedule_decide_quickly(Picture *picture, const PictureUnit *unit);
 bool schedule_is_able(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine,
                       ObstacleKind *ret_kind);
 
-/* Whether the unit may stay where it is: a cordon, its own failures, and too much that was promised of the machine's
+/* Whether the unit may stay where it is: a cordon, a full disk, its own failures, and too much that was promised of the machine's
  * memory or CPUs keep others out, but drive nobody away. A unit with volumes stays while their machine is gone. It leaves one
  * that people drain, and so stops until that is over. While a volume has no home, the unit keeps the place that it has, though
  * no agent runs it: if the update that added Volume= is rolled back, the unit is still where its data is. */

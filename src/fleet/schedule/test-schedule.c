@@ -310,6 +310,9 @@ static bool remove_obstacle(Picture *picture, const char *unit_name_, const char
         case OBSTACLE_VOLUME: /* these units have none */
         case OBSTACLE_RELEASE:
                 return false;
+        case OBSTACLE_DISK:
+                assert_int_equal(picture_set_disk_full(picture, id, NULL), 0);
+                break;
         case OBSTACLE_CORDONED:
                 assert_int_equal(picture_set_cordon(picture, id, CORDON_NONE), 0);
                 return true;

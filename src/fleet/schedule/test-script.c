@@ -6,6 +6,7 @@
  *   gone ID                               a machine goes
  *   unit NAME STATE [ORDER]               a unit comes, or changes; indented lines below are its [X-Fleet] section
  *   cordon ID none|closed|draining
+ *   disk-full ID, disk-free ID
  *   capacity ID MEMORY CPU                what it has for units, as in unit files
  *   home VOLUME ID|-                      the volume's home
  *   choose VOLUME                         a first home for the volume's group, as the engine gives it
@@ -256,6 +257,8 @@ static void run_command(Script *script, const char *verb, const char *name, Slic
                 fail_msg("%s:%u: %s needs a name", script->file, script->line, verb);
         } else if (str_equals(verb, "machine")) {
                 run_machine(script, name, rest);
+        } else if (str_equals(verb, "disk-full") || str_equals(verb, "disk-free")) {
+                assert_int_equal(picture_set_disk_full(&script->picture, name, str_equals(verb, "disk-full") ? "its disk is nearly full" : NULL), 0);
         } else if (str_equals(verb, "cordon")) {
                 run_cordon(script, name, rest);
         } else if (str_equals(verb, "capacity")) {

@@ -1,0 +1,64 @@
+/* The thresholds of a nearly full disk. docs/decisions/fleet-healing.md has the reasons. */
+#include "fleet/agent/disk-room.h"
+
+#include "fleet/unit/resources.h"
+
+#define RESERVE_MIN ((uint64_t)256 << 20)
+#define RESERVE_MAX ((uint64_t)5 << 30)
+#define RESERVE_FILES_MAX ((uint64_t)20000)
+
+uint64_t disk_reserve(uint64_t size) {
+        uint64_t tenth = min_of(size / 10, RESERVE_MAX);
+        uint64_t least = min_of(size / 4, RESERVE_MIN);
+
+        return max_of(tenth, least);
+}
+
+static uint64_t files_reserve(const DiskRoom *disk) {
+        return min_of(disk->files / 20, RESERVE_FILES_MAX);
+}
+
+static uint64_t to_recover(uint64_t reserve) {
+        return reserve + reserve / 4;
+}
+
+static bool was_nearly_full(const Disks *before, uint64_t device) {
+        for (size_t i = 0; i < before->length; i++)
+                if (before->items[i].device == device)
+                        return before->items[i].nearly_full;
+        return false;
+}
+
+void disks_judge(Disks *disks, const Disks *before) {
+        for (size_t i = 0; i < disks->length; i++) {
+                DiskRoom *disk = &disks->items[i];
+                uint64_t bytes = disk_reserve(disk->size), files = files_reserve(disk);
+
+                if (was_nearly_full(before, disk->device)) {
+                        bytes = to_recover(bytes);
+                        files = to_recover(files);
+                }
+                disk->nearly_full = disk->free < bytes || disk->free_files < files;
+        }
+}
+
+bool disks_describe(const Disks *disks, Buffer *to) {
+        for (size_t i = 0; i < disks->length; i++) {
+                const DiskRoom *disk = &disks->items[i];
+                uint64_t bytes = to_recover(disk_reserve(disk->size));
+
+                if (!disk->nearly_full)
+                        continue;
+                (void)buffer_printf(to, "the disk of %s is nearly full, and the machine takes no new units until ",
+                                    disk->path);
+                if (disk->free < bytes) {
+                        unit_format_memory(bytes, to);
+                        (void)buffer_append_string(to, " are free");
+                } else {
+                        (void)buffer_append_u64(to, to_recover(files_reserve(disk)));
+                        (void)buffer_append_string(to, " inodes are free");
+                }
+                return true;
+        }
+        return false;
+}
