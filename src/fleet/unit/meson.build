@@ -1,5 +1,6 @@
 libcrypto = dependency('libcrypto', version: '>=3.0')
 fleet_unit_sources = files(
+  'docker-call.c',
   'fleet-options.c',
   'glob.c',
   'health-check.c',
