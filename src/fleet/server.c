@@ -7,6 +7,7 @@
 #include "fleet/api/handlers.h"
 #include "fleet/agent/agent.h"
 #include "fleet/agent/health-probe.h"
+#include "fleet/agent/local-machine.h"
 #include "fleet/agent/volume-disk.h"
 #include "fleet/api/api.h"
 #include "fleet/api/body-limits.h"
@@ -41,6 +42,7 @@ struct FleetServer {
         Presence *presence;
         HealthProber *prober; /* of the agent */
         LocalVolumes volumes; /* of the agent */
+        LocalMachine host;    /* of the agent */
         Supervisor *supervisor;
         HttpServer *http;
         HttpClient *others;   /* asks other machines' daemons */
@@ -337,7 +339,10 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         server->others = http_client_new(server->loop, &(HttpClientConfig){.tls = server->api_tls});
         if (!server->others)
                 return error_set(error, -ENOMEM, "out of memory");
+        local_machine_init(&server->host, &server->volumes, server->others);
+        agent_enable_healing(server->agent, &server->host.base);
         server->api = (FleetApi){
+                .agent = server->agent,
                 .registry = server->registry,
                 .machine = server->settings->machine.id,
                 .state_dir = server->settings->state_dir,
@@ -389,6 +394,8 @@ static void server_close(FleetServer *server) {
                 http_server_close(server->http, NULL, NULL);
         if (server->agent)
                 agent_disable_health(server->agent);
+        if (server->agent)
+                agent_disable_healing(server->agent);
         health_prober_close(server->prober);
         server->prober = NULL;
         if (server->others) /* after the server: its requests end their calls themselves */

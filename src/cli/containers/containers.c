@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/unit-clients.h"
 
 const Verb containers_verbs[] = {
         {"run", "IMAGE [COMMAND…]", "create and run a container", containers_verb_run,
@@ -139,7 +140,7 @@ int containers_ask(ContainersGroup *group, const char *method, const char *targe
                 if ((r != -ECONNREFUSED && r != -ENOENT) || !containers_in_unit())
                         return r;
                 if (!group->waited)
-                        cli_complain(group->program, "the engine is not running; waiting for it");
+                        cli_complain(group->program, UNIT_CLIENT_WAITS);
                 group->waited = true;
                 containers_pause(group, CONTAINERS_PAUSE_MSEC);
         }

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "base/unit-clients.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
 
@@ -205,6 +206,14 @@ static int create(ContainersGroup *group, const ContainersSpec *spec, const char
         return CONTAINERS_EXIT_ENGINE;
 }
 
+/* fleet finds a unit's container by its name. One that has none gets a label instead. */
+static void label_for_fleet(json_t *body) {
+        if (!json_is_object(json_object_get(body, "Labels")))
+                (void)json_object_set_new(body, "Labels", json_object());
+        (void)json_object_set_new(json_object_get(body, "Labels"), UNIT_CLIENT_LABEL,
+                                  json_sprintf("%s.%d", getenv("INVOCATION_ID"), (int)getpid()));
+}
+
 static int parse_and_create(ContainersGroup *group, const char *verb_name, int argc, char **argv, ContainersSpec *spec,
                             char **ret_id) {
         const Verb *verb = verb_find(containers_verbs, verb_name, false);
@@ -241,6 +250,8 @@ static int parse_and_create(ContainersGroup *group, const char *verb_name, int a
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return refused;
         }
+        if (!spec->name && !spec->detach && str_equals(verb_name, "run") && containers_in_unit())
+                label_for_fleet(body);
         code = create(group, spec, arguments.items[0], body, ret_id);
         json_decref(body);
         return code;

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/unit-clients.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/credentials.h"
 #include "cli/containers/lines.h"
@@ -34,12 +35,16 @@ static int show_job(ContainersGroup *group, const char *target, const char *imag
 static int pull(ContainersGroup *group, const char *name, const char *platform, bool all_tags, bool quiet, FILE *out) {
         const char *version = find_version(name);
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        int code;
 
         (void)buffer_append_string(&target, "/images/create?fromImage=");
         (void)url_encode(&target, URL_SEGMENT, (Slice){name, version ? (size_t)(version - name) : strlen(name)});
         containers_add_query(&target, "tag", version ? version + 1 : all_tags ? NULL : "latest");
         containers_add_query(&target, "platform", platform);
-        return buffer_string(&target) ? show_job(group, buffer_string(&target), name, quiet, out) : CLI_FAILED;
+        code = buffer_string(&target) ? show_job(group, buffer_string(&target), name, quiet, out) : CLI_FAILED;
+        if (code != CLI_OK && containers_in_unit()) /* fleet reads the unit's log, and tries again */
+                cli_complain(group->program, UNIT_CLIENT_PULL_FAILED);
+        return code;
 }
 
 int containers_pull(ContainersGroup *group, const char *name, const char *platform, bool quiet, FILE *out) {

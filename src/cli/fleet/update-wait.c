@@ -49,6 +49,8 @@ static bool is_well(const Update *update, json_t *state) {
 
         if (has_ended_well(update, state))
                 return true;
+        if (*cli_text(state, "progress")) /* only the docker client runs */
+                return false;
         return str_equals(cli_text(state, "active"), "active") && (!*health || str_equals(health, "passing"));
 }
 
@@ -56,6 +58,8 @@ static bool is_well(const Update *update, json_t *state) {
 static bool has_failed(json_t *state) {
         const char *load = cli_text(state, "load");
 
+        if (*cli_text(state, "progress")) /* its machine is still finding out why */
+                return false;
         return str_equals(cli_text(state, "active"), "failed") || str_equals(load, "error") || str_equals(load, "bad-setting");
 }
 
@@ -67,6 +71,8 @@ static void describe(json_t *state, Buffer *why) {
                 return;
         }
         (void)buffer_printf(why, "it is %s (%s)", cli_text(state, "active"), cli_text(state, "sub"));
+        if (*cli_text(state, "progress"))
+                (void)buffer_printf(why, ", %s", cli_text(state, "progress"));
         if (*text)
                 (void)buffer_printf(why, ": %s", text);
         if (*health)

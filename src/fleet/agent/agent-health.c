@@ -8,11 +8,8 @@ enum { FORGET_SEC = 1 };
 /* Of the text that it was loaded from, which is read only when it is needed: that is rare. */
 static bool read_requirements(const AgentUnit *unit, UnitRequirements *ret) {
         _cleanup_unitfile_ UnitFile file = {0};
-        char hash[UNIT_HASH_HEX_SIZE];
-        const char *text;
+        const char *text = agent_unit_text(unit);
 
-        unit_hash_to_hex(&unit->hash, hash);
-        text = registry_text(unit->agent->registry, hash);
         return text && unitfile_parse(&file, slice_from(text), NULL, NULL) >= 0 &&
                unit_requirements_read(&file, unit->name, ret) >= 0;
 }

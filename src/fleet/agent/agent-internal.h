@@ -5,6 +5,8 @@
 #include "fleet/agent/touched.h"
 #include "supervisor/kept-state.h"
 
+typedef struct Attempt Attempt; /* attempt.h */
+
 typedef struct AgentUnit {
         Agent *agent;
         char *name;
@@ -27,6 +29,10 @@ typedef struct AgentUnit {
         HealthState health;
         char *health_text;    /* why it is not well, or NULL */
         StringList volumes;   /* of the text that was loaded, which the store may no longer have */
+        Attempt *attempt;     /* NULL: it uses no containers, or is not started */
+        WallUsec started_at;  /* when the agent last started it */
+        bool has_begun;       /* the supervisor has run it since then */
+        char *ended;          /* why it last failed or was restarted since then, or NULL */
 } AgentUnit;
 
 typedef struct AgentVolumes {
@@ -69,6 +75,8 @@ struct Agent {
         AgentVolumes volumes;
         AgentMachine *host; /* NULL: nothing is healed */
         AgentDisks disks;
+        List attempts;      /* Attempt */
+        Usec attempts_next; /* when one of them has something to do */
         void (*left)(void *userdata);
         size_t tasks; /* under way */
 };
@@ -78,6 +86,9 @@ AgentUnit *agent_unit(Agent *agent, const char *name);
 
 /* The unit, which is made when there is none. NULL without memory. */
 AgentUnit *agent_unit_make(Agent *agent, const char *name);
+
+/* The text that the unit was loaded from; NULL if the store no longer has it. Borrowed. */
+const char *agent_unit_text(const AgentUnit *unit);
 
 /* Frees a unit of which nothing is left here or in the registry. */
 void agent_unit_settle(AgentUnit *unit);
@@ -115,6 +126,25 @@ bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit);
 
 /* Marks and reports, if anything has changed or a round is due. */
 void agent_tend_volumes(Agent *agent);
+
+/* attempt-retry.c: the unit gets a task; its start is over with `r`; its state has changed; an earlier run of the program has left it. */
+void agent_attempt_task(AgentUnit *unit, TaskKind kind);
+void agent_attempt_started(AgentUnit *unit, int r);
+void agent_attempt_changed(AgentUnit *unit, const SupervisorState *before, const SupervisorState *after);
+void agent_attempt_adopt(AgentUnit *unit);
+
+/* Whether the unit is between two attempts; and whether it must now be loaded again for the next. */
+bool agent_is_retrying(const AgentUnit *unit);
+bool agent_attempt_needs_reload(const AgentUnit *unit);
+
+/* Keeps a unit stopped until its next attempt, or gives the attempts up if something else is wanted. `desired` NULL: it is not wanted here. */
+void agent_attempt_steer(AgentUnit *unit, ReconcileDesired *desired);
+
+/* Adds to the supervisor's state what the agent knows better. The record borrows from the unit. */
+void agent_attempt_describe(const AgentUnit *unit, StateRecord *record);
+
+void agent_tend_attempts(Agent *agent);
+void agent_drop_attempt(AgentUnit *unit);
 
 /* agent-disks.c: measures and reports, if a round is due. */
 void agent_tend_disks(Agent *agent);

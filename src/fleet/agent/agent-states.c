@@ -33,8 +33,7 @@ static const char *unit_text(const AgentUnit *unit) {
 }
 
 static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SIZE]) {
-        unit_hash_to_hex(&unit->hash, hash);
-        return (StateRecord){
+        StateRecord record = {
                 .load = unit->state.load,
                 .active = unit->state.active,
                 .sub = unit->state.sub,
@@ -45,6 +44,10 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
                 .health_text = unit->health_text,
                 .failures = unit->failures.length,
         };
+
+        unit_hash_to_hex(&unit->hash, hash);
+        agent_attempt_describe(unit, &record);
+        return record;
 }
 
 /* The state that is known is from before the start which is under way: with it, the store would say that this one had failed. */
@@ -61,6 +64,8 @@ void agent_write_state(AgentUnit *unit) {
         if (!unit->state_dirty || unit->state_writing || !agent->met)
                 return;
         if (unit->loaded && (!*unit->state.active || has_yet_to_begin(unit))) /* the supervisor will tell how it is */
+                return;
+        if (!unit->loaded && agent_is_retrying(unit)) /* it is loaded again in a moment */
                 return;
         unit->state_dirty = false;
         if (!unit->loaded) {
@@ -108,11 +113,10 @@ void agent_retry_states(Agent *agent) {
 
 static bool state_is_told(const AgentUnit *unit, const RegistryState *told) {
         char hash[UNIT_HASH_HEX_SIZE];
+        StateRecord record = unit_record(unit, hash);
 
-        unit_hash_to_hex(&unit->hash, hash);
-        return told && str_equals(told->record.active, unit->state.active) &&
-               str_equals(told->record.sub, unit->state.sub) && str_equals(told->record.hash, hash) &&
-               told->record.launched == unit->start_asked;
+        return told && str_equals(told->record.active, record.active) && str_equals(told->record.sub, record.sub) &&
+               str_equals(told->record.hash, hash) && told->record.launched == record.launched;
 }
 
 /* What the store has, word for word, is what would be told. */

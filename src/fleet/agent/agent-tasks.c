@@ -78,6 +78,8 @@ static void on_task_done(void *userdata, int r, const Error *error) {
         unit->failure = NULL;
         if (r < 0)
                 agent_note_failure(unit, kind, r, error);
+        if (kind == TASK_START)
+                agent_attempt_started(unit, r);
         if (kind == TASK_LOAD && r >= 0)
                 agent_retry_starters(agent, unit->name);
         if (kind == TASK_UNLOAD && (r >= 0 || r == -ENOENT || agent->leaving)) /* who leaves does not try for ever */
@@ -111,7 +113,8 @@ static void agent_load(Agent *agent, AgentUnit *unit, const RegistryUnit *wanted
                 return;
         unit->loaded = unit->start_known = true;
         unit->start_asked = false;
-        failures_deinit(&unit->failures);
+        if (!agent_is_retrying(unit))
+                failures_deinit(&unit->failures);
         unit->in_flight = TASK_LOAD;
         agent->tasks++;
         supervisor_load(agent->supervisor, unit->name, slice_from(text), hash, on_task_done, unit);
@@ -132,6 +135,7 @@ void agent_do(Agent *agent, const ReconcileTask *task) {
                 touched_add(&agent->touched, NULL); /* without memory: with the next run */
                 return;
         }
+        agent_attempt_task(unit, task->kind);
         switch (task->kind) {
         case TASK_LOAD:
                 if (wanted && registry_unit_is_complete(wanted))

@@ -30,7 +30,16 @@ AgentUnit *agent_unit_make(Agent *agent, const char *name) {
         return unit;
 }
 
+const char *agent_unit_text(const AgentUnit *unit) {
+        char hash[UNIT_HASH_HEX_SIZE];
+
+        unit_hash_to_hex(&unit->hash, hash);
+        return registry_text(unit->agent->registry, hash);
+}
+
 static void agent_unit_free(AgentUnit *unit) {
+        agent_drop_attempt(unit);
+        free(unit->ended);
         free(unit->name);
         kept_state_deinit(&unit->state);
         free(unit->told);
@@ -69,9 +78,10 @@ static void on_changed(void *userdata, const char *name, const SupervisorState *
         if (!unit)
                 return;
         kept_state_fill(&unit->state, &before);
-        if (failures_are_more(&before, state))
+        if (failures_are_more(&before, state) && !agent_is_retrying(unit))
                 agent_count_failure(unit);
         (void)kept_state_set(&unit->state, &agent->words, state);
+        agent_attempt_changed(unit, &before, state);
         agent_follow_health(unit);
         touched_add(&agent->touched, name);
         if (str_equals(state->load, "not-found"))
@@ -140,13 +150,23 @@ static void add_desired(Agent *agent, const RegistryUnit *unit, Comparison *comp
         comparison->n_desired++;
 }
 
+/* Adds what is wanted of the unit, unless it must wait for its next attempt. Either argument may be NULL. */
+static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *here, Comparison *comparison) {
+        size_t at = comparison->n_desired;
+
+        if (wanted)
+                add_desired(agent, wanted, comparison);
+        if (here)
+                agent_attempt_steer(here, at < comparison->n_desired ? &comparison->desired[at] : NULL);
+}
+
 static void add_current(const AgentUnit *unit, Comparison *comparison) {
         if (!unit->loaded && !unit->held && unit->in_flight == TASK_NONE)
                 return;
         comparison->current[comparison->n_current++] = (ReconcileCurrent){
                 .name = unit->name,
                 .hash = unit->hash,
-                .active = active_state(unit->state.active),
+                .active = agent_attempt_needs_reload(unit) ? ACTIVE_FAILED : active_state(unit->state.active),
                 .start_asked = unit->start_asked,
                 /* one that is held gets no task */
                 .in_flight = unit->held && unit->in_flight == TASK_NONE ? TASK_RELOAD : unit->in_flight,
@@ -159,9 +179,14 @@ static int compare_all(Agent *agent, Comparison *comparison) {
         if (!comparison->desired || !comparison->current)
                 return -ENOMEM;
         map_foreach(registry_units(agent->registry), entry)
-                add_desired(agent, entry->value, comparison);
-        map_foreach(&agent->units, entry)
-                add_current(entry->value, comparison);
+                add_steered(agent, entry->value, agent_unit(agent, ((const RegistryUnit *)entry->value)->name), comparison);
+        map_foreach(&agent->units, entry) {
+                AgentUnit *here = entry->value;
+
+                if (!registry_unit(agent->registry, here->name))
+                        add_steered(agent, NULL, here, comparison);
+                add_current(here, comparison);
+        }
         return 0;
 }
 
@@ -172,10 +197,9 @@ static int compare_touched(Agent *agent, const Map *names, Comparison *compariso
                 return -ENOMEM;
         map_foreach(names, entry) {
                 const RegistryUnit *wanted = registry_unit(agent->registry, entry->value);
-                const AgentUnit *here = agent_unit(agent, entry->value);
+                AgentUnit *here = agent_unit(agent, entry->value);
 
-                if (wanted)
-                        add_desired(agent, wanted, comparison);
+                add_steered(agent, wanted, here, comparison);
                 if (here)
                         add_current(here, comparison);
         }
@@ -262,6 +286,7 @@ void agent_run(Agent *agent, Usec now) {
         agent_retry_states(agent);
         agent_tend_volumes(agent);
         agent_tend_disks(agent);
+        agent_tend_attempts(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);
         if (agent->health)
@@ -276,8 +301,10 @@ Usec agent_next(const Agent *agent) {
                 return USEC_INFINITY;
         if (agent->volumes.next && !agent->leaving)
                 again = min_of(again, agent->volumes.next);
-        if (agent->host && !agent->leaving)
+        if (agent->host && !agent->leaving) {
                 again = min_of(again, agent->disks.next);
+                again = min_of(again, agent->attempts_next);
+        }
         return min_of(again, agent->health ? health_next(agent->health) : USEC_INFINITY);
 }
 
@@ -334,6 +361,9 @@ static void agent_meet(Agent *agent) {
                 return;
         map_foreach(&agent->units, entry)
                 agent_recall_start(entry->value);
+        if (!agent->met)
+                map_foreach(&agent->units, entry)
+                        agent_attempt_adopt(entry->value);
         agent->met = agent->volumes.changed = true;
         agent->volumes.written = 0; /* a rewound store counts from an earlier index */
         map_foreach(&agent->units, entry)
@@ -401,6 +431,7 @@ int agent_new(const char *machine, Registry *registry, const AgentEvents *events
                 .runs_global = runs_global,
                 .userdata = userdata,
         };
+        list_init(&agent->attempts);
         *ret_agent = agent;
         return 0;
 }

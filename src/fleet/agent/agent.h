@@ -47,8 +47,12 @@ void agent_disable_health(Agent *agent);
 /* Takes part in volumes from now on; without it no unit with Volume= is loaded. `instance` is that of this machine's record. Borrows both. */
 void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance);
 
-/* Looks after the machine from now on: a nearly full disk keeps new units away. Borrows `host`. */
+/* Looks after the machine from now on: a nearly full disk keeps new units away, and units are tried again whose image or
+ * engine was not there. Borrows `host`. */
 void agent_enable_healing(Agent *agent, AgentMachine *host);
+
+/* Cancels what is under way for that. Call it before the supervisor is closed. */
+void agent_disable_healing(Agent *agent);
 
 /* The machine's file systems as they are now. There are none without agent_enable_healing(). */
 void agent_list_disks(const Agent *agent, Disks *ret);

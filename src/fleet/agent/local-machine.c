@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "fleet/agent/local-containers.h"
 #include "os/file.h"
 
 enum { STORE_FDS_MAX = 64 }; /* the store opens its directories before it has clients */
@@ -93,6 +94,25 @@ static void list_disks(AgentMachine *base, Disks *ret) {
         add_disk(ret, machine->volumes->state_dir);
 }
 
-void local_machine_init(LocalMachine *machine, const LocalVolumes *volumes) {
-        *machine = (LocalMachine){.base = {.disks = list_disks}, .volumes = volumes};
+static Usec read_now(AgentMachine *base) {
+        (void)base;
+        return clock_monotonic();
+}
+
+static WallUsec read_wall(AgentMachine *base) {
+        (void)base;
+        return clock_wall();
+}
+
+void local_machine_init(LocalMachine *machine, const LocalVolumes *volumes, HttpClient *http) {
+        *machine = (LocalMachine){
+                .base.disks = list_disks,
+                .base.now = read_now,
+                .base.wall = read_wall,
+                .base.engine_is_up = local_engine_is_up,
+                .base.look = local_containers_look,
+                .base.cancel = local_containers_cancel,
+                .volumes = volumes,
+                .http = http,
+        };
 }

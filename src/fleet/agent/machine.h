@@ -2,9 +2,47 @@
 /* The seam for what the agent asks of its machine, apart from the supervisor. local-machine.h is the real one. */
 #include "fleet/agent/disk-room.h"
 
+typedef enum ContainerPhase {
+        CONTAINER_UNKNOWN,   /* the engine that has it cannot be asked */
+        CONTAINER_NO_ENGINE, /* the client waits for the engine */
+        CONTAINER_ABSENT,    /* the client has not created it yet */
+        CONTAINER_STOPPED,
+        CONTAINER_RUNS,
+} ContainerPhase;
+
+enum { CONTAINER_ID_SIZE = 65, CONTAINER_IMAGE_SIZE = 256 };
+
+/* A container that a unit runs, or is about to run. */
+typedef struct UnitContainer {
+        ContainerPhase phase;
+        char image[CONTAINER_IMAGE_SIZE]; /* as its client names it; may be empty */
+        char id[CONTAINER_ID_SIZE];       /* may be empty */
+        pid_t pid;                        /* of its first process; 0: not known */
+} UnitContainer;
+
 typedef struct AgentMachine AgentMachine;
+typedef struct ContainerLook ContainerLook;
+
+/* `containers` is borrowed. A container that was found in two ways is listed twice. The look is over. */
+typedef void (*ContainersFound)(void *userdata, const UnitContainer *containers, size_t count);
 
 struct AgentMachine {
         /* Lists each file system that the store, the container engine or fleet writes to. Leaves `nearly_full` unset. */
         void (*disks)(AgentMachine *machine, Disks *ret);
+
+        /* The clock of agent_run(), which may have been seconds ago when the supervisor calls back. Never 0. */
+        Usec (*now)(AgentMachine *machine);
+
+        /* The time in which the supervisor stamps states and lines of logs. */
+        WallUsec (*wall)(AgentMachine *machine);
+
+        /* Whether a container engine takes connections. */
+        bool (*engine_is_up)(AgentMachine *machine);
+
+        /* Asks for the containers to which `main_pid` (may be 0) and its descendants are attached, and for those in
+         * `names` (may be NULL). Returns NULL if there is nothing to ask for. Otherwise `found` is called once, never
+         * from within, unless the look is cancelled. */
+        ContainerLook *(*look)(AgentMachine *machine, pid_t main_pid, const StringList *names, ContainersFound found,
+                               void *userdata);
+        void (*cancel)(ContainerLook *look);
 };

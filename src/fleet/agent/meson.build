@@ -9,11 +9,15 @@ fleet_agent_sources = files(
   'agent-tasks.c',
   'agent-volumes.c',
   'agent.c',
+  'attempt-retry.c',
+  'attempt-watch.c',
   'disk-room.c',
   'failures.c',
   'health-probe.c',
   'health.c',
+  'local-containers.c',
   'local-machine.c',
+  'setback.c',
   'touched.c',
   'volume-disk.c',
 )
@@ -24,5 +28,6 @@ fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fl
 
 unit_tests += [
   {'folder': 'fleet/agent', 'dependencies': [fleet_reconcile_dep], 'names': ['reconcile']},
-  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['disk-room', 'failures', 'health']},
+  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['disk-room', 'failures', 'health', 'setback']},
 ]
+fuzzers += [{'name': 'setback', 'dependencies': [fleet_agent_dep]}]

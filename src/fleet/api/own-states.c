@@ -18,6 +18,12 @@ static void write_state(JsonWriter *json, const RegistryMachine *machine, const 
         json_field_string(json, "text", record->text ?: "");
         json_field_string(json, "health", record->health ?: "");
         json_field_string(json, "healthText", record->health_text ?: "");
+        if (*record->progress)
+                json_field_string(json, "progress", record->progress);
+        if (*record->ended)
+                json_field_string(json, "ended", record->ended);
+        if (record->retries > 0)
+                json_field_u64(json, "retries", record->retries);
         json_end_object(json);
 }
 

@@ -85,6 +85,12 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_string(&json, "healthText", record->health_text);
         if (record->failures > 0)
                 json_field_u64(&json, "failures", record->failures);
+        if (record->progress && *record->progress)
+                json_field_string(&json, "progress", record->progress);
+        if (record->ended && *record->ended)
+                json_field_string(&json, "ended", record->ended);
+        if (record->retries > 0)
+                json_field_u64(&json, "retries", record->retries);
         json_end_object(&json);
         return buffer_failed(to);
 }
@@ -243,7 +249,8 @@ static const struct {
         {"loadState", offsetof(StateRecord, load)}, {"activeState", offsetof(StateRecord, active)},
         {"subState", offsetof(StateRecord, sub)},   {"unitHash", offsetof(StateRecord, hash)},
         {"text", offsetof(StateRecord, text)},      {"health", offsetof(StateRecord, health)},
-        {"healthText", offsetof(StateRecord, health_text)},
+        {"healthText", offsetof(StateRecord, health_text)}, {"progress", offsetof(StateRecord, progress)},
+        {"ended", offsetof(StateRecord, ended)},
 };
 
 static Slice state_string(json_t *object, size_t i) {
@@ -277,6 +284,7 @@ int state_record_read(const char *text, StateRecord *ret) {
 
         if (r >= 0) {
                 record.failures = read_amount(object, "failures");
+                record.retries = read_amount(object, "retries");
                 record.launched = json_is_true(json_object_get(object, "launched"));
                 *ret = record;
         }

@@ -28,6 +28,9 @@ typedef struct StateRecord {
         const char *health;   /* what its HealthCheck= came to: "pending", "passing", "failing"; "" or NULL: it has none, or is not active */
         const char *health_text; /* why it is failing; may be "" */
         uint64_t failures; /* within the unit's FailuresWithin=; told only of units with MoveAfterFailures= */
+        const char *progress; /* what it does while it is not known yet whether its start has worked; "" or NULL: that is known */
+        const char *ended;    /* why it last failed or was restarted since fleet started it; may be "" or NULL */
+        uint64_t retries;     /* attempts in a row that failed for want of an image or the engine; fleet makes another */
         char *room; /* what was read, and the strings lie in; NULL: they are somebody else's */
 } StateRecord;
 

@@ -1,5 +1,6 @@
 libcrypto = dependency('libcrypto', version: '>=3.0')
 fleet_unit_sources = files(
+  'container-use.c',
   'docker-call.c',
   'fleet-options.c',
   'glob.c',
@@ -22,7 +23,7 @@ fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'glob', 'health-check', 'lint', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
+  'container-use', 'glob', 'health-check', 'lint', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
 ]}]
 
 fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},

@@ -1,0 +1,9 @@
+#pragma once
+/* What fleet and the docker command agree on when that runs in a unit (docs/formats/fleet-healing.md). */
+
+/* The label of a container without a name. Its value is "INVOCATION_ID.PID" of the client that created it. */
+#define UNIT_CLIENT_LABEL "faering.client"
+
+/* What the client prints after its own name, each on a line of standard error. */
+#define UNIT_CLIENT_PULL_FAILED "the image could not be pulled"
+#define UNIT_CLIENT_WAITS "the engine is not running; waiting for it"

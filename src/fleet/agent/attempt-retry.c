@@ -1,0 +1,455 @@
+/*
+ * Tries a unit again whose image could not be pulled, or whose engine was not up. The agent stops such a unit, so that
+ * its Restart= does not hammer the registry, and starts it after a delay. To the cluster it is failed meanwhile.
+ */
+#include <sys/wait.h>
+#include <time.h>
+
+#include "fleet/agent/attempt.h"
+
+enum { LOG_LINES = 60, EXIT_CANNOT_EXECUTE = 203, STOPPING_MSEC = 500 };
+
+/* The journal may get a line later than the agent hears of the failure. So the log is read until it shows a setback,
+ * with these pauses. */
+static const Usec reading_msec[] = {150, 1000, 5000};
+
+void attempt_plan(Attempt *attempt, Usec *at, Usec delay) {
+        Agent *agent = attempt->unit->agent;
+
+        *at = agent->host->now(agent->host) + delay;
+        agent->attempts_next = min_of(agent->attempts_next, *at);
+        agent->events->wake(agent->userdata);
+}
+
+static bool is_under_way(const char *active, const char *sub) {
+        return str_equals(active, "active") || str_equals(active, "reloading") ||
+               (str_equals(active, "activating") && !str_starts_with(sub, "auto-restart"));
+}
+
+static bool is_at_rest(const AgentUnit *unit) {
+        return str_equals(unit->state.active, "inactive") || str_equals(unit->state.active, "failed");
+}
+
+/* ---- an attempt's life ---- */
+
+/* NULL if the unit does not use containers, unless `in_any_case`. */
+static Attempt *attempt_make(AgentUnit *unit, bool in_any_case) {
+        _cleanup_container_use_ ContainerUse use = {0};
+        const char *text = agent_unit_text(unit);
+
+        if (unit->attempt || !text || !str_ends_with(unit->name, ".service") ||
+            container_use_read(text, unit->name, &use) < 0 || !(use.any || use.requires_engine || in_any_case))
+                return unit->attempt;
+        unit->attempt = calloc(1, sizeof(*unit->attempt));
+        if (!unit->attempt)
+                return NULL;
+        *unit->attempt = (Attempt){.unit = unit, .use = use, .begun = unit->started_at};
+        use = (ContainerUse){0};
+        list_init(&unit->attempt->link);
+        list_append(&unit->agent->attempts, &unit->attempt->link);
+        return unit->attempt;
+}
+
+static void close_log(Attempt *attempt) {
+        if (attempt->log)
+                supervisor_log_close(attempt->unit->agent->supervisor, take_ptr(attempt->log));
+}
+
+static void end_readings(Attempt *attempt) {
+        close_log(attempt);
+        attempt->read_at = 0;
+        attempt->undecided = false;
+}
+
+static void forget_setbacks(Attempt *attempt) {
+        attempt->failed = 0;
+        attempt->phase = RETRY_NONE;
+        free(take_ptr(attempt->cause));
+        free(take_ptr(attempt->text));
+}
+
+void agent_drop_attempt(AgentUnit *unit) {
+        Attempt *attempt = take_ptr(unit->attempt);
+
+        if (!attempt)
+                return;
+        attempt_end_watch(attempt);
+        end_readings(attempt);
+        forget_setbacks(attempt);
+        container_use_deinit(&attempt->use);
+        list_unlink(&attempt->link);
+        free(attempt);
+        unit->state_dirty = true;
+}
+
+void agent_disable_healing(Agent *agent) {
+        while (!list_is_empty(&agent->attempts))
+                agent_drop_attempt(container_of(agent->attempts.next, Attempt, link)->unit);
+        agent->host = NULL;
+}
+
+/* ---- success ---- */
+
+static bool went_down_with(const AgentUnit *unit, const StringList *names) {
+        _cleanup_unitfile_ UnitFile file = {0};
+        const char *text = agent_unit_text(unit);
+        const UnitOption *type;
+
+        if (!unit->start_asked || unit->in_flight != TASK_NONE || !is_at_rest(unit) || !text ||
+            unitfile_parse(&file, slice_from(text), NULL, NULL) < 0)
+                return false;
+        type = unitfile_next(&file, "Service", "Type", NULL);
+        if (type && str_equals(type->value, "oneshot") && unit->has_begun &&
+            !unitfile_next(&file, "Service", "RemainAfterExit", NULL))
+                return false; /* it has had its turn */
+        for (size_t i = 0; i < names->length; i++)
+                if (unit_depends_on(&file, unit->name, names->items[i]))
+                        return true;
+        return false;
+}
+
+/* Units that require the one that has recovered were stopped with it, or were never started. */
+static void revive_dependents(const AgentUnit *recovered) {
+        _cleanup_string_list_ StringList names = {0};
+        Agent *agent = recovered->agent;
+        size_t known = 0;
+
+        (void)string_list_add(&names, recovered->name);
+        while (known < names.length) {
+                known = names.length;
+                map_foreach (&agent->units, entry) {
+                        AgentUnit *unit = entry->value;
+
+                        if (!went_down_with(unit, &names) || string_list_add(&names, unit->name) < 0)
+                                continue;
+                        unit->start_asked = false;
+                        touched_add(&agent->touched, unit->name);
+                }
+        }
+        agent->events->wake(agent->userdata);
+}
+
+void attempt_succeed(Attempt *attempt) {
+        attempt_end_watch(attempt);
+        end_readings(attempt);
+        if (attempt->failed > 0) {
+                agent_note(attempt->unit->agent, "%s has started at attempt %u", attempt->unit->name,
+                           attempt->failed + 1);
+                revive_dependents(attempt->unit);
+        }
+        forget_setbacks(attempt);
+        agent_touch_state(attempt->unit);
+}
+
+/* ---- setbacks ---- */
+
+static void wait_and_retry(Attempt *attempt, SetbackKind kind, const char *detail) {
+        AgentUnit *unit = attempt->unit;
+        Agent *agent = unit->agent;
+        Usec delay = setback_delay(++attempt->failed);
+        time_t seconds = (time_t)((agent->host->wall(agent->host) + (WallUsec)delay) / (WallUsec)USEC_PER_SEC);
+        struct tm parts;
+        char at[16] = "";
+
+        attempt_end_watch(attempt);
+        end_readings(attempt);
+        if (gmtime_r(&seconds, &parts))
+                (void)strftime(at, sizeof(at), "%H:%M:%S", &parts);
+        free(attempt->cause);
+        attempt->cause = kind == SETBACK_ENGINE
+                                 ? strdup("the container engine is not running")
+                                 : str_printf("its image could not be pulled%s%s", *detail ? ": " : "", detail);
+        free(attempt->text);
+        attempt->text = str_printf("%s; next attempt at %s UTC, after a pause of %u s", attempt->cause ?: "", at,
+                                   (unsigned)(delay / USEC_PER_SEC));
+        attempt->phase = RETRY_WAITING;
+        attempt_plan(attempt, &attempt->again, delay);
+        agent_note(agent, "%s has failed: %s", unit->name, attempt->text ?: "");
+        touched_add(&agent->touched, unit->name);
+        agent_touch_state(unit);
+}
+
+static void on_line(void *userdata, const SupervisorLogLine *line) {
+        Attempt *attempt = userdata;
+
+        if (line->stream != SUPERVISOR_STREAM_NOTE && line->at >= attempt->from &&
+            (attempt->until == 0 || line->at < attempt->until))
+                setback_read(&attempt->setback, &attempt->use, line->text);
+}
+
+static void on_log_end(void *userdata, int r, const Error *error) {
+        Attempt *attempt = userdata;
+        SetbackKind kind = setback_judge(&attempt->setback, &attempt->use, &attempt->end);
+
+        if (r < 0)
+                agent_note(attempt->unit->agent, "cannot find out why %s has failed: %s", attempt->unit->name,
+                           error->text);
+        end_readings(attempt);
+        if (kind != SETBACK_NONE) {
+                wait_and_retry(attempt, kind, attempt->setback.detail);
+                return;
+        }
+        /* "docker run" has said why it failed, so its words may just be late */
+        attempt->undecided = attempt->readings == 0 && attempt->end.exit_status == DOCKER_RUN_FAILED;
+        free(take_ptr(attempt->text));
+        if (++attempt->readings < ARRAY_SIZE(reading_msec))
+                attempt_plan(attempt, &attempt->read_at, reading_msec[attempt->readings] * USEC_PER_MSEC);
+        else
+                forget_setbacks(attempt);
+        agent_touch_state(attempt->unit);
+}
+
+static void read_log(Attempt *attempt) {
+        static const SupervisorLogEvents events = {.line = on_line, .end = on_log_end};
+        const AgentUnit *unit = attempt->unit;
+        Error error = ERROR_NONE;
+        int r;
+
+        attempt->read_at = 0;
+        attempt->setback = (Setback){0};
+        r = supervisor_log_open(unit->agent->supervisor, unit->name, LOG_LINES, false, &events, attempt, &attempt->log,
+                                &error);
+        if (r < 0)
+                on_log_end(attempt, r, &error);
+}
+
+static void examine_failure(Attempt *attempt, const SupervisorState *end) {
+        close_log(attempt);
+        attempt->end = *end;
+        attempt->from = attempt->begun;
+        attempt->until = 0;
+        if (!attempt->undecided) /* quick restarts must not put the verdict off for ever */
+                attempt->readings = 0;
+        if (!attempt->undecided || attempt->read_at == 0)
+                attempt_plan(attempt, &attempt->read_at, reading_msec[0] * USEC_PER_MSEC);
+        attempt->undecided = true;
+}
+
+/* ---- what the agent tells ---- */
+
+static char *describe_end(const SupervisorState *state) {
+        if (!str_equals(state->result, "exit-code") && !str_equals(state->result, "signal") &&
+            !str_equals(state->result, "success"))
+                return str_printf("it ended with the result \"%s\"", state->result);
+        if (state->exit_code == 0)
+                return strdup("a command before its main program failed");
+        if (state->exit_code != CLD_EXITED)
+                return str_printf("its program was killed by signal %d", state->exit_status);
+        if (state->exit_status == EXIT_CANNOT_EXECUTE)
+                return strdup("its program is missing or cannot be executed (status 203)");
+        if (state->exit_status == 0 && !str_equals(state->result, "success"))
+                return strdup("a command after its main program failed");
+        return str_printf("its program exited with status %d", state->exit_status);
+}
+
+static void note_beginning(AgentUnit *unit, const SupervisorState *state) {
+        Attempt *attempt = unit->attempt;
+        AgentMachine *host = unit->agent->host;
+
+        unit->has_begun = true;
+        free(take_ptr(unit->failure));
+        if (!attempt)
+                return;
+        if (attempt->phase == RETRY_WAITING && !unit->start_asked && unit->in_flight == TASK_NONE) {
+                attempt->phase = RETRY_NONE; /* a person or another unit has started it */
+                unit->start_asked = true;
+        }
+        if (attempt->phase != RETRY_NONE || !unit->start_asked)
+                return;
+        if (attempt->until == 0) /* later lines are not those of the attempt that has failed */
+                attempt->until = state->since > attempt->end.since ? state->since : host->wall(host);
+        attempt_begin_watch(attempt);
+}
+
+static void note_end(AgentUnit *unit, const SupervisorState *state, bool failed) {
+        bool of_script = state->exit_code == CLD_EXITED && state->exit_status == DOCKER_RUN_FAILED;
+        Attempt *attempt;
+
+        if (!unit->start_asked || unit->in_flight == TASK_STOP || unit->in_flight == TASK_UNLOAD)
+                return;
+        if (failed || str_starts_with(state->sub, "auto-restart")) {
+                free(unit->ended);
+                unit->ended = describe_end(state);
+        }
+        attempt = failed && of_script ? attempt_make(unit, true) : unit->attempt;
+        if (!attempt || attempt->phase != RETRY_NONE)
+                return;
+        if (failed)
+                examine_failure(attempt, state);
+        else if (attempt->starting && str_equals(state->result, "success"))
+                attempt_succeed(attempt);
+        attempt_end_watch(attempt);
+        attempt->begun = max_of(attempt->begun, state->since);
+}
+
+void agent_attempt_changed(AgentUnit *unit, const SupervisorState *before, const SupervisorState *after) {
+        bool was = is_under_way(before->active, before->sub) || str_equals(before->active, "deactivating");
+        bool is = is_under_way(after->active, after->sub);
+
+        if (!unit->agent->host)
+                return;
+        if (is && !was)
+                note_beginning(unit, after);
+        else if (!is && was && !str_equals(after->active, "deactivating"))
+                note_end(unit, after, !str_equals(after->result, "success"));
+        else if (!is && !was && !unit->ended && failures_are_more(before, after))
+                note_end(unit, after, true); /* it ended before the supervisor told of its beginning */
+}
+
+void agent_attempt_task(AgentUnit *unit, TaskKind kind) {
+        Attempt *attempt = unit->attempt;
+        AgentMachine *host = unit->agent->host;
+
+        if (!host)
+                return;
+        if (kind == TASK_LOAD && attempt && attempt->phase == RETRY_DUE)
+                attempt->phase = RETRY_RELOADED;
+        if (kind != TASK_START) {
+                if (!agent_is_retrying(unit))
+                        agent_drop_attempt(unit);
+                free(take_ptr(unit->ended));
+                return;
+        }
+        free(take_ptr(unit->ended));
+        unit->has_begun = false;
+        unit->started_at = host->wall(host);
+        attempt = attempt_make(unit, false);
+        if (!attempt)
+                return;
+        attempt->begun = unit->started_at;
+        attempt->phase = RETRY_NONE;
+        free(attempt->text);
+        attempt->text = attempt->cause ? str_printf("attempt %u is under way; the last one failed because %s",
+                                                    attempt->failed + 1, attempt->cause)
+                                       : NULL;
+}
+
+void agent_attempt_started(AgentUnit *unit, int r) {
+        Attempt *attempt = unit->attempt;
+        AgentMachine *host = unit->agent->host;
+
+        if (!host || !unit->start_asked || unit->has_begun || !is_at_rest(unit) || unit->ended)
+                return;
+        if (r >= 0) {
+                unit->ended = unit->state.exit_code == 0 ? strdup("one of its conditions is not met") : NULL;
+        } else if (attempt && attempt->use.requires_engine && !host->engine_is_up(host)) {
+                agent_count_failure(unit);
+                wait_and_retry(attempt, SETBACK_ENGINE, "");
+                return;
+        }
+        if (attempt)
+                forget_setbacks(attempt);
+}
+
+void agent_attempt_adopt(AgentUnit *unit) {
+        const RegistryState *state = registry_state(unit->agent->registry, unit->agent->machine, unit->name);
+        Attempt *attempt;
+        SupervisorState now;
+
+        if (!unit->agent->host || !unit->loaded || !state || !state->record.launched)
+                return;
+        unit->has_begun = true;
+        unit->ended = *state->record.ended ? strdup(state->record.ended) : NULL;
+        attempt = attempt_make(unit, state->record.retries > 0);
+        if (!attempt)
+                return;
+        kept_state_fill(&unit->state, &now);
+        attempt->begun = now.since;
+        attempt->failed = (unsigned)min_of(state->record.retries, (uint64_t)INT32_MAX);
+        if (is_under_way(now.active, now.sub)) {
+                if (*state->record.progress)
+                        attempt_begin_watch(attempt);
+        } else if (attempt->failed > 0) {
+                attempt->text = strdup(state->record.text);
+                attempt->phase = RETRY_WAITING;
+                attempt_plan(attempt, &attempt->again, 0);
+        } else if (str_equals(now.active, "failed") && *state->record.progress) {
+                attempt->begun = 0; /* it failed while no agent was there */
+                examine_failure(attempt, &now);
+        }
+}
+
+/* ---- what the agent asks ---- */
+
+bool agent_is_retrying(const AgentUnit *unit) {
+        return unit->attempt && unit->attempt->phase != RETRY_NONE;
+}
+
+bool agent_attempt_needs_reload(const AgentUnit *unit) {
+        return unit->attempt && unit->attempt->phase == RETRY_DUE;
+}
+
+void agent_attempt_steer(AgentUnit *unit, ReconcileDesired *desired) {
+        if (!agent_is_retrying(unit))
+                return;
+        if (!desired || desired->state != UNIT_LAUNCHED || !unit_hash_equals(&desired->hash, &unit->hash))
+                agent_drop_attempt(unit);
+        else if (unit->attempt->phase == RETRY_WAITING)
+                desired->state = UNIT_LOADED;
+        else if (unit->attempt->phase == RETRY_RELOADED && unit->start_asked) /* the supervisor has refused the file */
+                agent_drop_attempt(unit);
+}
+
+void agent_attempt_describe(const AgentUnit *unit, StateRecord *record) {
+        const Attempt *attempt = unit->attempt;
+
+        record->ended = unit->ended;
+        /* systemd gives no reason, and a start that has failed only refers to the log */
+        if (unit->ended && (!*record->text || str_ends_with(record->text, "see its log")) &&
+            !is_under_way(record->active, record->sub) && !str_equals(record->active, "inactive"))
+                record->text = unit->ended;
+        if (!attempt)
+                return;
+        record->retries = attempt->failed;
+        if (attempt->phase != RETRY_NONE) {
+                record->load = "loaded";
+                record->active = record->sub = "failed";
+                record->launched = true;
+                record->text = attempt->text ?: "";
+                record->ended = attempt->cause;
+                return;
+        }
+        if (attempt->undecided)
+                record->progress = "reading its log";
+        else if (attempt->starting)
+                record->progress = attempt->progress ?: "starting its container";
+        if (!attempt->text || !record->progress)
+                return;
+        record->text = attempt->text;
+        if (str_equals(record->active, "active")) { /* only the client runs, as it did in the attempts before */
+                record->active = "activating";
+                record->sub = "start";
+        }
+}
+
+static void tend(Attempt *attempt, Usec now) {
+        AgentUnit *unit = attempt->unit;
+
+        if (attempt->look_at && attempt->look_at <= now)
+                attempt_look(attempt);
+        if (attempt->read_at && attempt->read_at <= now)
+                read_log(attempt);
+        if (attempt->phase != RETRY_WAITING || attempt->again > now)
+                return;
+        if (unit->start_asked || unit->in_flight != TASK_NONE) {
+                attempt_plan(attempt, &attempt->again, STOPPING_MSEC * USEC_PER_MSEC);
+                return;
+        }
+        attempt->phase = RETRY_DUE;
+        touched_add(&unit->agent->touched, unit->name);
+}
+
+void agent_tend_attempts(Agent *agent) {
+        if (agent->now < agent->attempts_next)
+                return;
+        agent->attempts_next = USEC_INFINITY;
+        list_foreach (&agent->attempts, node) {
+                Attempt *attempt = container_of(node, Attempt, link);
+
+                tend(attempt, agent->now);
+                agent->attempts_next = min_of(agent->attempts_next, attempt->look_at ?: USEC_INFINITY);
+                agent->attempts_next = min_of(agent->attempts_next, attempt->read_at ?: USEC_INFINITY);
+                if (attempt->phase == RETRY_WAITING)
+                        agent->attempts_next = min_of(agent->attempts_next, attempt->again);
+        }
+}

@@ -1,0 +1,104 @@
+/* Follows a unit from its start until its container runs, and says what it does meanwhile. */
+#include "fleet/agent/attempt.h"
+
+enum {
+        LOOK_MSEC_MIN = 100,
+        LOOK_MSEC_MAX = 1000,
+        SLOWDOWN = 8,    /* a look waits this part of the time that the start has taken so far */
+        PULL_MSEC = 500, /* a client that has no container after this time is pulling */
+        CLIENT_SEC = 10, /* a shell may do other things first, or never get to its "docker run" */
+};
+
+void attempt_end_watch(Attempt *attempt) {
+        if (attempt->look)
+                attempt->unit->agent->host->cancel(take_ptr(attempt->look));
+        free(take_ptr(attempt->progress));
+        attempt->starting = attempt->seen_running = false;
+        attempt->look_at = attempt->absent_since = 0;
+}
+
+void attempt_begin_watch(Attempt *attempt) {
+        attempt_end_watch(attempt);
+        attempt->starting = true;
+        attempt->watched_since = attempt->client_seen = 0;
+        attempt_plan(attempt, &attempt->look_at, 0);
+}
+
+/* Takes `progress`. */
+static void go_on(Attempt *attempt, char *progress) {
+        Usec delay = (attempt->unit->agent->now - attempt->watched_since) / SLOWDOWN;
+
+        free(attempt->progress);
+        attempt->progress = progress;
+        delay = min_of(delay, LOOK_MSEC_MAX * USEC_PER_MSEC);
+        attempt_plan(attempt, &attempt->look_at,
+                     attempt->seen_running ? LOOK_MSEC_MIN * USEC_PER_MSEC
+                                           : max_of(delay, LOOK_MSEC_MIN * USEC_PER_MSEC));
+        agent_touch_state(attempt->unit);
+}
+
+static char *describe_wait(void) {
+        return strdup("waiting for the container engine");
+}
+
+static char *describe_pull(const char *image) {
+        return *image ? str_printf("pulling image %s", image) : NULL;
+}
+
+/* No client was found, or none whose engine can be asked. */
+static void miss_client(Attempt *attempt) {
+        const AgentUnit *unit = attempt->unit;
+        bool may_come = attempt->use.attaches && unit->state.main_pid > 0 &&
+                        unit->agent->now - attempt->client_seen < CLIENT_SEC * USEC_PER_SEC;
+
+        if (may_come || !str_equals(unit->state.active, "active"))
+                go_on(attempt, NULL);
+        else
+                attempt_succeed(attempt);
+}
+
+static void on_found(void *userdata, const UnitContainer *containers, size_t count) {
+        Attempt *attempt = userdata;
+        Usec now = attempt->unit->agent->now;
+        const UnitContainer *last = NULL; /* the one that is furthest behind */
+        bool ran = attempt->seen_running;
+
+        attempt->look = NULL;
+        for (size_t i = 0; i < count; i++)
+                if (containers[i].phase != CONTAINER_UNKNOWN && (!last || containers[i].phase < last->phase))
+                        last = &containers[i];
+        if (!last) {
+                miss_client(attempt);
+                return;
+        }
+        attempt->client_seen = now;
+        attempt->absent_since = last->phase == CONTAINER_ABSENT ? attempt->absent_since ?: now : 0;
+        attempt->seen_running = last->phase == CONTAINER_RUNS;
+        /* One look is not enough: the container may end at once, or be an old one whose name is in the way. */
+        if (ran && attempt->seen_running)
+                attempt_succeed(attempt);
+        else if (last->phase == CONTAINER_NO_ENGINE)
+                go_on(attempt, describe_wait());
+        else if (attempt->absent_since && now - attempt->absent_since >= PULL_MSEC * USEC_PER_MSEC)
+                go_on(attempt, describe_pull(last->image));
+        else
+                go_on(attempt, NULL);
+}
+
+void attempt_look(Attempt *attempt) {
+        const AgentUnit *unit = attempt->unit;
+        AgentMachine *host = unit->agent->host;
+        Usec now = unit->agent->now;
+
+        attempt->look_at = 0;
+        attempt->watched_since = attempt->watched_since ?: now;
+        if (!attempt->client_seen || !str_equals(unit->state.active, "active"))
+                attempt->client_seen = now;
+        if (str_equals(unit->state.sub, "start-pre")) {
+                go_on(attempt, host->engine_is_up(host) ? describe_pull(attempt->use.pulled ?: "") : describe_wait());
+                return;
+        }
+        attempt->look = host->look(host, unit->state.main_pid, NULL, on_found, attempt);
+        if (!attempt->look)
+                miss_client(attempt);
+}

@@ -1,0 +1,94 @@
+/* Reads the output of a failed attempt. docs/decisions/fleet-healing.md says why the log is the witness. */
+#include "fleet/agent/setback.h"
+
+#include <stdio.h>
+#include <sys/wait.h>
+
+#include "base/unit-clients.h"
+
+#define DAEMON_ERROR "Error response from daemon: "
+
+enum { DELAY_SEC_FIRST = 2, DELAY_SEC_MAX = 60, DOUBLINGS_MAX = 16 };
+
+static bool begins(Slice line, const char *text) {
+        return line.length >= strlen(text) && memcmp(line.data, text, strlen(text)) == 0;
+}
+
+static bool has(Slice line, const char *text) {
+        return line.length > 0 && memmem(line.data, line.length, text, strlen(text));
+}
+
+static Slice without(Slice line, const char *prefix) {
+        return begins(line, prefix) ? (Slice){line.data + strlen(prefix), line.length - strlen(prefix)} : line;
+}
+
+/* Hints for people, and the answers to a "docker rm" or "docker stop" that had nothing to do. */
+static bool is_noise(Slice line) {
+        return line.length == 0 || begins(line, "See 'docker ") || begins(line, "Run 'docker ") ||
+               has(line, "No such container") || (begins(line, DAEMON_ERROR) && has(line, " is not running"));
+}
+
+static bool says_no_engine(Slice line) {
+        return begins(line, "Cannot connect to the Docker daemon") || begins(line, "Cannot connect to the engine") ||
+               begins(line, "failed to connect to the docker API") || begins(line, "error during connect");
+}
+
+static void keep_detail(Setback *setback, Slice line) {
+        line = without(line, DAEMON_ERROR);
+        line.length -= line.length > 0 && line.data[line.length - 1] == '.';
+        (void)snprintf(setback->detail, sizeof(setback->detail), "%.*s",
+                       (int)min_of(line.length, sizeof(setback->detail)), line.data);
+}
+
+void setback_read(Setback *setback, const ContainerUse *use, Slice line) {
+        Slice whole = slice_trim(line);
+        bool by_client;
+
+        line = without(without(whole, "docker: "), "faering containers: ");
+        if (is_noise(line))
+                return;
+        by_client = line.length < whole.length || begins(line, DAEMON_ERROR);
+        setback->waiting = begins(line, UNIT_CLIENT_WAITS);
+        if (setback->waiting)
+                return;
+        if (says_no_engine(line)) {
+                *setback = (Setback){.kind = SETBACK_ENGINE};
+        } else if (begins(line, UNIT_CLIENT_PULL_FAILED)) { /* the line before had the reason */
+                setback->kind = SETBACK_PULL;
+                setback->pulling = setback->followed = false;
+        } else if (begins(line, "Unable to find image '") || begins(line, "Using default tag: ") ||
+                   has(line, ": Pulling from ")) {
+                *setback = (Setback){.kind = SETBACK_PULL, .pulling = true};
+        } else if (begins(line, "Status: Downloaded newer image") || begins(line, "Status: Image is up to date")) {
+                *setback = (Setback){0};
+        } else if (setback->pulling) { /* progress, until the last line says what went wrong */
+                keep_detail(setback, line);
+                setback->pulling = !by_client;
+        } else if (by_client) {
+                /* Docker's "pull" of a tag prints nothing before its error. Other errors are about containers. */
+                bool of_pull = use->pulls && begins(whole, DAEMON_ERROR) && !has(line, " container ");
+
+                *setback = (Setback){.kind = of_pull ? SETBACK_PULL : SETBACK_NONE};
+                keep_detail(setback, line);
+        } else {
+                setback->followed = true;
+        }
+}
+
+SetbackKind setback_judge(const Setback *setback, const ContainerUse *use, const SupervisorState *end) {
+        if (setback->waiting && str_equals(end->result, "timeout"))
+                return SETBACK_ENGINE;
+        if (end->exit_code == CLD_EXITED && end->exit_status == DOCKER_RUN_FAILED)
+                return setback->kind;
+        if (setback->kind == SETBACK_PULL && use->ignores_pull)
+                return SETBACK_NONE;
+        if (end->exit_code == 0) /* the main program never ran */
+                return setback->kind;
+        return setback->followed ? SETBACK_NONE : setback->kind;
+}
+
+Usec setback_delay(unsigned attempts) {
+        unsigned doublings = min_of(attempts - 1, (unsigned)DOUBLINGS_MAX);
+
+        return min_of((Usec)DELAY_SEC_FIRST << doublings, (Usec)DELAY_SEC_MAX) * USEC_PER_SEC;
+}

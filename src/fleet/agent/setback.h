@@ -1,0 +1,33 @@
+#pragma once
+/*
+ * Tells a failure that waiting may cure from a program that simply fails, by what the unit's commands wrote during the
+ * attempt. It knows the words of Faering's docker command and of Docker's. Pure.
+ */
+#include "fleet/unit/container-use.h"
+#include "supervisor/supervisor.h"
+
+typedef enum SetbackKind {
+        SETBACK_NONE,
+        SETBACK_PULL,   /* an image could not be pulled */
+        SETBACK_ENGINE, /* the container engine did not answer */
+} SetbackKind;
+
+enum { SETBACK_DETAIL_MAX = 400, DOCKER_RUN_FAILED = 125 /* an exit status */ };
+
+/* Zeroed: nothing was read. */
+typedef struct Setback {
+        SetbackKind kind;
+        bool pulling;                    /* a pull has begun, and has not succeeded */
+        bool waiting;                    /* the last line says that the client waits for the engine */
+        bool followed;                   /* other output came after the lines that `kind` rests on */
+        char detail[SETBACK_DETAIL_MAX]; /* the client's reason; may be empty */
+} Setback;
+
+/* Takes the next line of output. */
+void setback_read(Setback *setback, const ContainerUse *use, Slice line);
+
+/* What ended the attempt, given the state in which it ended. */
+SetbackKind setback_judge(const Setback *setback, const ContainerUse *use, const SupervisorState *end);
+
+/* How long to wait after so many attempts in a row have failed, counted from 1. */
+Usec setback_delay(unsigned attempts);
