@@ -2,9 +2,13 @@
 the first host, and the embedded supervisor those of the second."""
 import json
 import re
+import shutil
+import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
+import stock
 from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 
 pytestmark = needs_hosts
@@ -34,6 +38,8 @@ def hosts(cluster) -> Iterator[Hosts]:
     units = cluster[0].ok(*FLEET, "list-unit-files", "--no-legend", "--fields", "unit").split()
     if units:
         cluster[0].ok(*FLEET, "destroy", *units)
+    for host in cluster:
+        host.sh("docker ps -aq | xargs -r docker rm -f")
 
 
 @pytest.fixture(params=["systemd", "embedded"])
@@ -84,3 +90,134 @@ def test_machine_with_a_nearly_full_disk_takes_no_new_units_until_it_has_room(ho
     full.ok("rm", f"{STORE_DISK}/filler")
     wait_until("the new unit runs", lambda: state(other, "new").get("active") == "active")
     assert not why() and "the disks have room again" in full.journal("faering-fleet")
+
+
+# ---- units that are tried again ----
+
+RUN = "ExecStartPre=-docker rm -f app\nExecStart={docker} run --name app --net none {image} sleep 1000\nExecStop=docker rm -f app\n"
+NOWHERE = "127.0.0.1:9/app"
+
+
+@pytest.fixture
+def image(host) -> Iterator[str]:
+    """The name of an image that the host lacks, in a registry that refuses connections."""
+    yield NOWHERE
+    host.run("docker", "rmi", "-f", NOWHERE)
+
+
+def runs(host: Host, name: str = "app") -> bool:
+    found = state(host, name)
+    return found.get("active") == "active" and "progress" not in found
+
+
+@pytest.mark.parametrize("more", ["", "Restart=always", pytest.param("Restart=always\nRestartSec=5", marks=pytest.mark.full),
+                                  pytest.param("Restart=always\nStartLimitBurst=1\nStartLimitInterval=1h", marks=pytest.mark.full)])
+def test_unit_runs_once_its_image_is_there(host, image, more):
+    done = host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image=image) + more))
+    assert done.returncode == 1 and re.search(r"app.service is failed on .*: its image could not be pulled: .*next attempt at \d\d:", done.stderr), done.stderr
+    assert "Unable to find image" in done.stderr
+    found = state(host, "app")
+    assert found["active"] != "active" and "could not be pulled" in found["text"] and found["launched"]
+    host.ok("docker", "tag", "bb", image)
+    wait_until("it runs", lambda: runs(host))
+    assert host.ok("docker", "ps", "-q", "-f", "name=app") and state(host, "app")["text"] == ""
+
+
+def test_failed_pulls_are_repeated_more_slowly_and_end_with_a_stop(host, image):
+    assert host.run(*FLEET, "start", unit(host, "app", f"ExecStartPre=docker pull {image}\nExecStart=/bin/sleep 1000")).returncode == 1
+    wait_until("the second attempt has failed", lambda: re.search(r"after a pause of (4|8|16) s", state(host, "app")["text"]))
+    host.ok(*FLEET, "stop", "app")
+    assert not state(host, "app")["launched"] and "retries" not in state(host, "app")
+
+
+@pytest.mark.full
+def test_attempts_outlive_the_daemon_and_bring_back_what_requires_the_unit(host, image):
+    side = unit(host, "side", "ExecStart=/bin/sleep 1000\n[Unit]\nBindsTo=app.service\nAfter=app.service")
+    host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image=image)), side)
+    wait_until("it waits", lambda: state(host, "app").get("retries") and state(host, "side")["active"] != "active")
+    host.ok("systemctl", "kill", "--signal=KILL", "--kill-whom=main", "faering-fleet")
+    host.ok("docker", "tag", "bb", image)
+    wait_until("the daemon is back", lambda: host.run(*FLEET, "list-machines").returncode == 0)
+    wait_until("both run", lambda: runs(host) and runs(host, "side"))
+
+
+def test_program_that_fails_is_reported_and_left_alone(host, image):
+    service = f"ExecStartPre=-docker pull {image}\nExecStart=docker run --rm --net none bb sh -c 'echo no database; exit 3'"
+    done = host.run(*FLEET, "start", unit(host, "app", service))
+    assert done.returncode == 1 and "status 3" in done.stderr and "no database" in done.stderr, done.stderr
+    assert state(host, "app")["active"] == "failed" and "retries" not in state(host, "app")
+
+
+def test_unit_runs_once_the_engine_is_up(host):
+    """Docker's own client does not wait for the engine."""
+    shutil.copy(stock.program("docker"), host.path("/opt/docker"))
+    host.ok("systemctl", "stop", "faering-containers")
+    try:
+        done = host.run(*FLEET, "start", unit(host, "app", "ExecStart=/opt/docker run --rm --net none bb sleep 1000\nKillSignal=SIGKILL"))
+        assert done.returncode == 1 and "the container engine is not running; next attempt" in done.stderr, done.stderr
+    finally:
+        host.ok("systemctl", "start", "faering-containers")
+    wait_until("it runs", lambda: runs(host))
+
+
+@pytest.mark.full
+def test_unit_runs_once_the_engine_that_it_requires_can_start(hosts):
+    host, block = hosts[0], "/run/systemd/system/faering-containers.service.d/block.conf"
+    host.write(block, "[Service]\nExecStartPre=/bin/false\nRestart=no\n")
+    host.sh("systemctl daemon-reload; systemctl stop faering-containers")
+    done = host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image="bb") + "[Unit]\nRequires=docker.service\nAfter=docker.service"))
+    host.sh(f"rm {block}; systemctl daemon-reload")
+    assert done.returncode == 1 and "the container engine is not running; next attempt" in done.stderr, done.stderr
+    wait_until("it runs", lambda: runs(host))
+
+
+def test_unit_moves_off_a_machine_that_cannot_pull(hosts):
+    lacks, has = sorted(hosts, key=lambda host: host.id)  # of two idle machines, the first is chosen
+    service = f"ExecStart=/bin/sh -c '[ %H = {has.name} ] || exec docker run 127.0.0.1:9/none; exec sleep 1000'\nRestart=always\nRestartSec=20"
+    lacks.ok(*FLEET, "start", "--no-block", unit(lacks, "app", service, "MoveAfterFailures=2"))
+    wait_until("it has moved", lambda: state(has, "app").get("machine") == has.id and state(has, "app")["active"] == "active")
+    assert "could not be pulled" in has.ok(*FLEET, "explain", "app")
+
+
+def test_update_to_an_image_that_cannot_be_pulled_is_rolled_back(host, image):
+    host.ok(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image="bb") + "Restart=always\nRestartSec=5"))
+    done = host.run(*FLEET, "update", "app", "--file", unit(host, "app", RUN.format(docker="docker", image=image) + "Restart=always\nRestartSec=5"))
+    assert done.returncode == 1 and "could not be pulled" in done.stderr and "rolled back" in done.stderr, done.stderr
+    assert runs(host) and host.ok("docker", "ps", "-q", "-f", "name=app")
+
+
+# ---- start ----
+
+def read_until(process: subprocess.Popen, words: str) -> None:
+    assert any(words in line for line in process.stderr), words
+
+
+def test_start_shows_what_it_waits_for_until_the_container_runs(host):
+    """The registry holds its answers back while it is stopped."""
+    host.write("/opt/registry.py", Path(__file__).with_name("registries.py").read_text())
+    host.sh("systemd-run -q --unit registry python3 /opt/registry.py 5000 /tmp")
+    wait_until("the registry listens", lambda: host.run("curl", "-s", "http://127.0.0.1:5000/v2/").returncode == 0)
+    host.sh("systemctl kill --signal STOP registry; systemctl stop faering-containers")
+    name = f"127.0.0.1:5000/slow-{host.name}"
+    path = unit(host, "app", f"ExecStart=docker run --rm --net none {name} busybox sleep 1000\nKillSignal=SIGKILL")
+    with subprocess.Popen(host.command("timeout", "120", *FLEET, "start", path), stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as start:
+        read_until(start, "waiting for the container engine")
+        host.ok("systemctl", "start", "faering-containers")
+        read_until(start, f"pulling image {name}")
+        host.sh("systemctl kill --signal CONT registry")
+        assert start.wait() == 0, start.stderr.read()
+    assert name in host.ok("docker", "ps")
+    host.ok("systemctl", "stop", "registry")
+
+
+def test_start_and_restart_report_each_unit_on_each_machine(hosts):
+    one, two = hosts
+    slow = unit(one, "slow", "ExecStartPre=/bin/sleep 2.5\nExecStart=/bin/sleep 1000")
+    loops = unit(one, "loops", "ExecStart=/bin/sh -c 'echo port in use; exit 4'\nRestart=always")
+    partly = unit(one, "partly", f"ExecStartPre=/bin/sh -c 'echo this is %H; [ %H = {one.name} ]'\nExecStart=/bin/sleep 1000", "Global=true")
+    done = one.run(*FLEET, "start", slow, loops, partly)
+    assert done.returncode == 1 and runs(one, "slow"), done.stderr
+    assert "slow.service is" not in done.stderr and "exited with status 4" in done.stderr and "port in use" in done.stderr
+    assert done.stderr.count("partly.service is failed") == 1 and f"this is {two.name}" in done.stderr
+    done = one.run(*FLEET, "restart", "slow", "partly")
+    assert done.returncode == 1 and "partly.service is failed" in done.stderr and runs(one, "slow"), done.stderr

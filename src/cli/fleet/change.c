@@ -3,6 +3,7 @@
 
 #include "cli/confirm.h"
 #include "cli/fleet/look.h"
+#include "cli/fleet/started.h"
 #include "cli/fleet/volumes.h"
 
 typedef struct ChangeVerb {
@@ -159,7 +160,7 @@ static int warn_of_data(FleetLook *look, const StringList *names) {
 
 /* load and start. */
 static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc, char **argv) {
-        _cleanup_string_list_ StringList arguments = {0}, names = {0};
+        _cleanup_string_list_ StringList arguments = {0}, names = {0}, changed = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
         bool replace = false, no_lint = false, unused = false, stuck = false;
@@ -185,10 +186,13 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
                 code = warn_of_data(&look, &names);
         if (code == 0 && change == &change_start)
                 code = fleet_revive_units(&look, &names, &waiting, &stuck);
+        for (size_t i = 0; code == 0 && i < names.length; i++)
+                if (string_list_add(&changed, names.items[i]) < 0)
+                        code = CLI_FAILED;
         if (code == 0)
-                code = change_units(&look, change, &names, &waiting);
+                code = change_units(&look, change, &changed, &waiting);
         if (code == 0 && !waiting.no_block && change == &change_start)
-                code = wait_active(&look, &names);
+                code = group->old ? wait_active(&look, &changed) : fleet_wait_started(&look, stuck ? &changed : &names, &changed, &waiting);
         return code < 0 ? CLI_OK : code ?: stuck ? CLI_FAILED : CLI_OK;
 }
 
@@ -294,8 +298,9 @@ int fleet_stop_for_restart(FleetGroup *group, json_t *unit, const FleetWaiting *
 
 static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *waiting) {
         _cleanup_fleet_look_ FleetLook look = fleet_look(group, 1);
+        _cleanup_string_list_ StringList names = {0};
         const char *name = cli_text(unit, "name");
-        int code = fleet_stop_for_restart(group, unit, waiting);
+        int code = string_list_add(&names, name) < 0 ? CLI_FAILED : fleet_stop_for_restart(group, unit, waiting);
 
         if (code == 0)
                 code = fleet_set_desired(group, "Error restarting units", name, "launched");
@@ -304,6 +309,8 @@ static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *wait
         fleet_look_again(&look);
         if (code == 0)
                 code = fleet_wait_state(&look, name, "launched", "start", waiting);
+        if (code == 0 && !group->old)
+                return fleet_wait_started(&look, &names, &names, waiting);
         return code != 0 || fleet_unit_is_global(unit) ? code : fleet_wait_active(&look, name);
 }
 
@@ -329,7 +336,7 @@ int fleet_verb_restart(void *userdata, int argc, char **argv) {
         json_array_foreach (units, i, unit)
                 if (code == 0)
                         code = restart_one(group, unit, &waiting);
-        if (code == 0 && names.length > 0)
+        if (code == 0 && names.length > 0 && group->old)
                 code = fleet_check_settled(&look, &names);
         json_decref(units);
         return code < 0 ? CLI_OK : code ?: missing;

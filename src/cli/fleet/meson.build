@@ -14,6 +14,7 @@ cli_sources += files(
   'revive.c',
   'show.c',
   'ssh.c',
+  'started.c',
   'submit.c',
   'top.c',
   'update-wait.c',

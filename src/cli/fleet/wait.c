@@ -156,14 +156,7 @@ int fleet_wait_state(FleetLook *look, const char *name, const char *desired, con
 
 static void complain_not_active(FleetGroup *group, const char *name, const char *active) {
         if (!group->old) {
-                json_auto_t *own = NULL;
-                const char *why;
-
-                (void)fleet_get_of(group, "/faering/v1/states", name, &own); /* the reason is a courtesy */
-                why = cli_text(json_array_get(json_object_get(own, "states"), 0), "text");
-                fleet_complain(group, "Error waiting for units: Failed to find an active unit %s: unit %s is %s%s%s; \"%s "
-                                      "status %s\" shows details",
-                               name, name, *active ? active : "not there yet", *why ? ": " : "", why, group->program, name);
+                fleet_complain(group, "%s is %s; \"%s status %s\" shows details", name, *active ? active : "not there yet", group->program, name);
                 return;
         }
         for (int i = 0; i < 2; i++)
