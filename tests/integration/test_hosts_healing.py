@@ -221,3 +221,16 @@ def test_start_and_restart_report_each_unit_on_each_machine(hosts):
     assert done.stderr.count("partly.service is failed") == 1 and f"this is {two.name}" in done.stderr
     done = one.run(*FLEET, "restart", "slow", "partly")
     assert done.returncode == 1 and "partly.service is failed" in done.stderr and runs(one, "slow"), done.stderr
+
+
+def test_program_that_is_on_no_machine_is_named_with_its_package(hosts, host):
+    path = unit(host, "app", "ExecStartPre=-/opt/bin/docker rm -f app\nExecStart=/opt/bin/docker run --name app bb")
+    said = host.ok(*FLEET, "lint", path)
+    assert said.count("warning") == 1 and ":3:11: warning: the program /opt/bin/docker is on no machine; install the package faering-docker" in said
+    host.ok(*FLEET, "submit", path)
+    done = host.run(*FLEET, "start", "app")
+    assert done.returncode == 1 and done.stderr.count("faering-docker") == 1, done.stderr
+    installs = unit(host, "installs", "ExecStartPre=-/opt/absent\nExecStartPre=/bin/cp /bin/sleep /run/later\nExecStart=/run/later 1000")
+    assert "warning" not in host.ok(*FLEET, "lint", installs)
+    next(other for other in hosts if other is not host).write(f"/opt/not-on-{host.name}", "", 0o755)
+    assert "no machine" not in host.ok(*FLEET, "lint", unit(host, "other", f"ExecStart=/opt/not-on-{host.name}"))

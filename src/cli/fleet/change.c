@@ -3,6 +3,7 @@
 
 #include "cli/confirm.h"
 #include "cli/fleet/look.h"
+#include "cli/fleet/programs.h"
 #include "cli/fleet/started.h"
 #include "cli/fleet/volumes.h"
 
@@ -143,8 +144,9 @@ static int wait_active(FleetLook *look, const StringList *names) {
         return code == 0 && names->length > 0 ? fleet_check_settled(look, names) : code;
 }
 
-static int warn_of_data(FleetLook *look, const StringList *names) {
-        _cleanup_string_list_ StringList told = {0};
+/* Of the texts that the cluster has, so also of units without a local file. */
+static int warn_of_units(FleetLook *look, const StringList *names, bool of_programs) {
+        _cleanup_string_list_ StringList told = {0}, programs = {0};
 
         for (size_t i = 0; i < names->length; i++) {
                 json_auto_t *unit = NULL;
@@ -154,6 +156,8 @@ static int warn_of_data(FleetLook *look, const StringList *names) {
                         return code;
                 if (unit)
                         fleet_warn_of_data(look->group, unit, &told);
+                if (unit && of_programs)
+                        fleet_warn_of_programs(look, unit, &programs);
         }
         return 0;
 }
@@ -183,7 +187,7 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
         if (code == 0)
                 code = fleet_submit_units(&look, change->name, replace, &arguments, &names);
         if (code == 0)
-                code = warn_of_data(&look, &names);
+                code = warn_of_units(&look, &names, !group->old && !no_lint);
         if (code == 0 && change == &change_start)
                 code = fleet_revive_units(&look, &names, &waiting, &stuck);
         for (size_t i = 0; code == 0 && i < names.length; i++)

@@ -1,8 +1,9 @@
 /* lint: what is wrong or doubtful in unit files; also what start, load and submit look at before the first change. */
 #include <errno.h>
 
-#include "cli/fleet/look.h"
+#include "cli/fleet/programs.h"
 #include "fleet/unit/lint.h"
+#include "fleet/unit/programs.h"
 
 /* Longest waits for a cluster that need not be there. A change asks systemd of its first files only: each costs a tenth of a second
  * and more. */
@@ -16,7 +17,7 @@ typedef struct Cluster {
         LintMachine *items;
         LintCluster view;
         bool asked;
-        bool starts; /* the command warns of data itself, also for units without a local file */
+        bool starts; /* the command warns of data and programs itself, also for units without a local file */
 } Cluster;
 
 static void cluster_deinit(Cluster *cluster) {
@@ -102,6 +103,40 @@ static const LintFinding *first_error(const LintReport *report) {
         return NULL;
 }
 
+/* ---- programs ---- */
+
+/* `settled` gets the programs about which systemd has nothing to add: it knows only one machine, and only as it is now. */
+static void add_programs(const Cluster *cluster, const char *text, StringList *settled, LintReport *report) {
+        _cleanup_unit_programs_ UnitPrograms programs = {0};
+        _cleanup_unitfile_ UnitFile file = {0};
+
+        if (cluster->view.length == 0 || unitfile_parse(&file, slice_from(text), NULL, NULL) < 0 || unit_programs_find(&file, &programs) < 0)
+                return;
+        for (size_t i = 0; i < programs.spared.length; i++)
+                if (!string_list_contains(&programs.needed, programs.spared.items[i]))
+                        (void)string_list_add(settled, programs.spared.items[i]);
+        for (size_t i = 0; i < programs.needed.length; i++) {
+                const UnitOption *option = programs.options[i];
+                _cleanup_free_ char *warning = unit_program_describe(programs.needed.items[i]);
+
+                if (!fleet_program_is_missing(cluster->look, programs.needed.items[i]))
+                        continue;
+                (void)string_list_add(settled, programs.needed.items[i]);
+                if (!cluster->starts)
+                        (void)lint_report_add(report, LINT_WARNING, option->value_at, strcspn(option->value, " \n"), "%s", warning ?: "");
+        }
+}
+
+static bool is_about_program(const char *line, const StringList *programs) {
+        for (size_t i = 0; i < programs->length; i++) {
+                _cleanup_free_ char *words = str_printf("Command %s is not executable", programs->items[i]);
+
+                if (words && strstr(line, words))
+                        return true;
+        }
+        return false;
+}
+
 /* ---- what systemd says on the machine that the unit would go to ---- */
 
 /* "NAME:LINE: TEXT": with its place; otherwise of the file as a whole. */
@@ -120,7 +155,7 @@ static void add_line(const char *name, const char *line, const char *who, LintRe
 }
 
 static void add_systemd(FleetGroup *group, const Cluster *cluster, const char *name, const char *text,
-                        LintReport *report) {
+                        const StringList *settled, LintReport *report) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
@@ -148,7 +183,8 @@ static void add_systemd(FleetGroup *group, const Cluster *cluster, const char *n
         if (str_equals(cli_text(answer.json, "supervisor"), "embedded"))
                 who = "the supervisor";
         json_array_foreach (json_object_get(answer.json, "lines"), i, line)
-                add_line(name, json_string_value(line) ?: "", who, report);
+                if (!is_about_program(json_string_value(line) ?: "", settled))
+                        add_line(name, json_string_value(line) ?: "", who, report);
         if (strstr(cli_text(answer.json, "why"), "over https"))
                 (void)lint_report_add(report, LINT_NOTE, (TextPosition){0}, 0,
                                       "not checked by systemd: %s", cli_text(answer.json, "why"));
@@ -199,6 +235,7 @@ static void silence_data(LintReport *report) {
 static int lint_argument(FleetGroup *group, Cluster *cluster, const char *argument, bool replace, StringList *seen) {
         _cleanup_free_ char *name = NULL, *text = NULL, *source = NULL;
         _cleanup_lint_report_ LintReport report = {0};
+        _cleanup_string_list_ StringList settled = {0};
         bool kept = false;
         int code;
 
@@ -211,8 +248,9 @@ static int lint_argument(FleetGroup *group, Cluster *cluster, const char *argume
         if (!first_error(&report)) {
                 if (group->old)
                         return 0;
+                add_programs(cluster, text, &settled, &report);
                 if (seen->length <= CHANGE_VERIFIES_MAX)
-                        add_systemd(group, cluster, name, text, &report);
+                        add_systemd(group, cluster, name, text, &settled, &report);
                 if (cluster->starts)
                         silence_data(&report);
                 print_findings(&report, LINT_WARNING, source, text, stderr);
@@ -267,6 +305,7 @@ typedef struct Linting {
 static int lint_file(FleetGroup *group, Linting *linting, const char *argument) {
         _cleanup_free_ char *name = NULL, *text = NULL, *source = NULL;
         _cleanup_lint_report_ LintReport report = {0};
+        _cleanup_string_list_ StringList settled = {0};
         Error error = ERROR_NONE;
         int r;
 
@@ -288,7 +327,8 @@ static int lint_file(FleetGroup *group, Linting *linting, const char *argument) 
         }
         if (lint_unit(name, slice_from(text), cluster_get(&linting->cluster), &report) < 0)
                 return CLI_FAILED;
-        add_systemd(group, &linting->cluster, name, text, &report);
+        add_programs(&linting->cluster, text, &settled, &report);
+        add_systemd(group, &linting->cluster, name, text, &settled, &report);
         linting->errors += lint_report_count(&report, LINT_ERROR);
         linting->warnings += lint_report_count(&report, LINT_WARNING);
         if (linting->files)

@@ -20,7 +20,8 @@ void fleet_look_again(FleetLook *look) {
 void fleet_look_deinit(FleetLook *look) {
         fleet_look_again(look);
         json_decref(look->machines);
-        look->machines = NULL;
+        json_decref(look->programs);
+        look->machines = look->programs = NULL;
 }
 
 /* What the API has by name: all of it, or of one. */

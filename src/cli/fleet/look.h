@@ -7,6 +7,7 @@ struct FleetLook {
         bool many;
         json_t *units, *states; /* by name, null: there is none of it; NULL: not asked yet */
         json_t *machines;       /* of fleet_list(); NULL: not asked yet */
+        json_t *programs;       /* whether each is on no machine; see programs.h */
         uint64_t changes;       /* number of the daemon's last answer to a wait for the same unit */
         bool polls;             /* the daemon knows no waiting (fleet 1.0's): it is asked again and again */
 };

@@ -11,6 +11,7 @@ cli_sources += files(
   'log-tail.c',
   'look.c',
   'orders.c',
+  'programs.c',
   'revive.c',
   'show.c',
   'ssh.c',

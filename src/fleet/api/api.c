@@ -239,6 +239,7 @@ static const Route routes[] = {
         {"/faering/v1", "machines", fleet_own_machines_handle, false, false},
         {"/faering/v1", "moves", fleet_moves_handle, false, false},
         {"/faering/v1", "plan", fleet_plan_handle, false, false},
+        {"/faering/v1", "programs", fleet_programs_handle, true, false},
         {"/faering/v1", "rebalance", fleet_rebalance_handle, false, false},
         {"/faering/v1", "rolls", fleet_rolls_handle, false, false},
         {"/faering/v1", "states", fleet_own_states_handle, false, false},

@@ -45,6 +45,9 @@ void fleet_relay(FleetApi *api, HttpRequest *request, const RegistryMachine *mac
 /* The machine that ?machine= names by the beginning of its ID. False after it was answered; *ret NULL: none is named. */
 bool fleet_named_machine(FleetApi *api, HttpRequest *request, const RegistryMachine **ret);
 
+/* Passes a GET on if ?machine= names another machine. False: it is this daemon's to answer. `what` is that of FleetRelay. */
+bool fleet_relay_if_named(FleetApi *api, HttpRequest *request, const char *what);
+
 typedef struct FleetPage {
         size_t first, limit;
 } FleetPage;
@@ -99,6 +102,7 @@ void fleet_moves_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_whatif_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_changes_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_verify_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_programs_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_usage_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_own_states_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_rolls_handle(FleetApi *api, HttpRequest *request, const char *path);

@@ -13,6 +13,7 @@ fleet_api_sources = files(
   'old-clients.c',
   'orders.c',
   'own-states.c',
+  'programs.c',
   'relay.c',
   'rolls.c',
   'states.c',

@@ -111,3 +111,20 @@ void fleet_relay(FleetApi *api, HttpRequest *request, const RegistryMachine *mac
         http_request_set_data(request, relay);
         http_request_set_gone(request, on_gone, true);
 }
+
+bool fleet_relay_if_named(FleetApi *api, HttpRequest *request, const char *what) {
+        Slice path = http_request_path(request), query = http_request_query(request);
+        _cleanup_free_ char *target = NULL;
+        const RegistryMachine *machine;
+
+        if (!fleet_named_machine(api, request, &machine))
+                return true;
+        if (!machine || str_equals(machine->id, api->machine) || http_request_listener_data(request))
+                return false;
+        target = str_printf("%.*s?%.*s", (int)path.length, path.data, (int)query.length, query.data);
+        if (target)
+                fleet_relay(api, request, machine, &(FleetRelay){.target = target, .what = what});
+        else
+                fleet_fail(request, 500, "out of memory");
+        return true;
+}

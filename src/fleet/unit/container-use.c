@@ -44,22 +44,12 @@ bool unit_depends_on(const UnitFile *file, const char *name, const char *other) 
         return false;
 }
 
-/* Tells "cd /srv && docker run" from "echo docker run". */
-static bool is_executed(const StringList *words, size_t at) {
-        const char *before = at > 0 ? words->items[at - 1] : "";
-        const char *slash = strrchr(before, '/');
-
-        return !*before || strchr(";&|(", before[strlen(before) - 1]) || strchr(before, '=') ||
-               slice_find_word(slice_from("do else env exec sudo then"), ' ', slice_from(slash ? slash + 1 : before)) >=
-                       0;
-}
-
 static int read_call(void *userdata, const UnitOption *option, const StringList *words, const DockerCall *call) {
         const Reading *reading = userdata;
         ContainerUse *use = reading->use;
         bool is_pull = str_equals(call->verb, "pull");
 
-        if (!is_executed(words, call->program))
+        if (!docker_call_is_executed(words, call))
                 return 0;
         use->any = true;
         use->attaches |= call->attached && !call->foreign && str_equals(option->name, "ExecStart");

@@ -132,6 +132,15 @@ bool docker_call_read(const StringList *words, size_t at, DockerCall *ret) {
         return true;
 }
 
+bool docker_call_is_executed(const StringList *words, const DockerCall *call) {
+        const char *before = call->program > 0 ? words->items[call->program - 1] : "";
+        const char *slash = strrchr(before, '/');
+
+        return !*before || strchr(";&|(", before[strlen(before) - 1]) || strchr(before, '=') ||
+               slice_find_word(slice_from("do else env exec sudo then"), ' ', slice_from(slash ? slash + 1 : before)) >=
+                       0;
+}
+
 /* ---- command lines ---- */
 
 /* The last assignment counts. NULL: the unit does not set it. */

@@ -16,6 +16,9 @@ typedef struct DockerCall {
 /* Whether such a call begins at words[at]. */
 bool docker_call_read(const StringList *words, size_t at, DockerCall *ret);
 
+/* Tells "cd /srv && docker run" from "echo docker run". */
+bool docker_call_is_executed(const StringList *words, const DockerCall *call);
+
 typedef struct DockerOption {
         Slice letters;     /* switches of one letter: "it" of -itv */
         Slice name;        /* "--volume", or "v" of -itv; may be empty */
