@@ -13,6 +13,7 @@ typedef struct HealthUnit {
         HeapNode due; /* in health->due; its key is USEC_INFINITY while it is being asked */
         HealthProbe *probe;
         HealthState state;
+        char *why; /* as told last; may be NULL */
         Usec begun;
         bool passed; /* once */
 } HealthUnit;
@@ -51,6 +52,7 @@ static void unit_free(HealthUnit *unit) {
                 unit->health->ops->cancel(unit->probe);
         heap_remove(&unit->health->due, &unit->due);
         health_check_deinit(&unit->check);
+        free(unit->why);
         free(unit->name);
         free(unit);
 }
@@ -105,7 +107,7 @@ void health_forget(Health *health, const char *name) {
                 unit_free(unit);
 }
 
-/* Tells only what is news: the same fault in other words is none. */
+/* Tells only what is news: another state, or another reason. */
 static void unit_settle(HealthUnit *unit, const char *why) {
         Health *health = unit->health;
         HealthState state = *why ? HEALTH_FAILING : HEALTH_PASSING;
@@ -114,7 +116,9 @@ static void unit_settle(HealthUnit *unit, const char *why) {
 
         (void)unit_put_off(unit, health->now + unit->interval);
         unit->passed = unit->passed || state == HEALTH_PASSING;
-        if (state != unit->state) {
+        if (state != unit->state || !str_equals(why, unit->why ?: "")) {
+                free(unit->why);
+                unit->why = strdup(why);
                 unit->state = state;
                 health->changed(health->userdata, unit->name, state, why);
         }

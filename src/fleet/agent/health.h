@@ -32,7 +32,7 @@ typedef struct HealthProbeOps {
         void (*cancel)(HealthProbe *probe);
 } HealthProbeOps;
 
-/* A unit is in another state of health than told before. `why` says what is wrong; "" when nothing is. */
+/* A unit is in another state of health than told before, or fails for another reason. `why` says what is wrong; "" when nothing is. */
 typedef void (*HealthChanged)(void *userdata, const char *unit, HealthState state, const char *why);
 
 /* A check has failed again. Not within HEALTH_GRACE_SEC of the unit's start, unless one has passed since: it may take its time. */

@@ -92,10 +92,14 @@ static void test_checks_are_repeated_and_only_news_is_told(void **state) {
         assert_string_equal(told, "a.service failing refused");
         told[0] = '\0';
         health_run(health, 135);
-        finish(3, "refused again");
+        finish(3, "refused");
         assert_string_equal(told, "");
         health_run(health, 145);
-        finish(4, "");
+        finish(4, "HTTP status 500");
+        assert_string_equal(told, "a.service failing HTTP status 500");
+        told[0] = '\0';
+        health_run(health, 155);
+        finish(5, "");
         assert_string_equal(told, "a.service passing ");
         health_free(health);
 }
