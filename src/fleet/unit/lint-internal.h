@@ -10,6 +10,10 @@ int lint_fleet_whole(const UnitFile *file, const char *name, LintReport *report)
 int lint_systemd_option(const char *section, const UnitOption *option, LintReport *report);
 int lint_systemd_whole(const UnitFile *file, const char *name, LintReport *report);
 
+/* lint-habits.c: comments after values, names without a type; limits that do not reach a container. */
+int lint_habits_option(const char *section, const UnitOption *option, LintReport *report);
+int lint_container_limits(const UnitFile *file, LintReport *report);
+
 /* lint-volumes.c: data that a move would leave behind. */
 int lint_volumes(const UnitFile *file, LintReport *report);
 

@@ -129,6 +129,8 @@ static int lint_section(const UnitSection *section, LintReport *report) {
 static int lint_option(const UnitFile *file, const UnitOption *option, LintReport *report) {
         const char *section = unitfile_section_name(file, option);
 
+        if ((str_equals(section, "X-Fleet") || known_option(section, option->name)) && lint_habits_option(section, option, report) < 0)
+                return -ENOMEM;
         if (str_equals(section, "X-Fleet"))
                 return lint_fleet_option(option, report);
         return known_section(section) ? lint_systemd_option(section, option, report) : 0;
@@ -238,6 +240,8 @@ int lint_unit(const char *name, Slice text, const LintCluster *cluster, LintRepo
                 r = lint_option(&file, &file.options[i], report);
         if (r >= 0)
                 r = lint_fleet_whole(&file, name, report);
+        if (r >= 0)
+                r = lint_container_limits(&file, report);
         if (r >= 0 && cluster)
                 r = lint_placement(&file, name, cluster, report);
         sort_findings(report);

@@ -6,6 +6,7 @@ fleet_unit_sources = files(
   'glob.c',
   'health-check.c',
   'lint-fleet.c',
+  'lint-habits.c',
   'lint-placement.c',
   'lint-systemd.c',
   'lint-volumes.c',

@@ -233,8 +233,46 @@ static void test_placements_that_no_machine_allows(void **state) {
         }
 }
 
+static void test_habits_from_other_files_are_found(void **state) {
+        static const struct {
+                const char *text, *words;
+                uint32_t column; /* 0: nothing has the words */
+        } cases[] = {
+                {EXEC "[Unit]\nAfter=a.service docker\n", "\"docker\" in After= is ignored", 17},
+                {EXEC "[Unit]\nBindsTo=db@%i\n", "as in db@%i.service", 9},
+                {EXEC "[Install]\nWantedBy=multi-user\n", "as in multi-user.target", 10},
+                {EXEC "[X-Fleet]\nConflicts=web@1\n", "matches no unit", 11},
+                {EXEC "[X-Fleet]\nConflicts=web@*\nAvoids=db.*\n[Unit]\nOnFailure=mail@%n\n", "its type", 0},
+                {EXEC "[Unit]\nAfter=a.service # comes first\n", "its type", 0},
+                {EXEC "Restart=always # why\n", "not a comment", 16},
+                {EXEC "Environment=A=1 ;why\n", "not a comment", 17},
+                {EXEC "ExecStop=/bin/true # why\n", "not a comment", 20},
+                {EXEC "[X-Fleet]\nMachineMetadata=a=b #why\n", "not a comment", 21},
+                {EXEC "ExecStop=/bin/sh -c 'true # why' ; /bin/echo #room\nEnvironment=\"A= #1\" B=#2\n", "not a comment", 0},
+                {EXEC "ExecStop=/bin/echo \\\n# why\n  a\n[Unit]\nDescription=Web #1\n", "not a comment", 0},
+                {"[Service]\nExecStart=docker run a\nMemoryMax=1G\n", "does not limit the container", 1},
+                {"[Service]\nExecStart=docker run -m 1g a\nCPUQuota=50%\n", "--cpus", 1},
+                {"[Service]\nExecStart=docker run -m 1g a\nMemoryMax=1G\n", "does not limit", 0},
+                {EXEC "MemoryMax=1G\n", "does not limit", 0},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_lint_report_ LintReport report = {0};
+                uint32_t column = 0;
+
+                assert_int_equal(lint_unit("a.service", slice_from(cases[i].text), NULL, &report), 0);
+                for (size_t k = 0; k < report.length; k++)
+                        if (strstr(report.items[k].text, cases[i].words))
+                                column = report.items[k].at.column;
+                if (column != cases[i].column)
+                        fail_msg("column %u: %s", column, cases[i].text);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_habits_from_other_files_are_found),
                 cmocka_unit_test(test_findings_stand_at_their_place),
                 cmocka_unit_test(test_caret_counts_characters),
                 cmocka_unit_test(test_text_that_is_none_has_one_error),
