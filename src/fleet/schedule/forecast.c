@@ -76,8 +76,52 @@ static int compare_unit(const Picture *before, const Picture *after, const Pictu
                        is_wanted(unit) ? reason_of(after, unit, plan) : strdup("its desired state is inactive"));
 }
 
+static bool runs_globally(const PictureUnit *unit, const PictureMachine *machine) {
+        return unit && machine && unit->requirements->global && picture_occupies(unit, machine);
+}
+
+/* A row for each machine on which a global unit begins or ends. That it ends with a machine that is lost is no news. */
+static int compare_global(const Picture *before, const Picture *after, const char *name, Forecast *forecast) {
+        const PictureUnit *old = picture_unit(before, name), *unit = picture_unit(after, name);
+        bool wanted = unit && unit->requirements->global && unit->desired != UNIT_INACTIVE;
+        const char *why_not = !unit ? "it is destroyed" : wanted ? "it is global, and can no longer run there" : "it is no longer a running global unit";
+        size_t places = 0, rows = forecast->length;
+
+        for (size_t slot = 0; slot < after->n_slots; slot++) {
+                const PictureMachine *machine = after->slots[slot];
+                bool was, is;
+
+                if (!machine || !machine->present)
+                        continue;
+                was = runs_globally(old, picture_machine(before, machine->id));
+                is = runs_globally(unit, machine);
+                places += is;
+                if (was != is && add_row(forecast, name, was ? machine : NULL, is ? machine : NULL, false, strdup(is ? "it is global" : why_not)) < 0)
+                        return -ENOMEM;
+        }
+        if (!wanted || places > 0 || (old && old->desired != UNIT_INACTIVE && old->requirements->global && rows == forecast->length))
+                return 0;
+        return add_row(forecast, name, NULL, NULL, true, strdup("it is global, and no machine can run it"));
+}
+
+static int compare_globals(const Picture *before, const Picture *after, Forecast *forecast) {
+        for (size_t i = 0; i < after->globals.length; i++)
+                if (compare_global(before, after, picture_unit_name(after->globals.items[i]), forecast) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < before->globals.length; i++) {
+                const char *name = picture_unit_name(before->globals.items[i]);
+                const PictureUnit *unit = picture_unit(after, name);
+
+                if ((!unit || !unit->requirements->global) && compare_global(before, after, name, forecast) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 static int compare_rows(const void *a, const void *b) {
-        return strcmp(((const ForecastRow *)a)->unit, ((const ForecastRow *)b)->unit);
+        const ForecastRow *x = a, *y = b;
+
+        return strcmp(x->unit, y->unit) ?: strcmp(x->to ?: x->from ?: "", y->to ?: y->from ?: "");
 }
 
 int schedule_forecast(const Picture *before, Picture *after, Forecast *ret) {
@@ -93,6 +137,8 @@ int schedule_forecast(const Picture *before, Picture *after, Forecast *ret) {
                 if (!picture_unit(after, picture_unit_name(unit)) && place_of(unit))
                         r = add_row(&forecast, picture_unit_name(unit), unit->target, NULL, false, strdup("it is destroyed"));
         }
+        if (r >= 0)
+                r = compare_globals(before, after, &forecast);
         if (r < 0)
                 return r;
         if (forecast.length > 1)

@@ -2,7 +2,7 @@
 /* What would become of units if the cluster were otherwise: two pictures compared. Pure. */
 #include "fleet/schedule/schedule.h"
 
-/* A unit whose place would be another one. */
+/* A unit whose place would be another one. A global unit has a row for each machine on which it would begin or end. */
 typedef struct ForecastRow {
         char *unit;
         char *from, *to; /* machine IDs; NULL: nowhere */
