@@ -57,6 +57,10 @@ void agent_disable_healing(Agent *agent);
 /* The machine's file systems as they are now. There are none without agent_enable_healing(). */
 void agent_list_disks(const Agent *agent, Disks *ret);
 
+/* Asks for the containers of a unit that runs here, as AgentMachine.look does. NULL: it has none. */
+ContainerLook *agent_look_for_containers(Agent *agent, const char *name, ContainersFound found, void *userdata);
+void agent_cancel_look(Agent *agent, ContainerLook *look);
+
 extern const SupervisorEvents agent_supervisor_events;
 
 /* Takes over what the supervisor has from an earlier run, and begins. */

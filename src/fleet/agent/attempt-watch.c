@@ -102,3 +102,18 @@ void attempt_look(Attempt *attempt) {
         if (!attempt->look)
                 miss_client(attempt);
 }
+
+ContainerLook *agent_look_for_containers(Agent *agent, const char *name, ContainersFound found, void *userdata) {
+        _cleanup_container_use_ ContainerUse use = {0};
+        const AgentUnit *unit = agent_unit(agent, name);
+        const char *text = unit ? agent_unit_text(unit) : NULL;
+
+        if (!agent->host || !text || (unit->state.main_pid == 0 && !str_equals(unit->state.active, "active")))
+                return NULL;
+        (void)container_use_read(text, name, &use); /* the names are for containers that no client is attached to */
+        return agent->host->look(agent->host, unit->state.main_pid, &use.names, found, userdata);
+}
+
+void agent_cancel_look(Agent *agent, ContainerLook *look) {
+        agent->host->cancel(look);
+}

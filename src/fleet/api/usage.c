@@ -1,4 +1,4 @@
-/* usage: what this machine's units use of it, or another machine's of that; ?machine=ID. */
+/* usage: what a machine has, and what its units use of it, with their containers; ?machine=ID, ?unit=NAME. */
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -7,45 +7,56 @@
 #include "net/url.h"
 #include "supervisor/unit-usage.h"
 
+typedef struct Survey Survey;
+
+typedef struct SurveyUnit {
+        Survey *survey;
+        char *name;
+        char active[SUPERVISOR_WORD_MAX];
+        UnitUsage usage;
+        size_t containers;
+        ContainerLook *look; /* under way */
+} SurveyUnit;
+
+/* One request. It is answered when the container engine has been asked about each unit. */
+struct Survey {
+        FleetApi *api;
+        HttpRequest *request;
+        UsageReader reader;
+        SurveyUnit *units;
+        size_t length, looks;
+};
+
+static void survey_free(Survey *survey) {
+        for (size_t i = 0; i < survey->length; i++) {
+                if (survey->units[i].look)
+                        agent_cancel_look(survey->api->agent, survey->units[i].look);
+                free(survey->units[i].name);
+        }
+        usage_reader_deinit(&survey->reader);
+        free(survey->units);
+        free(survey);
+}
+
+static void on_gone(HttpRequest *request) {
+        survey_free(http_request_data(request));
+}
+
 static void write_known(JsonWriter *json, const char *key, uint64_t value) {
         if (value != UNIT_USAGE_UNKNOWN)
                 json_field_u64(json, key, value);
 }
 
-static void write_unit(JsonWriter *json, const UsageReader *reader, const char *name, const SupervisorState *state) {
-        UnitUsage usage = {UNIT_USAGE_UNKNOWN, UNIT_USAGE_UNKNOWN, UNIT_USAGE_UNKNOWN};
-
-        if (state->main_pid > 0)
-                (void)usage_read(reader, name, state->main_pid,
-                                 &usage); /* without a group of its own nothing is known */
+static void write_unit(JsonWriter *json, const SurveyUnit *unit) {
         json_begin_object(json);
-        json_field_string(json, "unit", name);
-        json_field_string(json, "active", state->active);
-        write_known(json, "cpuUsec", usage.cpu);
-        write_known(json, "memory", usage.memory);
-        write_known(json, "tasks", usage.tasks);
+        json_field_string(json, "unit", unit->name);
+        json_field_string(json, "active", unit->active);
+        write_known(json, "cpuUsec", unit->usage.cpu);
+        write_known(json, "memory", unit->usage.memory);
+        write_known(json, "tasks", unit->usage.tasks);
+        if (unit->containers > 0)
+                json_field_u64(json, "containers", unit->containers);
         json_end_object(json);
-}
-
-static int write_units(FleetApi *api, JsonWriter *json) {
-        const RegistryMachine *machine = registry_machine(api->registry, api->machine);
-        _cleanup_usage_reader_ UsageReader reader = {0};
-        int r = usage_reader_init(&reader);
-
-        if (r < 0)
-                return r;
-        json_key(json, "units");
-        json_begin_array(json);
-        if (machine)
-                map_foreach (&machine->states, entry) {
-                        const RegistryState *told = entry->value;
-                        SupervisorState state;
-
-                        if (supervisor_state(api->supervisor, told->unit, &state) >= 0)
-                                write_unit(json, &reader, told->unit, &state);
-                }
-        json_end_array(json);
-        return 0;
 }
 
 static void write_machine(const FleetApi *api, JsonWriter *json) {
@@ -73,36 +84,108 @@ static void write_machine(const FleetApi *api, JsonWriter *json) {
         json_end_array(json);
 }
 
-static void respond_own(FleetApi *api, HttpRequest *request) {
+static void survey_answer(Survey *survey) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        HttpRequest *request = survey->request;
         JsonWriter json = json_writer(&body);
 
         json_begin_object(&json);
-        json_field_string(&json, "machine", api->machine);
+        json_field_string(&json, "machine", survey->api->machine);
         json_field_u64(&json, "time", clock_monotonic());
-        write_machine(api, &json);
-        if (write_units(api, &json) < 0) {
-                fleet_fail(request, 500, "cannot find this machine's control groups");
-                return;
-        }
+        write_machine(survey->api, &json);
+        json_key(&json, "units");
+        json_begin_array(&json);
+        for (size_t i = 0; i < survey->length; i++)
+                write_unit(&json, &survey->units[i]);
+        json_end_array(&json);
         json_end_object(&json);
+        http_request_set_gone(request, NULL, false);
+        survey_free(survey);
         fleet_respond_json(request, &body);
 }
 
-void fleet_usage_handle(FleetApi *api, HttpRequest *request, const char *path) {
-        const RegistryMachine *machine;
+static void add_known(uint64_t *sum, uint64_t more) {
+        if (more != UNIT_USAGE_UNKNOWN)
+                *sum = *sum == UNIT_USAGE_UNKNOWN ? more : *sum + more;
+}
 
+static void on_containers(void *userdata, const UnitContainer *containers, size_t count) {
+        SurveyUnit *unit = userdata;
+
+        unit->look = NULL;
+        for (size_t i = 0; i < count; i++) {
+                bool counted = false;
+                UnitUsage usage;
+
+                for (size_t k = 0; k < i; k++)
+                        counted |= containers[k].pid == containers[i].pid;
+                if (counted || containers[i].pid == 0 ||
+                    usage_read(&unit->survey->reader, containers[i].id, containers[i].pid, &usage) < 0)
+                        continue;
+                unit->containers++;
+                add_known(&unit->usage.cpu, usage.cpu);
+                add_known(&unit->usage.memory, usage.memory);
+                add_known(&unit->usage.tasks, usage.tasks);
+        }
+        if (--unit->survey->looks == 0)
+                survey_answer(unit->survey);
+}
+
+static void survey_add(Survey *survey, const char *name) {
+        SurveyUnit *unit = &survey->units[survey->length];
+        SupervisorState state;
+
+        if (supervisor_state(survey->api->supervisor, name, &state) < 0)
+                return;
+        *unit = (SurveyUnit){.survey = survey, .name = strdup(name), .usage = {UNIT_USAGE_UNKNOWN, UNIT_USAGE_UNKNOWN, UNIT_USAGE_UNKNOWN}};
+        if (!unit->name)
+                return;
+        survey->length++;
+        supervisor_set_word(unit->active, sizeof(unit->active), state.active);
+        if (state.main_pid > 0) /* without a group of its own nothing is known */
+                (void)usage_read(&survey->reader, name, state.main_pid, &unit->usage);
+        if (survey->api->agent)
+                unit->look = agent_look_for_containers(survey->api->agent, name, on_containers, unit);
+        survey->looks += unit->look != NULL;
+}
+
+static void respond_own(FleetApi *api, HttpRequest *request) {
+        const RegistryMachine *machine = registry_machine(api->registry, api->machine);
+        _cleanup_buffer_ Buffer only = BUFFER_INIT;
+        Survey *survey = calloc(1, sizeof(*survey));
+
+        if (!survey) {
+                fleet_fail(request, 500, "out of memory");
+                return;
+        }
+        *survey = (Survey){.api = api, .request = request};
+        survey->units = calloc(machine ? machine->states.length + 1 : 1, sizeof(*survey->units));
+        if (!survey->units || usage_reader_init(&survey->reader) < 0) {
+                survey_free(survey);
+                fleet_fail(request, 500, "cannot find this machine's control groups");
+                return;
+        }
+        (void)url_query_get(http_request_query(request), "unit", &only);
+        if (machine)
+                map_foreach (&machine->states, entry) {
+                        const char *name = ((const RegistryState *)entry->value)->unit;
+
+                        if (buffer_length(&only) == 0 || slice_equals(buffer_slice(&only), slice_from(name)))
+                                survey_add(survey, name);
+                }
+        http_request_set_data(request, survey);
+        http_request_set_gone(request, on_gone, false);
+        if (survey->looks == 0)
+                survey_answer(survey);
+}
+
+void fleet_usage_handle(FleetApi *api, HttpRequest *request, const char *path) {
         if (*path)
                 fleet_fail(request, 404, "");
         else if (http_request_method(request) != HTTP_METHOD_GET)
                 fleet_fail(request, 405, "only GET supported against this resource");
         else if (!api->supervisor)
                 fleet_fail(request, 503, "faering-fleet is starting");
-        else if (!fleet_named_machine(api, request, &machine))
-                return;
-        else if (machine && !str_equals(machine->id, api->machine) && !http_request_listener_data(request))
-                fleet_relay(api, request, machine,
-                            &(FleetRelay){.target = "/faering/v1/usage", .what = "the usage data is"});
-        else
+        else if (!fleet_relay_if_named(api, request, "the usage data is"))
                 respond_own(api, request);
 }
