@@ -163,6 +163,9 @@ int fleet_parse_names(FleetGroup *group, const char *verb, const Option *options
 /* The unit that an argument names. 0 with *ret_unit, or the exit code after "Unit NAME `complaint`". */
 int fleet_show_unit(FleetGroup *group, const char *argument, const char *complaint, char **ret_name, json_t **ret_unit);
 
+/* Those words alone. */
+void fleet_complain_no_unit(const FleetGroup *group, const char *name, const char *complaint);
+
 /* What waiting verbs share. */
 typedef struct FleetWaiting {
         bool no_block;

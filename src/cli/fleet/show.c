@@ -1,8 +1,16 @@
 /* cat, status, explain: one unit, looked at. */
 #include <errno.h>
 
-#include "cli/fleet/fleet.h"
+#include "cli/fleet/log-tail.h"
+#include "fleet/unit/resources.h"
 #include "fleet/unit/unit.h"
+
+void fleet_complain_no_unit(const FleetGroup *group, const char *name, const char *complaint) {
+        if (group->old)
+                fleet_complain(group, "Unit %s %s", name, complaint);
+        else
+                fleet_complain(group, "Unit %s %.*s; see \"%s list-unit-files\"", name, (int)strcspn(complaint, "."), complaint, group->program);
+}
 
 int fleet_show_unit(FleetGroup *group, const char *argument, const char *complaint, char **ret_name, json_t **ret_unit) {
         Error error = ERROR_NONE;
@@ -14,11 +22,7 @@ int fleet_show_unit(FleetGroup *group, const char *argument, const char *complai
         }
         code = fleet_get_unit(group, *ret_name, ret_unit);
         if (code == 0 && !*ret_unit) {
-                if (group->old)
-                        fleet_complain(group, "Unit %s %s", *ret_name, complaint);
-                else
-                        fleet_complain(group, "Unit %s %.*s; see \"%s list-unit-files\"", *ret_name,
-                                       (int)strcspn(complaint, "."), complaint, group->program);
+                fleet_complain_no_unit(group, *ret_name, complaint);
                 code = CLI_FAILED;
         }
         return code;
@@ -117,6 +121,65 @@ int fleet_verb_explain(void *userdata, int argc, char **argv) {
 
 /* ---- status ---- */
 
+enum { USAGE_SEC = 8, LOGS_MAX = 3 /* machines of a global unit */ };
+
+/* Adds "usage" to the state of a unit that runs. A machine that does not answer leaves it out. */
+static void add_usage(FleetGroup *group, const char *name, json_t *state) {
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = USAGE_SEC * USEC_PER_SEC};
+        json_t *unit;
+        size_t i;
+
+        (void)buffer_printf(&target, "/faering/v1/usage?machine=%s&unit=", cli_text(state, "machine"));
+        (void)url_encode(&target, URL_SEGMENT, slice_from(name));
+        spec.target = buffer_string(&target);
+        if (!spec.target || !json_is_true(json_object_get(state, "present")) || !str_equals(cli_text(state, "active"), "active") ||
+            cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
+                return;
+        json_array_foreach(json_object_get(answer.json, "units"), i, unit)
+                if (str_equals(cli_text(unit, "unit"), name) && json_object_get(unit, "memory"))
+                        (void)json_object_set(state, "usage", unit);
+}
+
+static void print_usage(const json_t *usage) {
+        json_int_t tasks = json_integer_value(json_object_get(usage, "tasks"));
+        json_int_t containers = json_integer_value(json_object_get(usage, "containers"));
+        _cleanup_buffer_ Buffer memory = BUFFER_INIT;
+
+        unit_format_memory((uint64_t)json_integer_value(json_object_get(usage, "memory")), &memory);
+        printf("     uses: %s of memory, %.1f s of CPU, %" JSON_INTEGER_FORMAT " task%s", buffer_string(&memory) ?: "",
+               (double)json_integer_value(json_object_get(usage, "cpuUsec")) / USEC_PER_SEC, tasks, tasks == 1 ? "" : "s");
+        if (containers > 0)
+                printf(", including %" JSON_INTEGER_FORMAT " container%s", containers, containers == 1 ? "" : "s");
+        printf("\n");
+}
+
+static bool is_troubled(const json_t *state) {
+        return !str_equals(cli_text(state, "active"), "active") || str_equals(cli_text(state, "health"), "failing");
+}
+
+/* Of a global unit, the machines where something is wrong come first. */
+static void print_logs(FleetGroup *group, const char *name, json_t *states) {
+        json_auto_t *machines = NULL;
+        size_t printed = 0, i;
+        json_t *state;
+
+        if (json_array_size(states) > 1 && fleet_list(group, "machines", "machines", &machines) != 0)
+                return;
+        for (int troubled = 1; troubled >= 0; troubled--)
+                json_array_foreach(states, i, state) {
+                        _cleanup_buffer_ Buffer where = BUFFER_INIT;
+
+                        if (is_troubled(state) != troubled || !json_is_true(json_object_get(state, "present")) || printed++ >= LOGS_MAX)
+                                continue;
+                        if (machines)
+                                fleet_format_machine(machines, cli_text(state, "machine"), false, &where);
+                        printf("      log:%s%s\n", machines ? " on " : "", buffer_string(&where) ?: "");
+                        fleet_print_log_tail(group, name, cli_text(state, "machine"), FLEET_TAIL_LINES, "           ", stdout);
+                }
+}
+
 static void print_place(json_t *state) {
         const char *health = cli_text(state, "health"), *why = cli_text(state, "healthText");
 
@@ -125,8 +188,12 @@ static void print_place(json_t *state) {
                cli_text(state, "load"));
         if (*cli_text(state, "text"))
                 printf("  because: %s\n", cli_text(state, "text"));
+        if (*cli_text(state, "progress"))
+                printf("      now: %s\n", cli_text(state, "progress"));
         if (*health)
                 printf("   health: %s%s%s\n", health, *why ? ": " : "", why);
+        if (json_object_get(state, "usage"))
+                print_usage(json_object_get(state, "usage"));
 }
 
 static void print_state(json_t *unit, json_t *states, json_t *explanation) {
@@ -182,10 +249,14 @@ static int print_status(FleetGroup *group, const char *argument, bool as_json) {
                 code = get_explanation(group, name, &explanation);
         states = json_object_get(own.json, "states");
         if (code == 0) {
-                if (as_json)
+                for (size_t i = 0; i < json_array_size(states); i++)
+                        add_usage(group, name, json_array_get(states, i));
+                if (as_json) {
                         print_json(unit, state.json, states, explanation.json);
-                else
+                } else {
                         print_state(unit, states, explanation.json);
+                        print_logs(group, name, states);
+                }
                 code = is_active(states) ? CLI_OK : CLI_FAILED;
         }
         json_decref(unit);
