@@ -234,3 +234,43 @@ def test_program_that_is_on_no_machine_is_named_with_its_package(hosts, host):
     assert "warning" not in host.ok(*FLEET, "lint", installs)
     next(other for other in hosts if other is not host).write(f"/opt/not-on-{host.name}", "", 0o755)
     assert "no machine" not in host.ok(*FLEET, "lint", unit(host, "other", f"ExecStart=/opt/not-on-{host.name}"))
+
+
+# ---- what commands show ----
+
+@pytest.mark.parametrize("service", ["ExecStart=docker run --name %p {}\nKillSignal=SIGKILL", "ExecStart=docker run {}\nKillSignal=SIGKILL",
+                                     "Type=oneshot\nRemainAfterExit=yes\nExecStart=docker run -d --name %p {}"], ids=["named", "unnamed", "detached"])
+def test_top_and_status_count_the_container(hosts, host, service):
+    other = next(other for other in hosts if other is not host)
+    holds = "--net none --tmpfs /m bb sh -c 'busybox dd if=/dev/zero of=/m/f bs=1M count=100; echo filled; sleep 1000'"
+    host.ok(*FLEET, "start", unit(host, "app", service.format(holds)))
+    wait_until("it holds its memory", lambda: "filled" in host.sh("docker logs $(docker ps -q)"))
+    (row,) = json.loads(other.ok(*FLEET, "top", "-o", "json"))
+    assert 100 << 20 < row["memory"] < 150 << 20 and row["tasks"] >= 1
+    assert re.search(r"uses: 1\d\d(\.\d)?M of memory, .* including 1 container", other.ok(*FLEET, "status", "app"))
+
+
+def test_log_is_shown_by_status_and_outlives_the_unit(hosts, host):
+    other = next(other for other in hosts if other is not host)
+    host.ok(*FLEET, "start", unit(host, "talks", f"ExecStart=/bin/sh -c 'echo last words of {host.name}; exec sleep 1000'"))
+    wait_until("status has them", lambda: f"last words of {host.name}" in other.ok(*FLEET, "status", "talks"))
+    for verb in ("unload", "destroy"):
+        host.ok(*FLEET, verb, "talks")
+        assert f"last words of {host.name}" in other.ok(*FLEET, "journal", "talks")
+    done = other.run(*FLEET, "journal", "faering-store")  # in the journal of both, but never a unit of fleet
+    assert done.returncode == 1 and not done.stdout and "does not exist" in done.stderr
+
+
+def test_plan_shows_where_a_global_unit_begins_and_ends(hosts):
+    one = hosts[0]
+
+    def plan(*words: str) -> list[tuple]:
+        return [(row.get("from"), row.get("to")) for row in json.loads(one.run(*FLEET, "plan", "-o", "json", *words).stdout)["units"]]
+
+    ids = sorted(host.id for host in hosts)
+    path = unit(one, "all", "ExecStart=/bin/sleep 1000", "Global=true")
+    assert plan(path) == [(None, to) for to in ids]
+    one.ok(*FLEET, "start", path)
+    assert plan(path) == [] and plan("--destroy", "all") == [(there, None) for there in ids]
+    done = one.run(*FLEET, "plan", unit(one, "none", "ExecStart=/bin/sleep 1000", "Global=true\nMachineMetadata=a=b"))
+    assert done.returncode == 1 and "no machine can run it" in done.stdout

@@ -36,6 +36,8 @@ typedef struct JournalStream {
         bool failed;
         struct JournalStream *current; /* of one that reads a machine where the unit may have been before: that of where it is now */
         bool has_earlier;              /* there are such */
+        bool former;                   /* the unit is on no machine now, and each is asked whether it has a log */
+        bool found;                    /* of the first of these: one has */
         size_t shown;                  /* then: lines of the unit that were printed */
 } JournalStream;
 
@@ -224,7 +226,9 @@ static void on_done(HttpCall *call, int r, const Error *error) {
         stream->call = NULL;
         stream->done = true;
         stream->failed = r < 0 || http_call_status(call) != 200;
-        if (stream->current) /* it was never there, or its daemon tells nobody */
+        if (stream->former && !stream->failed)
+                (stream->current ?: stream)->found = true;
+        if (stream->current || stream->former) /* it was never there, or its daemon tells nobody */
                 stream->failed = false;
         if (!stream->failed)
                 return;
@@ -283,6 +287,24 @@ static int add_stream(Journal *journal, const char *unit, const char *machine, b
         return stream->unit && stream->target && (!told || stream->machine) ? 0 : CLI_FAILED;
 }
 
+/* A unit that was destroyed or unloaded may have left its log on any machine. `exists`: it is no error if none has one. */
+static int add_former(Journal *journal, const char *name, bool exists) {
+        JournalStream *first = &journal->streams[journal->n_streams];
+        json_auto_t *machines = NULL;
+        int code = fleet_list(journal->group, "machines", "machines", &machines);
+
+        for (size_t i = 0; code == 0 && i < json_array_size(machines) && (i == 0 || journal->n_streams < EARLIER_MAX); i++) {
+                code = add_stream(journal, name, cli_text(json_array_get(machines, i), "id"), true);
+                if (code != 0)
+                        return code;
+                journal->streams[journal->n_streams - 1].former = true;
+                journal->streams[journal->n_streams - 1].current = i > 0 ? first : NULL;
+                first->has_earlier = !journal->follow;
+                first->found = exists;
+        }
+        return code;
+}
+
 /* One for each machine that has told of it. */
 static int add_global(Journal *journal, const char *unit) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
@@ -293,9 +315,10 @@ static int add_global(Journal *journal, const char *unit) {
         json_array_foreach (json_object_get(answer.json, "states"), i, state)
                 if (code == 0)
                         code = add_stream(journal, unit, cli_text(state, "machine"), true);
-        if (code == 0 && json_array_size(json_object_get(answer.json, "states")) == 0)
-                (void)fprintf(stderr, "%s is not running on any machine\n", unit);
-        return code;
+        if (code != 0 || json_array_size(json_object_get(answer.json, "states")) > 0)
+                return code;
+        (void)fprintf(stderr, "%s is not running on any machine\n", unit);
+        return journal->follow ? 0 : add_former(journal, unit, true);
 }
 
 /* What it wrote before it moved: why it has ended there is what people look for. */
@@ -329,15 +352,28 @@ static int add_mobile(Journal *journal, const char *name, const char *machine) {
 
 static int add_unit(Journal *journal, const char *argument) {
         _cleanup_free_ char *name = NULL;
-        json_t *unit = NULL;
-        int code = fleet_show_unit(journal->group, argument, "does not exist.", &name, &unit);
+        json_auto_t *unit = NULL;
+        Error error = ERROR_NONE;
+        int code;
 
-        if (code == 0 && journal->machine)
+        if (unit_name_mangle(argument, &name, &error) < 0) {
+                fleet_complain(journal->group, "%s", error.text);
+                return CLI_USAGE;
+        }
+        code = fleet_get_unit(journal->group, name, &unit);
+        if (code != 0)
+                return code;
+        if (journal->machine) {
                 code = add_stream(journal, name, journal->machine, false);
-        else if (code == 0)
-                code = fleet_unit_is_global(unit) ? add_global(journal, name) : add_mobile(journal, name, cli_text(unit, "machineID"));
-        json_decref(unit);
-        return code;
+                if (code == 0)
+                        journal->streams[journal->n_streams - 1].former = !unit;
+                return code;
+        }
+        if (unit && fleet_unit_is_global(unit))
+                return add_global(journal, name);
+        if (!unit || (!*cli_text(unit, "machineID") && !journal->follow))
+                return add_former(journal, name, unit);
+        return add_mobile(journal, name, cli_text(unit, "machineID"));
 }
 
 /* ---- units that move while they are followed ---- */
@@ -390,7 +426,7 @@ static void on_moves(uv_timer_t *timer) {
 
 static bool is_over(const Journal *journal, bool earlier_too) {
         for (size_t i = 0; i < journal->n_streams; i++)
-                if (!journal->streams[i].done && (earlier_too || !journal->streams[i].current))
+                if (!journal->streams[i].done && (earlier_too || !journal->streams[i].current || journal->streams[i].former))
                         return false;
         return true;
 }
@@ -423,9 +459,15 @@ static int run(Journal *journal) {
                 (void)uv_run(&journal->group->loop, UV_RUN_ONCE);
         }
         print_held(journal);
-        for (size_t i = 0; i < journal->n_streams; i++)
-                if (journal->streams[i].failed)
+        for (size_t i = 0; i < journal->n_streams; i++) {
+                const JournalStream *stream = &journal->streams[i];
+                bool unknown = stream->former && !stream->current && !stream->found;
+
+                if (unknown)
+                        fleet_complain_no_unit(journal->group, stream->unit, "does not exist.");
+                if (unknown || stream->failed)
                         code = CLI_FAILED;
+        }
         return code;
 }
 

@@ -120,6 +120,13 @@ static void agent_load(Agent *agent, AgentUnit *unit, const RegistryUnit *wanted
         supervisor_load(agent->supervisor, unit->name, slice_from(text), hash, on_task_done, unit);
 }
 
+static void agent_remember(Agent *agent, const AgentUnit *unit) {
+        Error error = ERROR_NONE;
+
+        if (agent->host && !agent_is_retrying(unit) && agent->host->remember(agent->host, unit->name, &error) < 0)
+                agent_note(agent, "journal will not find the log of %s once that is destroyed: %s", unit->name, error.text);
+}
+
 void agent_do(Agent *agent, const ReconcileTask *task) {
         AgentUnit *unit;
         const RegistryUnit *wanted;
@@ -136,6 +143,8 @@ void agent_do(Agent *agent, const ReconcileTask *task) {
                 return;
         }
         agent_attempt_task(unit, task->kind);
+        if (task->kind == TASK_UNLOAD)
+                agent_remember(agent, unit);
         switch (task->kind) {
         case TASK_LOAD:
                 if (wanted && registry_unit_is_complete(wanted))

@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "fleet/agent/former-units.h"
 #include "fleet/agent/local-containers.h"
 #include "os/file.h"
 
@@ -94,6 +95,10 @@ static void list_disks(AgentMachine *base, Disks *ret) {
         add_disk(ret, machine->volumes->state_dir);
 }
 
+static int remember(AgentMachine *base, const char *unit, Error *error) {
+        return former_units_add(container_of(base, LocalMachine, base)->volumes->state_dir, unit, error);
+}
+
 static Usec read_now(AgentMachine *base) {
         (void)base;
         return clock_monotonic();
@@ -107,6 +112,7 @@ static WallUsec read_wall(AgentMachine *base) {
 void local_machine_init(LocalMachine *machine, const LocalVolumes *volumes, HttpClient *http) {
         *machine = (LocalMachine){
                 .base.disks = list_disks,
+                .base.remember = remember,
                 .base.now = read_now,
                 .base.wall = read_wall,
                 .base.engine_is_up = local_engine_is_up,

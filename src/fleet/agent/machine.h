@@ -1,5 +1,6 @@
 #pragma once
 /* The seam for what the agent asks of its machine, apart from the supervisor. local-machine.h is the real one. */
+#include "base/error.h"
 #include "fleet/agent/disk-room.h"
 
 typedef enum ContainerPhase {
@@ -35,6 +36,9 @@ struct AgentMachine {
 
         /* The time in which the supervisor stamps states and lines of logs. */
         WallUsec (*wall)(AgentMachine *machine);
+
+        /* Notes that the unit is being unloaded, so that its log stays readable. */
+        int (*remember)(AgentMachine *machine, const char *unit, Error *error);
 
         /* Whether a container engine takes connections. */
         bool (*engine_is_up)(AgentMachine *machine);

@@ -13,6 +13,7 @@ fleet_agent_sources = files(
   'attempt-watch.c',
   'disk-room.c',
   'failures.c',
+  'former-units.c',
   'health-probe.c',
   'health.c',
   'local-containers.c',

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "fleet/agent/former-units.h"
 #include "fleet/api/handlers.h"
 #include "net/url.h"
 
@@ -144,7 +145,7 @@ bool fleet_named_machine(FleetApi *api, HttpRequest *request, const RegistryMach
 
 /* Where the unit's log is: NULL for this machine, also of what runs nowhere and of a global unit, which runs here too. */
 static const RegistryMachine *log_machine(FleetApi *api, const RegistryUnit *unit, const RegistryMachine *named) {
-        const char *id = named ? named->id : unit->machine;
+        const char *id = named ? named->id : unit ? unit->machine : NULL;
 
         return !id || str_equals(id, api->machine) ? NULL : registry_machine(api->registry, id);
 }
@@ -169,12 +170,14 @@ void fleet_logs_handle(FleetApi *api, HttpRequest *request, const char *path) {
 
         if (http_request_method(request) != HTTP_METHOD_GET)
                 fleet_fail(request, 405, "only GET supported against this resource");
-        else if (!unit || !api->supervisor)
+        else if (!api->supervisor)
                 fleet_fail(request, 404, "unit does not exist");
         else if (!read_query(request, &lines, &follow) || !fleet_named_machine(api, request, &machine))
                 return;
         else if (!http_request_listener_data(request) && (machine = log_machine(api, unit, machine)))
                 relay_log(api, request, machine, path, lines, follow);
+        else if (!unit && !former_units_contain(api->state_dir, path))
+                fleet_fail(request, 404, "unit does not exist");
         else
                 open_log(api, request, path, (size_t)lines, follow);
 }
