@@ -7,7 +7,12 @@
 
 #include "fleet/agent/attempt.h"
 
-enum { LOG_LINES = 60, EXIT_CANNOT_EXECUTE = 203, STOPPING_MSEC = 500 };
+enum {
+        LOG_LINES = 60,
+        EXIT_CANNOT_EXECUTE = 203,
+        STOPPING_MSEC = 500, /* between two looks whether a unit has stopped for its next attempt */
+        UNSEEN_SEC = 120,    /* of the log before a failure, if the agent has not seen the attempt begin */
+};
 
 /* The journal may get a line later than the agent hears of the failure. So the log is read until it shows a setback,
  * with these pauses. */
@@ -228,6 +233,8 @@ static void examine_failure(Attempt *attempt, const SupervisorState *end) {
 /* ---- what the agent tells ---- */
 
 static char *describe_end(const SupervisorState *state) {
+        if (str_equals(state->result, "resources") && *state->text) /* the embedded supervisor says which */
+                return strdup(state->text);
         if (!str_equals(state->result, "exit-code") && !str_equals(state->result, "signal") &&
             !str_equals(state->result, "success"))
                 return str_printf("it ended with the result \"%s\"", state->result);
@@ -363,8 +370,10 @@ void agent_attempt_adopt(AgentUnit *unit) {
                 attempt->text = strdup(state->record.text);
                 attempt->phase = RETRY_WAITING;
                 attempt_plan(attempt, &attempt->again, 0);
-        } else if (str_equals(now.active, "failed") && *state->record.progress) {
-                attempt->begun = 0; /* it failed while no agent was there */
+        } else if (str_equals(now.active, "failed") &&
+                   (*state->record.progress || !str_equals(state->record.active, "failed"))) {
+                attempt->begun =
+                        now.since - (WallUsec)(UNSEEN_SEC * USEC_PER_SEC); /* it failed while no agent was there */
                 examine_failure(attempt, &now);
         }
 }
@@ -412,7 +421,7 @@ void agent_attempt_describe(const AgentUnit *unit, StateRecord *record) {
         if (attempt->undecided)
                 record->progress = "reading its log";
         else if (attempt->starting)
-                record->progress = attempt->progress ?: "starting its container";
+                record->progress = attempt->progress ?: attempt->use.attaches ? "starting its container" : "starting";
         if (!attempt->text || !record->progress)
                 return;
         record->text = attempt->text;

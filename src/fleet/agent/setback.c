@@ -84,6 +84,8 @@ SetbackKind setback_judge(const Setback *setback, const ContainerUse *use, const
                 return SETBACK_NONE;
         if (end->exit_code == 0) /* the main program never ran */
                 return setback->kind;
+        if (setback->pulling && !use->pulls) /* the program itself pulls images, as a runner of jobs does */
+                return SETBACK_NONE;
         return setback->followed ? SETBACK_NONE : setback->kind;
 }
 

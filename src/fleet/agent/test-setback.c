@@ -37,6 +37,7 @@ static void test_only_failures_of_the_pull_or_the_engine_count(void **state) {
                 {"docker: " NO_ENGINE, 125, {0}, SETBACK_ENGINE},
                 {"Using default tag: latest\n" NO_ENGINE, NEVER_RAN, {.pulls = true}, SETBACK_ENGINE},
                 {WAITS, TIMED_OUT, {0}, SETBACK_ENGINE},
+                {"1: Pulling from job\npanic\n", 2, {0}, SETBACK_NONE},
                 {"", 1, {0}, SETBACK_NONE},
                 {"", 125, {0}, SETBACK_NONE},
                 {WAITS, 1, {0}, SETBACK_NONE},
