@@ -123,8 +123,11 @@ def test_a_start_that_does_not_become_active_fails(one, tmp_path):
     # under our name a oneshot that is over is fine
     code, out, err = start("done.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n", "fleet")
     assert (code, err) == (0, "")
-    code, out, err = start("slow2.service", "[Service]\nType=oneshot\nExecStart=/bin/sleep 99\n", "fleet")
-    assert code == 1 and "unit slow2.service is activating" in err
+    # and one that takes longer is waited for
+    code, out, err = start("slow2.service", "[Service]\nType=oneshot\nExecStart=/bin/sh -c 'sleep 3; exit 5'\n", "fleet")
+    assert code == 1 and "slow2.service is failed" in err and "status 5" in err
+    code, out, err = said(one.fleet("start", "--block-attempts", "1", "slow.service"))
+    assert code == 1 and "timed out waiting for slow.service, which is still starting" in err
 
 
 def test_what_was_done_already_is_not_told_as_done(one, tmp_path):

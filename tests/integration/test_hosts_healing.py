@@ -125,7 +125,7 @@ def test_unit_runs_once_its_image_is_there(host, image, more):
 
 def test_failed_pulls_are_repeated_more_slowly_and_end_with_a_stop(host, image):
     assert host.run(*FLEET, "start", unit(host, "app", f"ExecStartPre=docker pull {image}\nExecStart=/bin/sleep 1000")).returncode == 1
-    wait_until("the second attempt has failed", lambda: re.search(r"after a pause of (4|8|16) s", state(host, "app")["text"]))
+    wait_until("the second attempt has failed", lambda: re.search(r"does not answer.*after a pause of (4|8|16|32|60) s", state(host, "app")["text"]))
     host.ok(*FLEET, "stop", "app")
     assert not state(host, "app")["launched"] and "retries" not in state(host, "app")
 
@@ -207,6 +207,9 @@ def test_start_shows_what_it_waits_for_until_the_container_runs(host):
         host.sh("systemctl kill --signal CONT registry")
         assert start.wait() == 0, start.stderr.read()
     assert name in host.ok("docker", "ps")
+    # a pull that has succeeded does not excuse the program
+    done = host.run(*FLEET, "start", unit(host, "crash", f"ExecStartPre=docker pull {name}\nExecStart=docker run --rm --net none {name}-2 busybox false"))
+    assert done.returncode == 1 and "status 1" in done.stderr and "retries" not in state(host, "crash"), done.stderr
     host.ok("systemctl", "stop", "registry")
 
 
@@ -221,6 +224,8 @@ def test_start_and_restart_report_each_unit_on_each_machine(hosts):
     assert done.stderr.count("partly.service is failed") == 1 and f"this is {two.name}" in done.stderr
     done = one.run(*FLEET, "restart", "slow", "partly")
     assert done.returncode == 1 and "partly.service is failed" in done.stderr and runs(one, "slow"), done.stderr
+    one.ok(*FLEET, "start", "--replace", unit(one, "partly", "ExecStart=/bin/sleep 1000", "Global=true"))
+    assert [found["active"] for found in api(one, "states/partly.service")["states"]] == ["active", "active"]
 
 
 def test_program_that_is_on_no_machine_is_named_with_its_package(hosts, host):

@@ -18,7 +18,8 @@ typedef enum Outcome { OUTCOME_RUNS, OUTCOME_PENDING, OUTCOME_FAILED } Outcome; 
 
 typedef struct Started {
         const char *name;
-        bool fresh, global, oneshot;
+        bool fresh, oneshot;
+        bool rolls; /* it is global, and an unfinished update has left machines with different files */
         Outcome outcome;
         json_t *told; /* machine ID → the last line of progress; true after its failure was reported */
 } Started;
@@ -47,7 +48,7 @@ static Outcome judge(const Started *unit, const json_t *state) {
         if (!json_is_true(json_object_get(state, "launched")))
                 return OUTCOME_PENDING;
         if (*cli_text(state, "progress")) /* a unit in a loop of restarts hardly ever shows anything else */
-                return unit->fresh && has_ended && str_equals(cli_text(state, "progress"), "starting its container")
+                return unit->fresh && has_ended && str_starts_with(cli_text(state, "progress"), "starting")
                                ? OUTCOME_FAILED
                                : OUTCOME_PENDING;
         if (str_equals(active, "inactive")) /* it has done its work, unless it could not begin */
@@ -88,6 +89,8 @@ static void tell_failure(Starts *starts, const Started *unit, const json_t *stat
 static const char *describe_progress(const json_t *state) {
         const char *sub = cli_text(state, "sub");
 
+        if (*cli_text(state, "ended")) /* its failure is reported in a moment */
+                return NULL;
         if (*cli_text(state, "progress"))
                 return cli_text(state, "progress");
         if (str_equals(sub, "start-pre"))
@@ -111,7 +114,7 @@ static void tell_progress(Starts *starts, const Started *unit, const json_t *sta
 
 /* ---- one unit ---- */
 
-static Outcome follow_on(Starts *starts, const Started *unit, const json_t *answer, const char *machine) {
+static Outcome follow_on(Starts *starts, Started *unit, const json_t *answer, const char *machine) {
         const json_t *state;
         size_t i;
 
@@ -120,10 +123,12 @@ static Outcome follow_on(Starts *starts, const Started *unit, const json_t *answ
         json_array_foreach (json_object_get(answer, "states"), i, state) {
                 Outcome outcome = judge(unit, state);
 
-                /* In an unfinished update, machines run different texts of a global unit. */
-                if (!str_equals(cli_text(state, "machine"), machine) ||
-                    (unit->fresh && !unit->global && !str_equals(cli_text(state, "hash"), cli_text(answer, "hash"))))
+                if (!str_equals(cli_text(state, "machine"), machine))
                         continue;
+                if (!unit->rolls && !str_equals(cli_text(state, "hash"), cli_text(answer, "hash"))) {
+                        unit->fresh = true; /* its file was replaced, and the machine has yet to hear of it */
+                        return OUTCOME_PENDING;
+                }
                 if (outcome == OUTCOME_FAILED)
                         tell_failure(starts, unit, state);
                 else if (outcome == OUTCOME_PENDING)
@@ -137,12 +142,15 @@ static Outcome follow_on(Starts *starts, const Started *unit, const json_t *answ
 static int follow_global(Starts *starts, Started *unit, const json_t *states) {
         FleetGroup *group = starts->look->group;
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        int code = fleet_ask_of(group, "/faering/v1/explain", unit->name, &answer);
+        json_auto_t *roll = NULL;
+        int code = fleet_ask_of(group, "/faering/v1/explain", unit->name, &answer)
+                           ?: fleet_get_of(group, "/faering/v1/rolls", unit->name, &roll);
         size_t counts[OUTCOME_FAILED + 1] = {0}, i;
         const json_t *machine;
 
         if (code != 0)
                 return code;
+        unit->rolls = roll;
         json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
                 if (json_is_true(json_object_get(machine, "here")))
                         counts[follow_on(starts, unit, states, cli_text(machine, "machine"))]++;
@@ -172,9 +180,8 @@ static int follow(Starts *starts, Started *unit) {
                 unit->outcome = fleet_wait_active(starts->look, unit->name) == 0 ? OUTCOME_RUNS : OUTCOME_FAILED;
                 return 0;
         }
-        unit->global = fleet_unit_is_global(known);
         unit->oneshot = fleet_unit_is_oneshot(known);
-        if (unit->global)
+        if (fleet_unit_is_global(known))
                 return follow_global(starts, unit, states);
         unit->outcome = follow_on(starts, unit, states, cli_text(known, "machineID"));
         return 0;
