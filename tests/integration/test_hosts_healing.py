@@ -110,7 +110,7 @@ def runs(host: Host, name: str = "app") -> bool:
     return found.get("active") == "active" and "progress" not in found
 
 
-@pytest.mark.parametrize("more", ["", "Restart=always", pytest.param("Restart=always\nRestartSec=5", marks=pytest.mark.full),
+@pytest.mark.parametrize("more", ["Restart=always", pytest.param("", marks=pytest.mark.full), pytest.param("Restart=always\nRestartSec=5", marks=pytest.mark.full),
                                   pytest.param("Restart=always\nStartLimitBurst=1\nStartLimitInterval=1h", marks=pytest.mark.full)])
 def test_unit_runs_once_its_image_is_there(host, image, more):
     done = host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image=image) + more))
@@ -161,6 +161,16 @@ def test_unit_runs_once_the_engine_is_up(host):
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("before", ["", "TimeoutStartSec=2\nExecStartPre=-docker rm -f app\n"])
+def test_client_that_waits_for_the_engine_in_vain_has_failed(host, before):
+    host.ok("systemctl", "stop", "faering-containers")
+    done = host.run(*FLEET, "start", unit(host, "app", before + "ExecStart=docker run --name app --net none bb sleep 1000\nExecStop=docker rm -f app"))
+    host.ok("systemctl", "start", "faering-containers")
+    assert done.returncode == 1 and "the container engine is not running; next attempt" in done.stderr, done.stderr
+    wait_until("it runs", lambda: runs(host))
+
+
+@pytest.mark.full
 def test_unit_runs_once_the_engine_that_it_requires_can_start(hosts):
     host, block = hosts[0], "/run/systemd/system/faering-containers.service.d/block.conf"
     host.write(block, "[Service]\nExecStartPre=/bin/false\nRestart=no\n")
@@ -179,6 +189,7 @@ def test_unit_moves_off_a_machine_that_cannot_pull(hosts):
     assert "could not be pulled" in has.ok(*FLEET, "explain", "app")
 
 
+@pytest.mark.parametrize("host", ["systemd", pytest.param("embedded", marks=pytest.mark.full)], indirect=True)
 def test_update_to_an_image_that_cannot_be_pulled_is_rolled_back(host, image):
     host.ok(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image="bb") + "Restart=always\nRestartSec=5"))
     done = host.run(*FLEET, "update", "app", "--file", unit(host, "app", RUN.format(docker="docker", image=image) + "Restart=always\nRestartSec=5"))
@@ -244,7 +255,8 @@ def test_program_that_is_on_no_machine_is_named_with_its_package(hosts, host):
 # ---- what commands show ----
 
 @pytest.mark.parametrize("service", ["ExecStart=docker run --name %p {}\nKillSignal=SIGKILL", "ExecStart=docker run {}\nKillSignal=SIGKILL",
-                                     "Type=oneshot\nRemainAfterExit=yes\nExecStart=docker run -d --name %p {}"], ids=["named", "unnamed", "detached"])
+                                     pytest.param("Type=oneshot\nRemainAfterExit=yes\nExecStart=docker run -d --name %p {}", marks=pytest.mark.full)],
+                         ids=["named", "unnamed", "detached"])
 def test_top_and_status_count_the_container(hosts, host, service):
     other = next(other for other in hosts if other is not host)
     holds = "--net none --tmpfs /m bb sh -c 'busybox dd if=/dev/zero of=/m/f bs=1M count=100; echo filled; sleep 1000'"

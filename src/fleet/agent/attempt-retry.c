@@ -174,6 +174,11 @@ static void wait_and_retry(Attempt *attempt, SetbackKind kind, const char *detai
         agent_touch_state(unit);
 }
 
+void attempt_miss_engine(Attempt *attempt) {
+        agent_count_failure(attempt->unit);
+        wait_and_retry(attempt, SETBACK_ENGINE, "");
+}
+
 static void on_line(void *userdata, const SupervisorLogLine *line) {
         Attempt *attempt = userdata;
 
@@ -340,8 +345,7 @@ void agent_attempt_started(AgentUnit *unit, int r) {
         if (r >= 0) {
                 unit->ended = unit->state.exit_code == 0 ? strdup("one of its conditions is not met") : NULL;
         } else if (attempt && attempt->use.requires_engine && !host->engine_is_up(host)) {
-                agent_count_failure(unit);
-                wait_and_retry(attempt, SETBACK_ENGINE, "");
+                attempt_miss_engine(attempt);
                 return;
         }
         if (attempt)

@@ -7,6 +7,7 @@ enum {
         SLOWDOWN = 8,    /* a look waits this part of the time that the start has taken so far */
         PULL_MSEC = 500, /* a client that has no container after this time is pulling */
         CLIENT_SEC = 10, /* a shell may do other things first, or never get to its "docker run" */
+        ENGINE_SEC = 30, /* our client would wait for the engine for ever, and the unit would pass for active */
 };
 
 void attempt_end_watch(Attempt *attempt) {
@@ -14,7 +15,7 @@ void attempt_end_watch(Attempt *attempt) {
                 attempt->unit->agent->host->cancel(take_ptr(attempt->look));
         free(take_ptr(attempt->progress));
         attempt->starting = attempt->seen_running = false;
-        attempt->look_at = attempt->absent_since = 0;
+        attempt->look_at = attempt->absent_since = attempt->engine_missed = 0;
 }
 
 void attempt_begin_watch(Attempt *attempt) {
@@ -73,11 +74,14 @@ static void on_found(void *userdata, const UnitContainer *containers, size_t cou
         }
         attempt->client_seen = now;
         attempt->absent_since = last->phase == CONTAINER_ABSENT ? attempt->absent_since ?: now : 0;
+        attempt->engine_missed = last->phase == CONTAINER_NO_ENGINE ? attempt->engine_missed ?: now : 0;
         attempt->seen_running = last->phase == CONTAINER_RUNS;
         /* One look is not enough: the container may end at once, or be an old one whose name is in the way. */
         if (ran && attempt->seen_running)
                 attempt_succeed(attempt);
-        else if (last->phase == CONTAINER_NO_ENGINE)
+        else if (attempt->engine_missed && now - attempt->engine_missed >= ENGINE_SEC * USEC_PER_SEC)
+                attempt_miss_engine(attempt);
+        else if (attempt->engine_missed)
                 go_on(attempt, describe_wait());
         else if (attempt->absent_since && now - attempt->absent_since >= PULL_MSEC * USEC_PER_MSEC)
                 go_on(attempt, describe_pull(last->image));

@@ -26,6 +26,7 @@ struct Attempt {
         Usec watched_since;
         Usec client_seen;    /* when a client was last seen, or could first have been */
         Usec absent_since;   /* 0: the last look found the container */
+        Usec engine_missed;  /* since when the client waits for the engine; 0: it does not */
         bool seen_running;   /* by the last look */
         ContainerLook *look; /* under way */
 
@@ -54,3 +55,6 @@ void attempt_look(Attempt *attempt);
 
 /* attempt-retry.c: the unit runs as it should. */
 void attempt_succeed(Attempt *attempt);
+
+/* attempt-retry.c: the attempt is over because the engine is down, although no command of the unit has failed. */
+void attempt_miss_engine(Attempt *attempt);
