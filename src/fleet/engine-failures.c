@@ -22,6 +22,10 @@ int engine_ban(Engine *engine, Picture *picture, const RegistryUnit *unit, const
 
 /* NULL: it does well enough. Otherwise a heap string. */
 static char *why_failing(const PictureUnit *unit, const StateRecord *state) {
+        if (state->retries > 0 && state->failures >= unit->requirements->move_after && !*state->progress)
+                return str_printf("it failed %llu times: %s", (unsigned long long)state->failures, state->ended);
+        if (state->retries > 0 || (str_equals(state->active, "failed") && *state->progress)) /* it is, or may be, tried again */
+                return NULL;
         if (str_equals(state->active, "failed"))
                 return state->text && *state->text ? str_printf("it failed: %s", state->text) : strdup("it failed");
         if (state->failures >= unit->requirements->move_after && str_equals(state->health ?: "", "failing"))

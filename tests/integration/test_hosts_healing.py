@@ -114,8 +114,8 @@ def runs(host: Host, name: str = "app") -> bool:
                                   pytest.param("Restart=always\nStartLimitBurst=1\nStartLimitInterval=1h", marks=pytest.mark.full)])
 def test_unit_runs_once_its_image_is_there(host, image, more):
     done = host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image=image) + more))
-    assert done.returncode == 1 and re.search(r"app.service is failed on .*: its image could not be pulled: .*next attempt at \d\d:", done.stderr), done.stderr
-    assert "Unable to find image" in done.stderr
+    assert re.search(r"app.service is failed on .*: its image could not be pulled: .*next attempt at \d\d:", done.stderr), done.stderr
+    assert done.returncode == 1 and "Unable to find image" in done.stderr
     found = state(host, "app")
     assert found["active"] != "active" and "could not be pulled" in found["text"] and found["launched"]
     host.ok("docker", "tag", "bb", image)
@@ -181,12 +181,14 @@ def test_unit_runs_once_the_engine_that_it_requires_can_start(hosts):
     wait_until("it runs", lambda: runs(host))
 
 
-def test_unit_moves_off_a_machine_that_cannot_pull(hosts):
-    lacks, has = sorted(hosts, key=lambda host: host.id)  # of two idle machines, the first is chosen
+@pytest.mark.parametrize("host", ["systemd", pytest.param("embedded", marks=pytest.mark.full)], indirect=True)
+def test_unit_moves_off_a_machine_that_cannot_pull(hosts, host):
+    lacks, has = host, next(other for other in hosts if other is not host)
+    has.ok(*FLEET, "start", unit(has, "load", "ExecStart=/bin/sleep 1000"))  # so that the other machine is chosen first
     service = f"ExecStart=/bin/sh -c '[ %H = {has.name} ] || exec docker run 127.0.0.1:9/none; exec sleep 1000'\nRestart=always\nRestartSec=20"
-    lacks.ok(*FLEET, "start", "--no-block", unit(lacks, "app", service, "MoveAfterFailures=2"))
+    lacks.ok(*FLEET, "start", "--no-block", unit(lacks, "app", service, "MoveAfterFailures=3"))
     wait_until("it has moved", lambda: state(has, "app").get("machine") == has.id and state(has, "app")["active"] == "active")
-    assert "could not be pulled" in has.ok(*FLEET, "explain", "app")
+    assert "it failed 3 times: its image could not be pulled" in has.ok(*FLEET, "explain", "app")
 
 
 @pytest.mark.parametrize("host", ["systemd", pytest.param("embedded", marks=pytest.mark.full)], indirect=True)

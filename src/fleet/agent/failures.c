@@ -13,6 +13,8 @@ bool failures_are_more(const SupervisorState *before, const SupervisorState *aft
         if (str_equals(after->result, "success") || after->result[0] == '\0')
                 return false;
         /* told in between or not: what waits for its restart has failed, and so has what was restarted meanwhile */
+        if (str_equals(after->sub, "auto-restart") && str_equals(before->active, "failed"))
+                return false; /* systemd passes through "failed" on its way there */
         if (str_equals(after->sub, "auto-restart"))
                 return !str_equals(before->sub, "auto-restart") || after->restarts > before->restarts;
         return after->restarts > before->restarts && !str_equals(before->sub, "auto-restart");

@@ -30,6 +30,7 @@ static void test_what_counts_as_a_failure(void **state) {
         assert_false(failures_are_more(&waiting, &again)); /* counted when it waited */
         assert_true(failures_are_more(&again, &twice));    /* its waiting was not told */
         assert_false(failures_are_more(&failed, &running));
+        assert_false(failures_are_more(&failed, &waiting)); /* one failure, told in two steps */
 }
 
 static void test_old_ones_are_forgotten(void **state) {
