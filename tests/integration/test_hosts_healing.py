@@ -110,7 +110,8 @@ def runs(host: Host, name: str = "app") -> bool:
     return found.get("active") == "active" and "progress" not in found
 
 
-@pytest.mark.parametrize("more", ["Restart=always", pytest.param("", marks=pytest.mark.full), pytest.param("Restart=always\nRestartSec=5", marks=pytest.mark.full),
+@pytest.mark.parametrize("more", ["Restart=always", pytest.param("", marks=pytest.mark.full),
+                                  pytest.param("Restart=always\nRestartSec=5", marks=pytest.mark.full),
                                   pytest.param("Restart=always\nStartLimitBurst=1\nStartLimitInterval=1h", marks=pytest.mark.full)])
 def test_unit_runs_once_its_image_is_there(host, image, more):
     done = host.run(*FLEET, "start", unit(host, "app", RUN.format(docker="docker", image=image) + more))
