@@ -180,6 +180,8 @@ static void on_reading(void *userdata, HttpRequest *request) {
 
         if (slice_equals(http_request_path(request), slice_from("/metrics")) && http_request_method(request) == HTTP_METHOD_GET)
                 containers_api_ops.handle(&server->api, request);
+        else if (http_request_client(request) == CLIENT_READ_ONLY) /* images may hold secrets */
+                http_respond_text(request, 403, CLIENT_READ_ONLY_TEXT "\n");
         else
                 image_serve_handle(server->images, request);
 }
@@ -211,6 +213,7 @@ static int serve_images(ContainersServer *server, Error *error) {
         if (r < 0)
                 return r;
         http_server_set_tls(server->serve, server->images_tls);
+        http_server_admit_read_only(server->serve);
         r = http_server_listen(server->serve, &server->settings->serve_url, 0, NULL, NULL, error);
         if (r != -EADDRNOTAVAIL)
                 return r;

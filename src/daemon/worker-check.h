@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Certificates of machines do not expire, so a worker that was removed still has one that is good. The store knows who belongs to the cluster: a worker's
- * request waits until it has said so.
+ * request waits until it has said so. So does a change that a client asks for, since the file of revoked keys follows the store a moment later.
  */
 #include "net/http-server.h"
 #include "storeclient/storeclient.h"

@@ -113,6 +113,8 @@ int fleet_listeners_open(HttpServer *http, const FleetSettings *settings, Error 
         Opened opened = {0};
         int r = take_inherited(http, settings, &opened, error);
 
+        http_server_admit_read_only(http);
+        http_server_promote_clients(http); /* they get the whole API at the address of the logs */
         if (r >= 0 && !opened.api)
                 r = listen_for_people(http, &settings->listen_url, error);
         if (r >= 0 && !opened.logs && *settings->serve_logs)

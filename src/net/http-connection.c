@@ -172,6 +172,12 @@ static void connection_got_head(HttpConnection *connection) {
                 connection_refuse(connection, 417, "417 Expectation Failed: only 100-continue is known");
                 return;
         }
+        if (http_request_client(request) == CLIENT_READ_ONLY && !server->admits_read_only) {
+                connection_refuse(connection, 403, "403 Forbidden: " CLIENT_READ_ONLY_TEXT);
+                return;
+        }
+        if (http_request_client(request) != CLIENT_NONE && server->promotes_clients && !tls_context_is_of_worker(server->tls))
+                connection->listener_data = NULL;
         if (server->ops->head) {
                 request->active = true;
                 request->body_taken = server->ops->head(server->userdata, request);
@@ -685,6 +691,10 @@ int http_respond_write(HttpRequest *request, Slice bytes) {
         if (stream_queued(stream) > connection->server->limits.output_bytes) {
                 http_connection_close(connection);
                 return -ENOBUFS;
+        }
+        if (http_request_client(request) != CLIENT_NONE && stream_is_outdated(stream)) {
+                http_connection_close(connection);
+                return -EKEYREVOKED;
         }
         if (request->content_left != UINT64_MAX) {
                 assert(bytes.length <= request->content_left);

@@ -119,6 +119,16 @@ Worker http_request_worker(const HttpRequest *request) {
         return filter ? worker_from_certificate(filter->peer, filter->peer_key) : (Worker){0};
 }
 
+ClientKind http_request_client(const HttpRequest *request) {
+        const StreamFilter *filter = request_connection(request)->stream->filter;
+
+        return filter ? filter->client : CLIENT_NONE;
+}
+
+const char *http_request_client_key(const HttpRequest *request) {
+        return http_request_client(request) == CLIENT_NONE ? NULL : request_connection(request)->stream->filter->peer_key;
+}
+
 bool http_request_peer_is_verified(const HttpRequest *request) {
         const StreamFilter *filter = request_connection(request)->stream->filter;
 

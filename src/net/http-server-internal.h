@@ -32,6 +32,7 @@ struct HttpServer {
         HttpServerLimits limits;
         TlsContext *tls;
         bool accepts_both;     /* http_server_accept_both() */
+        bool admits_read_only, promotes_clients;
         List listeners;
         List connections;
         size_t connection_count;

@@ -336,6 +336,14 @@ void http_server_accept_both(HttpServer *server) {
         server->accepts_both = true;
 }
 
+void http_server_admit_read_only(HttpServer *server) {
+        server->admits_read_only = true;
+}
+
+void http_server_promote_clients(HttpServer *server) {
+        server->promotes_clients = true;
+}
+
 int http_server_begin_tls(HttpServer *server, Stream *stream) {
         StreamFilter *filter;
         int r = tls_server_filter(server->tls, loop_now(server), &filter);

@@ -81,6 +81,12 @@ void http_server_set_tls(HttpServer *server, TlsContext *tls);
 /* Where plain HTTP is spoken, TLS is taken, too: the first byte of a connection tells. Handlers look at http_request_is_tls(). */
 void http_server_accept_both(HttpServer *server);
 
+/* Passes the requests of read-only certificates to the handler, which must look at http_request_client(). Otherwise they get 403. */
+void http_server_admit_read_only(HttpServer *server);
+
+/* Requests with a client certificate (net/client.h) have no listener_data, at whichever listener, unless this machine is a worker. */
+void http_server_promote_clients(HttpServer *server);
+
 /* Listens at `url`; a unix socket gets `mode`, and a stale file of one is replaced. ret_port (may be NULL): the port that
  * the kernel chose when the URL's is 0. -EADDRINUSE and others with `error`. */
 int http_server_listen(HttpServer *server, const Url *url, unsigned mode, void *listener_data, uint16_t *ret_port,
@@ -128,6 +134,12 @@ bool http_request_peer_is_verified(const HttpRequest *request);
 /* The worker that this certificate belongs to, if any. */
 Worker http_request_worker(const HttpRequest *request);
 
+/* Whether that certificate is a client's, and of which kind. */
+ClientKind http_request_client(const HttpRequest *request);
+
+/* The tls_key_digest() of a client's certificate; NULL: it is not a client's. Valid as the request is. */
+const char *http_request_client_key(const HttpRequest *request);
+
 /* Whether that certificate has lost its trust since the request came: for answers that go on for long. */
 bool http_request_peer_is_revoked(const HttpRequest *request);
 
@@ -163,7 +175,7 @@ void http_respond_text(HttpRequest *request, unsigned status, const char *text);
 
 /* Streamed: begin flushes the head at once; each write is sent at once as one chunk (to HTTP/1.0: plain, and the
  * connection ends it). `content_length` UINT64_MAX: unknown. write: -EPIPE once the peer is gone, -ENOBUFS when it lags
- * behind too far (the connection is then closed). end: the request is over. All of them send at once: when the peer turns
+ * behind too far, -EKEYREVOKED when its client certificate was revoked (the connection is then closed). end: the request is over. All of them send at once: when the peer turns
  * out to be gone, `gone` is called before they return. */
 void http_respond_begin(HttpRequest *request, unsigned status, const char *headers, uint64_t content_length);
 int http_respond_write(HttpRequest *request, Slice bytes);

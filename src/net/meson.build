@@ -25,6 +25,7 @@ net_sources = files(
   'relay.c',
   'stream.c',
   'tls-ciphers.c',
+  'tls-clients.c',
   'tls-context.c',
   'tls-filter.c',
   'tls-log.c',

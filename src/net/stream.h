@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/str.h"
+#include "net/client.h"
 #include "net/url.h"
 
 typedef struct Stream Stream;
@@ -56,6 +57,7 @@ struct StreamFilter {
         bool verified;       /* the peer has shown a certificate that an authority of ours signed */
         const char *peer;    /* its name there; NULL: none */
         const char *peer_key; /* tls_key_digest() of that certificate; NULL: none */
+        ClientKind client;    /* what that certificate is */
 };
 
 /*

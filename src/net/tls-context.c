@@ -221,16 +221,17 @@ static int load(TlsContext *context, SSL_CTX **ret, Error *error) {
 
 /* ---- changes of the files ---- */
 
-/* A file that is not there has no stamp: its coming is a change. */
-static void stamp_files(const TlsContext *context, TlsStamp stamps[static TLS_FILES]) {
+TlsStamp tls_stamp(const char *path) {
         struct stat status;
 
-        for (size_t i = 0; i < TLS_FILES; i++) {
-                stamps[i] = (TlsStamp){0};
-                if (context->files[i] && stat(context->files[i], &status) == 0)
-                        stamps[i] = (TlsStamp){status.st_mtim.tv_sec, status.st_mtim.tv_nsec, status.st_size,
-                                               status.st_ino};
-        }
+        if (!path || stat(path, &status) < 0)
+                return (TlsStamp){0};
+        return (TlsStamp){status.st_mtim.tv_sec, status.st_mtim.tv_nsec, status.st_size, status.st_ino};
+}
+
+static void stamp_files(const TlsContext *context, TlsStamp stamps[static TLS_FILES]) {
+        for (size_t i = 0; i < TLS_FILES; i++)
+                stamps[i] = tls_stamp(context->files[i]);
 }
 
 static void forget_sessions(TlsContext *context) {
@@ -273,6 +274,7 @@ int tls_context_look(TlsContext *context, Usec now) {
         if (context->looked && now - context->looked < LOOK_EVERY_SEC * USEC_PER_SEC)
                 return 0;
         context->looked = now;
+        tls_context_look_at_revoked(context);
         stamp_files(context, stamps);
         if (memcmp(stamps, context->stamps, sizeof(stamps)) == 0)
                 return 0;
@@ -331,6 +333,7 @@ TlsContext *tls_context_free(TlsContext *context) {
         for (size_t i = 0; i < TLS_FILES; i++)
                 free(context->files[i]);
         string_list_deinit(&context->warnings);
+        string_list_deinit(&context->revoked);
         free(context->allowed_cn);
         free(context->allowed_host);
         free(context->ciphers);

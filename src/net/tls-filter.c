@@ -149,6 +149,24 @@ static bool client_is_allowed(TlsFilter *filter, X509 *certificate) {
         return true;
 }
 
+static bool client_is_revoked(TlsFilter *filter, X509 *certificate) {
+        char name[TLS_PEER_NAME_MAX] = "", key[TLS_KEY_DIGEST_MAX] = "";
+
+        if (filter->context->revoked.length == 0 || tls_client_kind(certificate) == CLIENT_NONE)
+                return false;
+        if (tls_key_digest(certificate, key) && !string_list_contains(&filter->context->revoked, key))
+                return false;
+        (void)common_name(certificate, name);
+        (void)error_set(&filter->problem, -EPROTO, "the client's certificate \"%s\" was revoked", name);
+        return true;
+}
+
+/* The HTTP server then decides what a read-only client may do. */
+static bool is_read_only_client(const TlsFilter *filter, X509_STORE_CTX *store) {
+        return filter->is_server && X509_STORE_CTX_get_error(store) == X509_V_ERR_UNHANDLED_CRITICAL_EXTENSION &&
+               X509_STORE_CTX_get_error_depth(store) == 0 && tls_understands_extensions(X509_STORE_CTX_get_current_cert(store));
+}
+
 /* What is worth a warning, and no reason to lock everybody out: a certificate signed with SHA-1, and a list of revoked certificates that is past its
  * date. What such a list names stays revoked. */
 static bool may_pass(const TlsFilter *filter, X509_STORE_CTX *store) {
@@ -170,7 +188,7 @@ static bool may_pass(const TlsFilter *filter, X509_STORE_CTX *store) {
 int tls_filter_on_verify(int good, X509_STORE_CTX *store) {
         TlsFilter *filter = filter_of(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
 
-        if (!good && may_pass(filter, store)) {
+        if (!good && (is_read_only_client(filter, store) || may_pass(filter, store))) {
                 X509_STORE_CTX_set_error(store, X509_V_OK);
                 good = 1;
         }
@@ -178,8 +196,13 @@ int tls_filter_on_verify(int good, X509_STORE_CTX *store) {
                 tls_text_verdict(filter, store, &filter->problem);
                 return 0;
         }
-        if (filter->is_server && X509_STORE_CTX_get_error_depth(store) == 0 &&
-            !client_is_allowed(filter, X509_STORE_CTX_get_current_cert(store))) {
+        if (!filter->is_server || X509_STORE_CTX_get_error_depth(store) != 0)
+                return 1;
+        if (client_is_revoked(filter, X509_STORE_CTX_get_current_cert(store))) {
+                X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+                return 0;
+        }
+        if (!client_is_allowed(filter, X509_STORE_CTX_get_current_cert(store))) {
                 X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION);
                 return 0;
         }
@@ -288,6 +311,8 @@ static int filter_finish_handshake(TlsFilter *filter) {
                 filter->filter.peer = filter->peer;
         if (filter->filter.verified && tls_key_digest(certificate, filter->peer_key))
                 filter->filter.peer_key = filter->peer_key;
+        if (filter->filter.verified && filter->is_server)
+                filter->filter.client = tls_client_kind(certificate);
         r = filter_encode(filter, buffer_data(&filter->pending), buffer_length(&filter->pending));
         buffer_deinit(&filter->pending);
         return r;
@@ -438,6 +463,8 @@ static bool filter_is_outdated(StreamFilter *base, Usec now) {
         TlsContext *context = filter->context;
 
         (void)tls_context_look(context, now);
+        if (base->client != CLIENT_NONE && (!base->peer_key || string_list_contains(&context->revoked, base->peer_key)))
+                return true; /* this also covers a resumed session, whose certificate is not verified again */
         if (filter->reloads == context->reloads)
                 return false;
         if (!filter->is_server || (base->verified && filter->reloads < context->trust_changed && !client_is_still_trusted(filter)))

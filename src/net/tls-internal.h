@@ -41,6 +41,8 @@ struct TlsContext {
         char *allowed_cn, *allowed_host, *ciphers;
         TlsStamp stamps[TLS_FILES];
         Usec looked;
+        StringList revoked; /* keys of clients, from the file beside the CA's */
+        TlsStamp revoked_stamp;
         unsigned reloads;       /* how often changed files were taken up */
         unsigned trust_changed; /* the last of these reloads with other authorities or revocations */
         StringList warnings; /* what was said of these files */
@@ -76,6 +78,9 @@ static inline TlsContext *tls_context_ref(TlsContext *context) {
 /* Reads what was left to the first use, and takes up files that have changed, if it is time to look. Errors only of the former. */
 int tls_context_look(TlsContext *context, Usec now);
 
+/* A file that is not there has a stamp of zeros: its coming is a change. */
+TlsStamp tls_stamp(const char *path);
+
 /* Says something bad of the files once, until they change. */
 void tls_context_warn(TlsContext *context, const char *text);
 
@@ -87,6 +92,14 @@ int tls_filter_on_verify(int good, X509_STORE_CTX *store);
 int tls_filter_on_session(SSL *ssl, SSL_SESSION *session);
 int tls_filter_on_alpn(SSL *ssl, const unsigned char **ret, unsigned char *ret_length, const unsigned char *offered,
                        unsigned length, void *userdata);
+
+/* tls-clients.c */
+
+/* Whether it is a read-only client's, and its mark is the only critical extension that OpenSSL does not know. */
+bool tls_understands_extensions(X509 *certificate);
+
+/* Reads context->revoked again if its file has changed. */
+void tls_context_look_at_revoked(TlsContext *context);
 
 /* tls-text.c */
 

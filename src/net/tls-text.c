@@ -115,13 +115,13 @@ static void tell_unknown_authority(const TlsFilter *filter, const char *name, X5
         tls_text_name(X509_get_issuer_name(certificate), issuer, sizeof(issuer));
         if (settings->ca_file)
                 (void)error_set(error, -EPROTO,
-                                "the %s's certificate (%s) is signed by a CA (%s) that %s%s%s does not know",
+                                "the %s's certificate (%s) " TLS_TEXT_UNKNOWN_CA " (%s) that %s%s%s does not know",
                                 whose(filter), name, issuer, settings->ca_option ?: "", settings->ca_option ? " " : "",
                                 settings->ca_file);
         else
                 (void)error_set(
                         error, -EPROTO,
-                        "the %s's certificate (%s) is signed by a CA (%s) that this system does not know%s%s%s",
+                        "the %s's certificate (%s) " TLS_TEXT_UNKNOWN_CA " (%s) that this system does not know%s%s%s",
                         whose(filter), name, issuer, settings->ca_option ? ": " : "", settings->ca_option ?: "",
                         settings->ca_option ? " names a file with others" : "");
 }

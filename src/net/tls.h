@@ -53,6 +53,9 @@ TlsContext *tls_context_free(TlsContext *context);
 /* Whether it can serve: it has a certificate. */
 bool tls_context_can_serve(const TlsContext *context);
 
+/* Whether its own certificate is a worker's (net/worker.h). */
+bool tls_context_is_of_worker(const TlsContext *context);
+
 /* A filter for an accepted stream. `now`: monotonic. -ENOMEM. */
 int tls_server_filter(TlsContext *context, Usec now, StreamFilter **ret);
 
@@ -62,6 +65,14 @@ int tls_client_filter(TlsContext *context, const char *host, uint16_t port, Usec
 /* Makes a key and a certificate that it signs itself, for `hosts`, as DIR/cert.pem and DIR/key.pem (0600), unless both are there.
  * Errors with `error`. */
 int tls_make_self_signed(const char *directory, const StringList *hosts, Error *error);
+
+/* Says nothing about who has signed the certificate. */
+ClientKind tls_client_kind(X509 *certificate);
+
+/* Parts of the texts with which a handshake fails, for callers that can cure these reasons. */
+#define TLS_TEXT_UNKNOWN_CA "is signed by a CA"
+#define TLS_TEXT_EXPIRED "certificate expired"
+#define TLS_TEXT_REVOKED "certificate revoked"
 
 /* The SHA-256 of a certificate's public key, in hex: it stays the same when the key gets a new certificate. */
 #define TLS_KEY_DIGEST_MAX 65

@@ -277,6 +277,10 @@ static void on_member_request(void *userdata, HttpRequest *request) {
                 http_respond_text(request, 404, "404 page not found\n");
 }
 
+static void on_view_request(void *userdata, HttpRequest *request) {
+        respond_view(userdata, request);
+}
+
 /* At --listen-metrics-urls: as in etcd these two and nothing else. */
 static void on_metrics_request(void *userdata, HttpRequest *request) {
         Slice path = http_request_path(request);
@@ -332,9 +336,11 @@ static int server_start_handles(Server *server) {
                 if (!server->metrics_http)
                         return -ENOMEM;
                 http_server_set_tls(server->metrics_http, server->client_tls);
+                http_server_admit_read_only(server->metrics_http);
         }
         replica_tree(server->replica)->hub.queue_max = (size_t)server->settings->max_watch_events;
         http_server_set_tls(server->clients, server->client_tls);
+        http_server_admit_read_only(server->clients);
         http_server_set_tls(server->members_http, server->peer_tls);
         /* a cluster that gets certificates while it runs: https:// could have been said, and was not */
         if (server->client_tls && tls_context_can_serve(server->client_tls) &&
@@ -470,6 +476,9 @@ int server_new(uv_loop_t *loop, const Settings *settings, Inherited *inherited, 
         server->api.is_secure = http_request_is_tls;
         server->api.origin = origin_of_request;
         server->api.worker = http_request_worker;
+        server->api.client = http_request_client;
+        server->api.client_key = http_request_client_key;
+        server->api.respond_view = on_view_request;
         server->api.max_request_bytes = settings->max_request_bytes;
         server->api.demands_certificate = flag_is_given(settings->client_tls.files.ca_file);
         server->api.may_lag = true;

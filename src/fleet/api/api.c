@@ -271,8 +271,17 @@ static bool route_matches(const Route *route, const char *path, const char **ret
 static bool route_is_open(const Route *route, HttpRequest *request) {
         HttpMethod method = http_request_method(request);
 
-        return !http_request_listener_data(request) || (route->reads && method == HTTP_METHOD_GET) ||
+        return (!http_request_listener_data(request) && !http_request_worker(request).name.data) ||
+               (route->reads && method == HTTP_METHOD_GET) ||
                (route->judges && method == HTTP_METHOD_POST && http_request_is_tls(request));
+}
+
+/* Whether a read-only certificate may send the request. */
+static bool changes_nothing(const Route *route, const HttpRequest *request) {
+        const HttpMethod method = http_request_method(request);
+
+        return method == HTTP_METHOD_GET ||
+               (method == HTTP_METHOD_POST && (route->judges || route->handle == fleet_plan_handle));
 }
 
 void fleet_api_handle(void *userdata, HttpRequest *request) {
@@ -297,7 +306,10 @@ void fleet_api_handle(void *userdata, HttpRequest *request) {
                                 fleet_fail(request, 404, "");
                         else if (!route_is_open(&routes[i], request))
                                 fleet_fail(request, 403, "this address serves only logs, states, usage and metrics; "
-                                                         "use the API on the machine itself");
+                                                         "use the API on the machine itself, or on a voter with a "
+                                                         "client certificate (\"faering context add\")");
+                        else if (http_request_client(request) == CLIENT_READ_ONLY && !changes_nothing(&routes[i], request))
+                                fleet_fail(request, 403, CLIENT_READ_ONLY_TEXT);
                         else
                                 routes[i].handle(api, request, rest[0] ? rest + 1 : rest);
                         return;

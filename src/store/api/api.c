@@ -26,6 +26,7 @@ static const struct {
         {"/v2/machines", false, machines_handle},
         {"/faering/v1/backup", false, backup_handle},
         {"/faering/v1/guard", false, guard_handle},
+        {"/faering/v1/members", false, view_handle},
         {"/v2/stats/store", false, stats_store_handle},
         {"/v2/stats/self", false, stats_self_handle},
         {"/v2/stats/leader", false, stats_leader_handle},
@@ -347,6 +348,8 @@ void api_handle(void *userdata, HttpRequest *request) {
         }
         for (size_t i = 0; i < ARRAY_SIZE(routes); i++)
                 if (route_matches(i, path, &rest)) {
+                        if (routes[i].handle != keys_handle && !api_pass_client(api, request))
+                                return;
                         if (!reaches_cluster(i, request) || api_catch_up(api, request, fail_cluster))
                                 routes[i].handle(api, request, rest);
                         return;

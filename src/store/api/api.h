@@ -36,6 +36,13 @@ typedef struct Api {
         /* NULL: there are none. The worker whose certificate the request comes with. */
         Worker (*worker)(const HttpRequest *request);
 
+        /* NULL: there are none. The kind of the request's client certificate, and its key. */
+        ClientKind (*client)(const HttpRequest *request);
+        const char *(*client_key)(const HttpRequest *request);
+
+        /* NULL: there is no such route. Answers with the members and their votes; it gets `userdata`. */
+        void (*respond_view)(void *userdata, HttpRequest *request);
+
         uint64_t max_request_bytes; /* lowers the body limits of all routes */
 
         bool may_lag; /* the cluster has not answered this member since it started */
@@ -94,6 +101,12 @@ bool api_keeps_watch(Api *api, HttpRequest *request, GuardMode began, bool sees_
 
 /* False: it comes from a worker that was removed; it was answered. */
 bool api_pass_worker(Api *api, HttpRequest *request);
+
+/* False: its client certificate was revoked, or is read-only and the request is not; it was answered. For keys api_guard_key() does this. */
+bool api_pass_client(Api *api, HttpRequest *request);
+
+/* The directories that are left out for a request with GUARD_OMIT. */
+const StringList *api_omitted_keys(const Api *api, const HttpRequest *request);
 
 /* False: it comes by plain HTTP, which other machines may not use here any more; it was answered. */
 bool api_pass_plain(Api *api, HttpRequest *request);

@@ -52,6 +52,33 @@ bool api_pass_worker(Api *api, HttpRequest *request) {
         return false;
 }
 
+static bool is_read_only(const Api *api, const HttpRequest *request) {
+        return api->client && api->client(request) == CLIENT_READ_ONLY;
+}
+
+/* The file of revoked keys follows the tree a moment later, so the tree is asked as well. */
+static bool is_revoked(Api *api, const HttpRequest *request) {
+        const char *key = api->client_key ? api->client_key(request) : NULL;
+
+        return key && guard_is_revoked(api->backend->tree(api->userdata), key);
+}
+
+bool api_pass_client(Api *api, HttpRequest *request) {
+        const HttpMethod method = http_request_method(request);
+
+        if (is_revoked(api, request))
+                api_respond_message(request, 403, NULL, CLIENT_REVOKED_TEXT);
+        else if (is_read_only(api, request) && method != HTTP_METHOD_GET && method != HTTP_METHOD_HEAD)
+                api_respond_message(request, 403, NULL, CLIENT_READ_ONLY_TEXT);
+        else
+                return true;
+        return false;
+}
+
+const StringList *api_omitted_keys(const Api *api, const HttpRequest *request) {
+        return is_read_only(api, request) ? &api->guard.secrets : &api->guard.keys;
+}
+
 /* The sender's address without its port: each connection has another one. */
 static void name_visitor(const HttpRequest *request, char who[static VISITOR_NAME_MAX]) {
         char *port;
@@ -80,7 +107,7 @@ static bool is_plain_from_other_machine(const Api *api, HttpRequest *request) {
 }
 
 bool api_keeps_watch(Api *api, HttpRequest *request, GuardMode began, bool sees_guarded) {
-        if (!knows_worker(api, request) || http_request_peer_is_revoked(request))
+        if (!knows_worker(api, request) || is_revoked(api, request) || http_request_peer_is_revoked(request))
                 return false;
         guard_refresh(&api->guard, api->backend->tree(api->userdata));
         if (api->guard.mode == began)
@@ -125,6 +152,14 @@ GuardVerdict api_guard_key(Api *api, HttpRequest *request, Slice key, bool by_us
         Slice worker;
 
         guard_refresh(&api->guard, api->backend->tree(api->userdata));
+        if (is_revoked(api, request)) {
+                (void)snprintf(why, API_GUARD_TEXT_MAX, CLIENT_REVOKED_TEXT);
+                return GUARD_REFUSE;
+        }
+        if (is_read_only(api, request)) { /* no user's role gives it more */
+                (void)snprintf(why, API_GUARD_TEXT_MAX, CLIENT_READ_ONLY_TEXT);
+                return changes ? GUARD_REFUSE : guard_judge_reader(&api->guard, key);
+        }
         reach = guard_reach(&api->guard, key);
         if (reach == GUARD_OUTSIDE || by_user)
                 return GUARD_PASS;
@@ -171,6 +206,10 @@ GuardVerdict api_guard_backup(Api *api, HttpRequest *request) {
         GuardOrigin origin = standing_of(api, request);
 
         guard_refresh(&api->guard, api->backend->tree(api->userdata));
+        if (is_read_only(api, request)) {
+                api_respond_message(request, 403, NULL, CLIENT_READ_ONLY_TEXT);
+                return GUARD_REFUSE;
+        }
         if (origin == GUARD_TRUSTED)
                 return GUARD_PASS;
         if (!worker.data && !guard_allows(&api->guard, origin)) {

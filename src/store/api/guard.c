@@ -3,7 +3,13 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "net/client.h"
+#include "net/tls.h"
+
 static const char *const own_keys[] = {TREE_KEYS "/_faering", TREE_KEYS FLEET_PREFIX_DEFAULT};
+/* Tokens, and the boards on which machines hand each other the CA's key. */
+static const char *const secret_keys[] = {TREE_KEYS "/_faering/tokens", TREE_KEYS "/_faering/renewal",
+                                          TREE_KEYS "/_faering/conversion", TREE_KEYS "/_faering/founding"};
 static const char *const mode_names[] = {
         [GUARD_OPEN] = "open", [GUARD_MACHINES] = "machines", [GUARD_CLOSED] = "closed", [GUARD_TLS] = "tls"};
 
@@ -21,11 +27,15 @@ static int add_own(StringList *keys) {
 
 int guard_init(Guard *guard) {
         *guard = (Guard){0};
+        for (size_t i = 0; i < ARRAY_SIZE(secret_keys); i++)
+                if (string_list_add(&guard->secrets, secret_keys[i]) < 0)
+                        return -ENOMEM;
         return add_own(&guard->keys);
 }
 
 void guard_deinit(Guard *guard) {
         string_list_deinit(&guard->keys);
+        string_list_deinit(&guard->secrets);
 }
 
 void guard_set_fallback(Guard *guard, GuardMode mode) {
@@ -116,14 +126,18 @@ GuardOrigin guard_weaker(GuardOrigin own, Slice field) {
         return max_of(own, told);
 }
 
-GuardReach guard_reach(const Guard *guard, Slice path) {
-        for (size_t i = 0; i < guard->keys.length; i++)
-                if (path_is_within(path, slice_from(guard->keys.items[i])))
+static GuardReach find_reach(const StringList *keys, Slice path) {
+        for (size_t i = 0; i < keys->length; i++)
+                if (path_is_within(path, slice_from(keys->items[i])))
                         return GUARD_INSIDE;
-        for (size_t i = 0; i < guard->keys.length; i++)
-                if (path_is_within(slice_from(guard->keys.items[i]), path))
+        for (size_t i = 0; i < keys->length; i++)
+                if (path_is_within(slice_from(keys->items[i]), path))
                         return GUARD_ABOVE;
         return GUARD_OUTSIDE;
+}
+
+GuardReach guard_reach(const Guard *guard, Slice path) {
+        return find_reach(&guard->keys, path);
 }
 
 GuardVerdict guard_judge(const Guard *guard, GuardReach reach, bool changes, GuardOrigin origin) {
@@ -190,6 +204,22 @@ GuardVerdict guard_judge_worker(const Guard *guard, const Tree *tree, Slice work
         return slice_split(&value, ' ', &machine) && machine.length > 0 && is_about(guard, path, machine)
                        ? GUARD_PASS
                        : GUARD_REFUSE;
+}
+
+/* ---- clients ---- */
+
+bool guard_is_revoked(const Tree *tree, const char *key) {
+        char path[sizeof(TREE_KEYS CLIENTS_REVOKED_KEY "/") + TLS_KEY_DIGEST_MAX];
+        const Node *node;
+
+        (void)snprintf(path, sizeof(path), TREE_KEYS CLIENTS_REVOKED_KEY "/%s", key);
+        return tree_find(tree, slice_from(path), &node, NULL) == 0;
+}
+
+GuardVerdict guard_judge_reader(const Guard *guard, Slice path) {
+        const GuardReach reach = find_reach(&guard->secrets, path);
+
+        return reach == GUARD_INSIDE ? GUARD_REFUSE : reach == GUARD_ABOVE ? GUARD_OMIT : GUARD_PASS;
 }
 
 /* ---- who was let through ---- */

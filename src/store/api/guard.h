@@ -60,6 +60,7 @@ typedef struct Guard {
         GuardMode mode;
         GuardMode fallback; /* while the tree names no mode */
         StringList keys;    /* internal paths of directories */
+        StringList secrets; /* those among them that read-only clients do not see */
         uint64_t index;     /* of the tree when it was read last */
         bool was_read;
         GuardVisitor visitors[GUARD_VISITORS_MAX]; /* let through, and refused once the cluster is closed */
@@ -95,6 +96,12 @@ bool guard_knows_worker(const Tree *tree, Worker worker);
 /* What guard_judge() is for others. `removes`: the request deletes. */
 GuardVerdict guard_judge_worker(const Guard *guard, const Tree *tree, Slice worker, Slice path, bool changes,
                                 bool removes);
+
+/* Whether the client with that tls_key_digest() was revoked. */
+bool guard_is_revoked(const Tree *tree, const char *key);
+
+/* For a read by a read-only client, which sees all keys but guard->secrets. */
+GuardVerdict guard_judge_reader(const Guard *guard, Slice path);
 
 /* Notes someone who was let through without being trusted. True at the first time: worth a line in the log. */
 bool guard_note(Guard *guard, const char *who, Slice key, WallUsec now);

@@ -9,6 +9,7 @@ void auth_users_handle(Api *api, HttpRequest *request, Slice path);
 void members_handle(Api *api, HttpRequest *request, Slice path);
 void backup_handle(Api *api, HttpRequest *request, Slice path);
 void guard_handle(Api *api, HttpRequest *request, Slice path);
+void view_handle(Api *api, HttpRequest *request, Slice path);
 void machines_handle(Api *api, HttpRequest *request, Slice path);
 void stats_store_handle(Api *api, HttpRequest *request, Slice path);
 void stats_self_handle(Api *api, HttpRequest *request, Slice path);

@@ -445,7 +445,7 @@ static bool keys_pass_guard(Api *api, HttpRequest *http, KeysRequest *request) {
         case GUARD_PASS:
                 return true;
         case GUARD_OMIT:
-                request->omit = &api->guard.keys;
+                request->omit = api_omitted_keys(api, http);
                 return true;
         case GUARD_REFUSE:
                 break;

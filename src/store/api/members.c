@@ -275,6 +275,14 @@ void members_handle(Api *api, HttpRequest *request, Slice path) {
         }
 }
 
+void view_handle(Api *api, HttpRequest *request, Slice path) {
+        (void)path;
+        if (!api->respond_view || (api->origin && api->origin(request) != GUARD_TRUSTED))
+                api_respond_text(request, 404, NULL, "404 page not found");
+        else if (api_allow_method(request, "GET"))
+                api->respond_view(api->userdata, request);
+}
+
 void machines_handle(Api *api, HttpRequest *request, Slice path) {
         _cleanup_string_list_ StringList urls = {0};
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
