@@ -161,6 +161,7 @@ int identity_read(Slice certificate, Identity *ret, Error *error) {
         read_name(read, NID_organizationalUnitName, role, sizeof(role));
         read_hosts(read, &identity);
         identity.role = MACHINE_CLIENT;
+        identity.read_only = tls_client_kind(read) == CLIENT_READ_ONLY;
         if (machine_name_check(identity.name, NULL) >= 0 &&
             (str_equals(role, machine_role_name(MACHINE_CLIENT)) ||
              (machine_role_parse(role, &identity.role) >= 0 &&

@@ -7,6 +7,7 @@
 
 #include "base/random.h"
 #include "cluster/pem.h"
+#include "net/client.h"
 #include "net/worker.h"
 
 /* No well-defined expiration date: RFC 5280, section 4.1.2.5. */
@@ -58,7 +59,7 @@ static int begin_certificate(X509 *certificate, EVP_PKEY *key, Usec lifetime, co
                 return -ENOMEM;
         r = set_dates(certificate, lifetime);
         if (r >= 0)
-                r = add_name(subject, "O", "Faering");
+                r = add_name(subject, "O", CLIENT_ORGANIZATION);
         if (r >= 0)
                 r = add_name(subject, "OU", unit);
         return r < 0 ? r : add_name(subject, "CN", name);
@@ -206,6 +207,8 @@ static int add_uses(X509 *certificate, X509 *issuer, const Identity *identity) {
         if (r >= 0)
                 r = add_extension(certificate, issuer, NID_ext_key_usage,
                                   serves ? "serverAuth,clientAuth" : "clientAuth");
+        if (r >= 0 && identity->read_only)
+                r = add_extension(certificate, issuer, NID_netscape_comment, "critical," CLIENT_READ_ONLY_MARK);
         return r < 0 || !serves ? r : add_hosts(certificate, issuer, identity);
 }
 
@@ -265,6 +268,11 @@ int authority_sign(const Authority *authority, Slice request, const Identity *id
 
 int authority_sign_again(const Authority *authority, Slice earlier, const Identity *identity, Buffer *ret_certificate,
                          Error *error) {
+        return authority_sign_client_again(authority, earlier, identity, 0, ret_certificate, error);
+}
+
+int authority_sign_client_again(const Authority *authority, Slice earlier, const Identity *identity, Usec lifetime,
+                                Buffer *ret_certificate, Error *error) {
         _cleanup_(X509_freep) X509 *before = pem_read_certificate(earlier, error);
         EVP_PKEY *key = before ? X509_get0_pubkey(before) : NULL;
 
@@ -272,5 +280,5 @@ int authority_sign_again(const Authority *authority, Slice earlier, const Identi
                 return -EINVAL;
         if (!key)
                 return pem_fail(error, -EINVAL, "the certificate's key cannot be read");
-        return sign(authority, key, identity, 0, ret_certificate, error);
+        return sign(authority, key, identity, lifetime, ret_certificate, error);
 }

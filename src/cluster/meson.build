@@ -2,8 +2,10 @@ cluster_sources = files(
   'authority-keys.c',
   'authority-read.c',
   'authority.c',
+  'clients.c',
   'join-server.c',
   'pem.c',
+  'revocations.c',
   'system-files.c',
   'system-knock.c',
   'system-machine.c',
@@ -20,6 +22,6 @@ cluster_dep = declare_dependency(link_with: libcluster, dependencies: cluster_de
 faering_join = executable('faering-join', 'main.c', include_directories: source_root, dependencies: cluster_dep, install: true,
            install_dir: get_option('sbindir'))
 
-unit_tests += [{'folder': 'cluster', 'dependencies': [cluster_dep], 'names': ['authority']},
+unit_tests += [{'folder': 'cluster', 'dependencies': [cluster_dep], 'names': ['authority', 'clients']},
                {'folder': 'cluster/rules', 'dependencies': [cluster_dep], 'names': ['join']}]
-fuzzers += [{'name': 'cluster-join', 'dependencies': [cluster_dep]}]
+fuzzers += [{'name': 'cluster-join', 'dependencies': [cluster_dep]}, {'name': 'client-record', 'dependencies': [cluster_dep]}]

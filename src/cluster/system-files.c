@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "cluster/rules/paths.h"
 #include "cluster/system-internal.h"
 #include "os/file.h"
 #include "os/run-program.h"
@@ -16,12 +17,31 @@ enum { STORE_GROUP_MODE = 0640, COPY_SECONDS = 3600 };
 
 CLEANUP_DEFINE(DIR, closedir)
 
+const char *system_place(const System *system, const char *path, char room[static PATH_MAX]) {
+        static const struct {
+                const char *of_machine, *of_client;
+        } files[] = {{MACHINE_AUTHORITY, CLIENT_FILE_AUTHORITY},
+                     {MACHINE_CERTIFICATE, CLIENT_FILE_CERTIFICATE},
+                     {MACHINE_KEY, CLIENT_FILE_KEY},
+                     {MACHINE_ROSTER, CLIENT_FILE_ROSTER}};
+
+        if (!system->config.folder)
+                return path;
+        for (size_t i = 0; i < ARRAY_SIZE(files); i++)
+                if (str_equals(path, files[i].of_machine))
+                        return snprintf(room, PATH_MAX, "%s/%s", system->config.folder, files[i].of_client) < PATH_MAX
+                                       ? room
+                                       : NULL;
+        return NULL;
+}
+
 int system_read(System *system, const char *path, char **ret, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        char *read;
-        int r = file_read(path, READ_MAX, &text, error);
+        char room[PATH_MAX], *read;
+        const char *place = system_place(system, path, room);
+        int r = place ? file_read(place, READ_MAX, &text, error)
+                      : error_set_errno(error, -ENOENT, "cannot read %s", path);
 
-        (void)system;
         if (r < 0)
                 return r;
         read = buffer_steal_string(&text, NULL);

@@ -3,11 +3,14 @@
  * What the files of the real System share. system.c has its life, the clock and the user; the others are system-files.c,
  * system-services.c, system-machine.c, system-store.c, system-network.c and system-knock.c.
  */
+#include <limits.h>
+
 #include "cluster/system.h"
 #include "net/tls.h"
 #include "net/url.h"
 
 #define SYSTEM_RUN_FOLDER "/run/faering"
+#define SYSTEM_STORE_SOCKET SYSTEM_RUN_FOLDER "/store/client.sock"
 #define SYSTEM_STORE_GROUP "faering-store"
 #define SYSTEM_CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 
@@ -21,6 +24,11 @@ struct System {
 };
 
 CLEANUP_DEFINE(TlsContext, tls_context_free)
+
+/* system-files.c */
+
+/* Where this System has the file at `path`: see SystemConfig.folder. `room` may hold the result. NULL: nowhere. */
+const char *system_place(const System *system, const char *path, char room[static PATH_MAX]);
 
 /* system-network.c */
 

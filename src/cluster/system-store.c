@@ -2,16 +2,18 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "cluster/http-link.h"
 #include "cluster/rules/paths.h"
 #include "cluster/rules/text.h"
 #include "cluster/system-internal.h"
 #include "storeclient/node-walk.h"
 #include "storeclient/store-link.h"
 
-#define LOCAL_SOCKET SYSTEM_RUN_FOLDER "/store/client.sock"
 #define LOCAL_PATIENCE (5 * USEC_PER_SEC) /* for answers that need no majority */
 
-enum { HTTP_OK = 200 };
+#define VIEW_PATH "/faering/v1/members"
+
+enum { HTTP_OK = 200, HTTP_NOT_FOUND = 404 };
 
 typedef struct Connection {
         TlsContext *tls;
@@ -25,17 +27,19 @@ static void connection_close(Connection *connection) {
 
 #define _cleanup_connection_ _cleanup_(connection_close)
 
-static int make_machine_tls(TlsContext **ret, Error *error) {
-        const TlsSettings settings = {
-                .cert_file = MACHINE_CERTIFICATE, .key_file = MACHINE_KEY, .ca_file = MACHINE_AUTHORITY};
+static int make_machine_tls(const System *system, TlsContext **ret, Error *error) {
+        char certificate[PATH_MAX], key[PATH_MAX], authority[PATH_MAX];
+        const TlsSettings settings = {.cert_file = system_place(system, MACHINE_CERTIFICATE, certificate),
+                                      .key_file = system_place(system, MACHINE_KEY, key),
+                                      .ca_file = system_place(system, MACHINE_AUTHORITY, authority)};
 
         return tls_context_new(&settings, ret, error);
 }
 
-static int open_member(Connection *connection, const char *address, uint16_t port, Error *error) {
+static int open_member(Connection *connection, const System *system, const char *address, uint16_t port, Error *error) {
         const Url url = system_url(address, port);
         char text[URL_TEXT_MAX];
-        int r = make_machine_tls(&connection->tls, error);
+        int r = make_machine_tls(system, &connection->tls, error);
 
         if (r < 0)
                 return r;
@@ -48,11 +52,15 @@ static int connection_open(Connection *connection, const System *system, const c
         if (str_equals(at, STORE_RECOVERING))
                 return store_link_open(&connection->link, "unix://" RECOVERY_SOCKET, NULL, error);
         if (!str_equals(at, STORE_HERE))
-                return open_member(connection, at, CLIENT_PORT, error);
+                return open_member(connection, system, at, CLIENT_PORT, error);
+        if (system->config.folder && !system->config.voter)
+                return error_set(error, -EHOSTUNREACH, "%s", system->config.silence);
+        if (system->config.folder)
+                return open_member(connection, system, system->config.voter, CLIENT_PORT, error);
         if (system->config.store)
                 return store_link_open(&connection->link, system->config.store, NULL, error);
-        if (access(LOCAL_SOCKET, W_OK) == 0)
-                return store_link_open(&connection->link, "unix://" LOCAL_SOCKET, NULL, error);
+        if (access(SYSTEM_STORE_SOCKET, W_OK) == 0)
+                return store_link_open(&connection->link, "unix://" SYSTEM_STORE_SOCKET, NULL, error);
         if (errno == EACCES)
                 return error_set(error, -EACCES, "only root and the group faering may change the cluster");
         return error_set(error, -errno,
@@ -196,12 +204,13 @@ int system_members(System *system, const char *at, Members *ret, Error *error) {
         return r < 0 ? r : read_members(list, ret, error);
 }
 
-/* *ret: the body of an answer with status 200, to be freed. */
-static int get_from_member(const char *address, uint16_t port, const char *path, char **ret, Error *error) {
+/* *ret: the body of an answer with status 200, to be freed. -EOPNOTSUPP: the store has no such route. */
+static int get_from_member(const System *system, const char *address, uint16_t port, const char *path, char **ret,
+                           Error *error) {
         _cleanup_(tls_context_freep) TlsContext *tls = NULL;
         const Url url = system_url(address, port);
         PortAnswer answer;
-        int r = make_machine_tls(&tls, error);
+        int r = make_machine_tls(system, &tls, error);
 
         if (r < 0)
                 return r;
@@ -210,18 +219,45 @@ static int get_from_member(const char *address, uint16_t port, const char *path,
                 return r;
         if (answer.status != HTTP_OK) {
                 free(answer.body);
-                return error_set(error, -EREMOTEIO, "the store at %s answers with status %u", address, answer.status);
+                return error_set(error, answer.status == HTTP_NOT_FOUND ? -EOPNOTSUPP : -EREMOTEIO,
+                                 "the store at %s answers with status %u", address, answer.status);
         }
         *ret = answer.body;
         return 0;
 }
 
+static int get_view_here(System *system, char **ret, Error *error) {
+        _cleanup_http_link_ HttpLink link = {0};
+        _cleanup_http_answer_ HttpAnswer answer = {0};
+        int r;
+
+        if (system->config.folder)
+                return system->config.voter
+                               ? get_from_member(system, system->config.voter, CLIENT_PORT, VIEW_PATH, ret, error)
+                               : error_set(error, -EHOSTUNREACH, "%s", system->config.silence);
+        r = http_link_open(&link, system->config.store ?: "unix://" SYSTEM_STORE_SOCKET, NULL, error);
+        if (r < 0)
+                return r;
+        r = http_link_send(&link, "GET", VIEW_PATH, NULL, &answer, error);
+        if (r < 0)
+                return r;
+        *ret = take_ptr(answer.body);
+        return 0;
+}
+
+int system_knows_clients(System *system, const char *address, Error *error) {
+        _cleanup_free_ char *text = NULL;
+        int r = get_from_member(system, address, CLIENT_PORT, VIEW_PATH, &text, error); /* it came with them */
+
+        return r == -EOPNOTSUPP ? 0 : r < 0 ? r : 1;
+}
+
 int system_view(System *system, const char *address, Members *ret, Error *error) {
         _cleanup_free_ char *text = NULL;
         json_auto_t *view = NULL;
-        int r = get_from_member(address, PEER_PORT, "/faering/v1/members", &text, error);
+        int r = str_equals(address, STORE_HERE) ? get_view_here(system, &text, error)
+                                                : get_from_member(system, address, PEER_PORT, VIEW_PATH, &text, error);
 
-        (void)system;
         if (r < 0)
                 return r;
         view = json_loads(text, 0, NULL);
@@ -253,17 +289,17 @@ uint64_t system_leader(System *system, const char *at) {
         uint64_t id = connection_open(&connection, system, at, NULL) < 0 ? 0 : store_link_find_leader(&connection.link);
         uint16_t port = id == 0 && !str_equals(at, STORE_HERE) ? find_other_port(system, at) : 0;
 
-        return port == 0 || open_member(&other, at, port, NULL) < 0 ? id : store_link_find_leader(&other.link);
+        return port == 0 || open_member(&other, system, at, port, NULL) < 0 ? id : store_link_find_leader(&other.link);
 }
 
 /* Not /health, which needs a majority. */
 int system_look(System *system, const char *address, bool *ret_votes, Error *error) {
         _cleanup_free_ char *metrics = NULL;
-        int r = get_from_member(address, CLIENT_PORT, "/metrics", &metrics, error);
+        int r = get_from_member(system, address, CLIENT_PORT, "/metrics", &metrics, error);
         uint16_t port = r == -ECONNREFUSED ? find_other_port(system, address) : 0;
 
         if (port != 0)
-                r = get_from_member(address, port, "/metrics", &metrics, error);
+                r = get_from_member(system, address, port, "/metrics", &metrics, error);
         if (r < 0)
                 return r;
         *ret_votes = !metrics || !strstr(metrics, "\netcd_server_is_learner 1\n");

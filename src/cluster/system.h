@@ -2,9 +2,20 @@
 /* The real side of cluster/rules/system.h: this machine, its systemd and its network. */
 #include "cluster/rules/system.h"
 
+/* The files of a client's folder. */
+#define CLIENT_FILE_AUTHORITY "ca.pem"
+#define CLIENT_FILE_CERTIFICATE "cert.pem"
+#define CLIENT_FILE_KEY "key.pem"
+#define CLIENT_FILE_ROSTER "machines.json"
+
 typedef struct SystemConfig {
-        const char *store; /* URL of STORE_HERE; NULL: the store's unix socket */
-        bool logs;         /* system_say() writes to the log, not to standard output */
+        /* NULL on a machine of the cluster. Otherwise the System is a client's: the files of this folder stand in for
+         * the machine's certificates and roster, and no other file can be read. */
+        const char *folder;
+        const char *voter;   /* with `folder`: the address of STORE_HERE; NULL: no voter answers */
+        const char *silence; /* without `voter`: why none does */
+        const char *store;   /* URL of STORE_HERE; NULL: the store's unix socket */
+        bool logs;           /* system_say() writes to the log, not to standard output */
         /* Does the work of system_confirm(). NULL: the answer is always no. */
         int (*confirm)(void *userdata, const char *facts, Error *error);
         void *userdata;
@@ -22,6 +33,9 @@ int system_check_root(Error *error);
  * one is. */
 int system_lock(System *system, bool wait, Error *error);
 void system_unlock(System *system);
+
+/* Whether the member at `address` runs a version that knows read-only and revoked clients. 1, 0, or an error. */
+int system_knows_clients(System *system, const char *address, Error *error);
 
 /* Starts "faering cluster keep" as the transient unit MACHINE_KEEPER_UNIT unless that runs, and does not wait for it. */
 int system_start_keeper(Error *error);

@@ -75,6 +75,10 @@ int authority_sign(const Authority *authority, Slice request, const Identity *id
 int authority_sign_again(const Authority *authority, Slice earlier, const Identity *identity, Buffer *ret_certificate,
                          Error *error);
 
+/* The same for a client, whose certificates expire. */
+int authority_sign_client_again(const Authority *authority, Slice earlier, const Identity *identity, Usec lifetime,
+                                Buffer *ret_certificate, Error *error);
+
 /* ---- a machine's certificate and key ---- */
 
 /* -EINVAL with `error`: it is not a certificate of such a CA. */

@@ -23,6 +23,7 @@ typedef struct Identity {
         char address[MACHINE_ADDRESS_MAX]; /* numeric; "" for clients */
         char host[HOST_TEXT_MAX];          /* its full DNS name; "": it has none */
         MachineRole role;
+        bool read_only; /* only a client can be */
 } Identity;
 
 /* -EINVAL with `error`: letters, digits and inner hyphens only, and not "localhost". */

@@ -27,7 +27,7 @@ static int read_files(System *system, Self *self, Error *error) {
         if (r == -ENOENT)
                 return error_set(error, r,
                                  "this machine belongs to no cluster: \"faering cluster init\" creates one, \"faering "
-                                 "cluster join\" joins one");
+                                 "cluster join\" joins one, and \"faering context add\" manages one from here");
         if (r < 0)
                 return r;
         r = system_read(system, MACHINE_AUTHORITY, &self->trusted, error);
@@ -120,7 +120,7 @@ int self_check_single_authority(const Self *self, Error *error) {
 int self_check_address(System *system, const Self *self, Error *error) {
         char now[MACHINE_ADDRESS_MAX];
 
-        if (system_has_address(system, self->own.address))
+        if (self->own.role == MACHINE_CLIENT || system_has_address(system, self->own.address))
                 return 0;
         if (self->own.role == MACHINE_WORKER && !system_has(system, MACHINE_HARDWARE))
                 return 0; /* it has never had the address at which others reach it */

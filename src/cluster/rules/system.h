@@ -149,7 +149,8 @@ typedef struct Members {
 /* The members as that store knows them. It needs no majority. */
 int system_members(System *system, const char *at, Members *ret, Error *error);
 
-/* The same with `votes`, from the port for members at `address`. Only voters' certificates are accepted there. */
+/* The same with `votes`, from the port for members at `address`. Only voters' certificates are accepted there.
+ * Clients and users without a key ask STORE_HERE, which version 0.2.0 does not answer. */
 int system_view(System *system, const char *address, Members *ret, Error *error);
 
 /* The ID of the leader as that store knows it, at once. 0: there is none, or nobody answers. */
