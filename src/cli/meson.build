@@ -1,5 +1,6 @@
 cli_sources = files(
   'confirm.c',
+  'group.c',
   'request.c',
   'table.c',
   'verb.c',
@@ -8,6 +9,7 @@ subdir('backup')
 subdir('boot')
 subdir('cluster')
 subdir('containers')
+subdir('context')
 subdir('fleet')
 subdir('host')
 subdir('machine')
@@ -24,4 +26,6 @@ faering = executable('faering', 'main.c', include_directories: source_root, impl
 unit_tests += [{'folder': 'cli/backup', 'dependencies': [cli_dep], 'names': ['regular']}]
 fuzzers += [{'name': 'template', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': ['human', 'spec', 'template']}]
+unit_tests += [{'folder': 'cli/context', 'dependencies': [cli_dep], 'names': ['context']}]
+fuzzers += [{'name': 'login', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/store', 'dependencies': [cli_dep], 'names': ['flags', 'target']}]

@@ -72,9 +72,9 @@ static int run_status(Process *process, Order *order, Error *error) {
         ClusterStatus status = {0};
         int r = command_status(process, &status, error);
 
-        for (size_t i = 0; i + 3 < status.cells.length; i += 4)
-                system_say(process, "%s %s %s %s", status.cells.items[i], status.cells.items[i + 1],
-                           status.cells.items[i + 2], status.cells.items[i + 3]);
+        for (size_t i = 0; i < status.machine_count; i++)
+                system_say(process, "%s %s %s %s", status.machines[i].name, status.machines[i].address,
+                           status.machines[i].role, status.machines[i].state);
         for (size_t i = 0; i < status.notes.length; i++)
                 system_say(process, "%s", status.notes.items[i]);
         order->outcome.is_unfinished = r == 0 && status.unfinished;

@@ -7,6 +7,8 @@
 #include "cli/backup/backup.h"
 #include "cli/backup/target.h"
 #include "cli/cluster/this-machine.h"
+#include "cli/context/saved.h"
+#include "cli/group.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
 #include "cluster/system.h"
@@ -18,6 +20,7 @@ typedef struct Backup {
         SealedWriter *sealed;
         BackupReader *trial; /* reads what is written, as a restore would */
         BackupHead head;
+        Context *context; /* borrowed; NULL: this machine's cluster */
         bool is_worker;
         bool without_key; /* the authority's */
         bool is_renewing;
@@ -63,6 +66,48 @@ static int describe(Backup *backup, Error *error) {
         head->authority = take_ptr(self.trusted);
         head->authority_key = backup->is_renewing ? NULL : take_ptr(self.authority_key);
         return 0;
+}
+
+/* ---- with a context ---- */
+
+/* What --describe prints for a context. The keys come from the store directly, so the passphrase never leaves that computer. */
+static int print_description(const Backup *backup) {
+        const BackupHead *head = &backup->head;
+
+        return cli_print_json(json_pack("{si,ss,ss,ss,ss,sb}", "faering", 1, "cluster", head->cluster, "machine",
+                                        head->machine, "authority", head->authority ?: "", "authorityKey",
+                                        head->authority_key ?: "", "renewing", backup->is_renewing));
+}
+
+static int describe_voter(Backup *backup, Error *error) {
+        BackupHead *head = &backup->head;
+        json_auto_t *answer = NULL;
+        int r = context_ask(backup->context, (const char *const[]){"backup", "--describe", NULL}, slice_from(""),
+                            &answer, error);
+
+        if (r < 0)
+                return r;
+        if (!*backup->context->voter)
+                return error_set(error, -EHOSTUNREACH, "%s", backup->context->silence.text);
+        if (!str_equals(json_text(answer, "cluster"), backup->context->cluster))
+                return error_set(error, -EINVAL,
+                                 "the login of the context \"%s\" leads to a machine outside of cluster \"%s\"",
+                                 backup->context->name, backup->context->cluster);
+        head->cluster = strdup(json_text(answer, "cluster"));
+        head->machine = strdup(json_text(answer, "machine"));
+        head->authority = strdup(json_text(answer, "authority"));
+        head->authority_key = strdup(json_text(answer, "authorityKey"));
+        backup->is_renewing = json_is_true(json_object_get(answer, "renewing"));
+        backup->without_key = !*json_text(answer, "authorityKey");
+        return head->cluster && head->machine && head->authority && head->authority_key ? 0 : -ENOMEM;
+}
+
+static int open_store(const Backup *backup, StoreLink *store, Error *error) {
+        if (!backup->context)
+                return this_machine_store(store, error);
+        store->server_name = AUTHORITY_VOTER_HOST;
+        return store_link_open(store, address_url(backup->context->voter, CLIENT_PORT).text, backup->context->tls,
+                               error);
 }
 
 /* ---- the store's answer ---- */
@@ -196,7 +241,7 @@ static void print_done(const Backup *backup) {
 static int save(Backup *backup, const char *path, const char *passphrase_file, Error *error) {
         _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT;
         _cleanup_store_link_ StoreLink store = {0};
-        int r = this_machine_store(&store, error);
+        int r = open_store(backup, &store, error);
 
         if (r >= 0)
                 r = backup_reader_new(NULL, &backup->trial);
@@ -222,6 +267,7 @@ int backup_verb_backup(void *group, int argc, char **argv) {
                 Backup backup = {.target = BACKUP_TARGET_INIT, .refusal = BUFFER_INIT_LIMIT(REFUSAL_MAX)};
         _cleanup_free_ char *path = NULL, *directory = NULL, *passphrase_file = NULL;
         uint64_t keep = 0;
+        bool describes = false;
         const Option options[] = {
                 {"directory", 0, OPTION_STRING, "DIR", "FAERING_BACKUP_DIRECTORY",
                  "without FILE: choose a name in DIR that has the time", &directory, NULL},
@@ -229,6 +275,7 @@ int backup_verb_backup(void *group, int argc, char **argv) {
                  "with --directory: then remove all but the N newest (default: 0, keep all)", &keep, NULL},
                 {"passphrase-file", 0, OPTION_STRING, "FILE", "FAERING_BACKUP_PASSPHRASE_FILE",
                  "read the passphrase from the first line of FILE instead of the terminal", &passphrase_file, NULL},
+                {"describe", 0, OPTION_SWITCH, NULL, NULL, NULL, &describes, NULL}, /* what a context runs */
                 {0},
         };
         const Verb *verb = group;
@@ -239,12 +286,14 @@ int backup_verb_backup(void *group, int argc, char **argv) {
 
         if (backup_parse(verb, options, true, argc, argv, &path, &code) < 0)
                 return code;
+        if (describes)
+                return describe(&backup, &error) < 0 ? backup_fail(verb, &error) : print_description(&backup);
         regular = !path && directory && *directory;
         if (!path && !regular) {
                 cli_complain("faering", "backup: needs FILE, or --directory; see \"faering backup --help\"");
                 return CLI_USAGE;
         }
-        r = describe(&backup, &error);
+        r = context_selected(&backup.context, &error) ?: (backup.context ? describe_voter : describe)(&backup, &error);
         cluster = r >= 0 && *backup.head.cluster ? backup.head.cluster : "store";
         if (r >= 0 && regular)
                 path = backup_regular_name(directory, cluster, clock_wall() / (WallUsec)USEC_PER_SEC);

@@ -2,6 +2,8 @@
 
 #include <errno.h>
 
+#include "cli/context/context.h"
+
 #define PROGRAM "faering"
 
 const Verb backup_verbs[] = {
@@ -13,7 +15,9 @@ const Verb backup_verbs[] = {
 };
 
 int backup_verb_main(const Verb *verb, int argc, char **argv) {
-        return verb->run((void *)verb, argc, argv);
+        int code = verb->run == backup_verb_restore ? context_refuse(PROGRAM " restore", argc, argv) : CLI_OK;
+
+        return code ?: verb->run((void *)verb, argc, argv);
 }
 
 int backup_parse(const Verb *verb, const Option *options, bool optional, int argc, char **argv, char **ret_argument,

@@ -25,7 +25,7 @@ const Verb cluster_verbs[] = {
          "restart"},
         {"recover", "", "continue from this machine when most voters are lost for good", cluster_verb_recover,
          "recover --others-are-lost"},
-        {"client-cert", "NAME", "make a certificate for a person's computer", cluster_verb_client_cert,
+        {"client-cert", "NAME", "make a client certificate, as \"faering cert create\" does", cluster_verb_client_cert,
          "client-cert laptop --ttl 720h"},
         {"secure", "", "give a running cluster certificates, and close it to everybody else", cluster_verb_secure,
          "secure --finish"},
@@ -35,19 +35,8 @@ const Verb cluster_verbs[] = {
 
 int cluster_parse(const ClusterGroup *group, const char *verb, const Option *options, int argc, char **argv,
                   StringList *ret_arguments, size_t count, int *ret_exit) {
-        const Verb *row = verb_find(cluster_verbs, verb, false);
-
-        if (verb_parse(row, group->program, options, OPTIONS_GNU, argc, argv, ret_arguments, ret_exit) < 0)
-                return -1;
-        if (ret_arguments->length == count)
-                return 0;
-        cli_complain(group->program,
-                     ret_arguments->length > count ? "%s: unexpected argument \"%s\"; see \"%s %s --help\""
-                                                   : "%s: needs %s; see \"%s %s --help\"",
-                     verb, ret_arguments->length > count ? ret_arguments->items[count] : row->arguments, group->program,
-                     verb);
-        *ret_exit = CLI_USAGE;
-        return -1;
+        return cli_parse_exactly(verb_find(cluster_verbs, verb, false), group->program, options, argc, argv,
+                                 ret_arguments, count, ret_exit);
 }
 
 int cluster_fail(const ClusterGroup *group, const char *verb, const Error *error) {
@@ -83,26 +72,71 @@ static int confirm(void *userdata, const char *facts, Error *error) {
         return cli_confirm(facts, ((const ClusterGroup *)userdata)->yes, error);
 }
 
+/* ---- contexts ---- */
+
+int cluster_follow_context(ClusterGroup *group, Error *error) {
+        Context *context;
+        int r = context_selected(&context, error);
+
+        if (r < 0 || !context)
+                return r;
+        group->system = system_free(group->system);
+        return context_system(context, &group->system, error);
+}
+
+bool cluster_forward(const ClusterGroup *group, int argc, char **argv, const char *except, int *ret_exit) {
+        _cleanup_free_ const char **words = calloc((size_t)argc + 2, sizeof(*words));
+        Error error = ERROR_NONE;
+        Context *context = NULL;
+        int r = words ? context_selected(&context, &error) : -ENOMEM;
+
+        if (r >= 0 && !context)
+                return false;
+        if (r >= 0) {
+                words[0] = "cluster";
+                words[1] = group->verb->name;
+                for (int i = 1; i < argc; i++)
+                        words[i + 1] = argv[i];
+                r = context_run(context, words, except, &error);
+        }
+        *ret_exit = r < 0 ? cluster_fail(group, group->verb->name, &error) : r;
+        return true;
+}
+
+/* The other verbs follow a context by themselves, except for "keep", which only units run. */
+static int refuse_context(const ClusterGroup *group, int argc, char **argv) {
+        static const char about_this_machine[] = "init join assemble leave readdress restart recover secure";
+        _cleanup_free_ char *command = NULL;
+
+        if (slice_find_word(slice_from(about_this_machine), ' ', slice_from(group->verb->name)) < 0)
+                return CLI_OK;
+        command = str_printf("%s %s", group->program, group->verb->name);
+        return context_refuse(command ?: group->program, argc, argv);
+}
+
+/* ---- the group ---- */
+
 int cluster_group_main(const char *program, int argc, char **argv) {
+        return cluster_group_main_of(cluster_verbs,
+                                     "The machines of the cluster: who belongs to it, and who may change it.", program,
+                                     argc, argv);
+}
+
+int cluster_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv) {
         ClusterGroup group = {.program = program};
-        const Verb *verb;
         int code;
 
-        if (argc < 2 || str_equals(argv[1], "--help") || str_equals(argv[1], "-h") || str_equals(argv[1], "help")) {
-                verb_print_group_help(cluster_verbs, program,
-                                      "The machines of the cluster: who belongs to it, and who may change it.", NULL);
-                return CLI_OK;
-        }
-        verb = verb_find(cluster_verbs, argv[1], true);
-        if (!verb) {
-                verb_complain(cluster_verbs, program, argv[1]);
-                return CLI_USAGE;
-        }
+        group.verb = cli_find_verb(verbs, program, about, argc, argv, &code);
+        if (!group.verb)
+                return code;
+        code = refuse_context(&group, argc - 1, argv + 1);
+        if (code != CLI_OK)
+                return code;
         if (uv_loop_init(&group.loop) < 0)
                 return CLI_FAILED;
         group.http = http_client_new(&group.loop, NULL);
         group.system = system_new(&(SystemConfig){.confirm = confirm, .userdata = &group});
-        code = group.http && group.system ? verb->run(&group, argc - 1, argv + 1) : CLI_FAILED;
+        code = group.http && group.system ? group.verb->run(&group, argc - 1, argv + 1) : CLI_FAILED;
         (void)system_free(group.system);
         if (group.http)
                 http_client_close(group.http);

@@ -1,11 +1,13 @@
 #pragma once
 /* `faering cluster`: what concerns all machines at once. */
+#include "cli/context/context.h"
+#include "cli/group.h"
 #include "cli/request.h"
-#include "cli/verb.h"
 #include "cluster/rules/commands.h"
 
 typedef struct ClusterGroup {
         const char *program;
+        const Verb *verb; /* that runs */
         uv_loop_t loop;
         HttpClient *http;
         char *store; /* URLs of this machine's store */
@@ -16,6 +18,17 @@ typedef struct ClusterGroup {
 extern const Verb cluster_verbs[];
 
 int cluster_group_main(const char *program, int argc, char **argv);
+
+int cert_group_main(const char *program, int argc, char **argv);
+
+/* For another group whose verbs get a ClusterGroup. */
+int cluster_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv);
+
+/* If a context is selected, group->system becomes a client's of that cluster. */
+int cluster_follow_context(ClusterGroup *group, Error *error);
+
+/* True if a context is selected: the verb has then run on a voter other than `except`, or has failed, with *ret_exit. */
+bool cluster_forward(const ClusterGroup *group, int argc, char **argv, const char *except, int *ret_exit);
 
 /* Parses a verb's options, and takes `count` arguments. 0, or -1 with the exit code. */
 int cluster_parse(const ClusterGroup *group, const char *verb, const Option *options, int argc, char **argv,

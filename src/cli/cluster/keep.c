@@ -3,6 +3,7 @@
  * also starts the keeper, so every machine of a cluster has it, whichever version has set the machine up.
  */
 #include "cli/cluster/cluster.h"
+#include "cluster/clients.h"
 #include "cluster/rules/keeper.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system.h"
@@ -25,11 +26,14 @@ static int check_before(const ClusterGroup *group, const char *unit) {
 
 static int keep(System *system, Error *error) {
         _cleanup_(keeper_deinit) Keeper keeper = {0};
+        int r = revocations_follow(error);
 
+        if (r < 0)
+                return r;
         for (;;) {
                 Usec pause;
-                int r = system_lock(system, true, error);
 
+                r = system_lock(system, true, error);
                 if (r < 0)
                         return r;
                 pause = keeper_round(system, &keeper);

@@ -50,6 +50,8 @@ int cluster_verb_remove(void *userdata, int argc, char **argv) {
 
         if (cluster_parse(group, "remove", options, argc, argv, &arguments, 1, &code) < 0)
                 return code;
+        if (cluster_forward(group, argc, argv, arguments.items[0], &code))
+                return code;
         r = cluster_take_machine(group, &error) ?: command_remove(group->system, arguments.items[0], &error);
         return cluster_conclude(group, "remove", r, &error);
 }

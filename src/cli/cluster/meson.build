@@ -1,6 +1,7 @@
 cli_sources += files(
   'assemble.c',
-  'client-cert.c',
+  'cert-create.c',
+  'cert.c',
   'cluster-link.c',
   'cluster.c',
   'init.c',

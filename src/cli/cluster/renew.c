@@ -25,6 +25,8 @@ int cluster_verb_renew(void *userdata, int argc, char **argv) {
 
         if (cluster_parse(group, "renew", options, argc, argv, &arguments, 0, &code) < 0)
                 return code;
+        if (!follows && cluster_forward(group, argc, argv, NULL, &code))
+                return code;
         if (follows) /* without the lock, which the leading command has on its machine */
                 r = system_check_root(&error) ?: cluster_follow(group->system, follow, NULL, &error);
         else

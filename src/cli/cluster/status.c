@@ -4,33 +4,72 @@
 #include "cli/cluster/cluster.h"
 #include "cli/table.h"
 
-static void print_machines(const StringList *cells) {
+static void print_text(const ClusterStatus *status) {
         static const char *const headings[] = {"MACHINE", "ADDRESS", "ROLE", "STATE"};
         _cleanup_table_ Table table;
 
         table_init(&table, ARRAY_SIZE(headings));
         for (size_t i = 0; i < ARRAY_SIZE(headings); i++)
                 (void)table_add(&table, headings[i]);
-        for (size_t i = 0; i < cells->length; i++)
-                (void)table_add(&table, cells->items[i]);
-        if (cells->length > 0)
+        for (size_t i = 0; i < status->machine_count; i++) {
+                const StatusMachine *machine = &status->machines[i];
+
+                (void)table_add(&table, *machine->name ? machine->name : "-");
+                (void)table_add(&table, machine->address);
+                (void)table_add(&table, machine->role);
+                (void)table_add(&table, machine->state);
+        }
+        printf("%s\n", status->heading);
+        if (status->machine_count > 0)
                 table_print(&table, TABLE_SPACES, true);
+        for (size_t i = 0; i < status->notes.length; i++)
+                printf("%s\n", status->notes.items[i]);
+}
+
+/* A text that was cut to its limit may end within a character. */
+static json_t *text_to_json(const char *text) {
+        json_t *json = NULL;
+
+        for (size_t length = strlen(text) + 1; !json && length > 0; length--)
+                json = json_stringn(text, length - 1);
+        return json;
+}
+
+static json_t *to_json(const ClusterStatus *status) {
+        json_t *machines = json_array(), *notes = json_array();
+
+        for (size_t i = 0; i < status->machine_count; i++) {
+                const StatusMachine *machine = &status->machines[i];
+
+                (void)json_array_append_new(machines, json_pack("{ss,ss,ss,ss,so,sb,sb}", "name", machine->name, "id",
+                                                                machine->id, "address", machine->address, "role",
+                                                                machine->role, "state", text_to_json(machine->state),
+                                                                "answers", machine->answers, "votes", machine->votes));
+        }
+        for (size_t i = 0; i < status->notes.length; i++)
+                (void)json_array_append_new(notes, text_to_json(status->notes.items[i]));
+        return json_pack("{ss,sb,sb,sI,sI,sb,so,so}", "cluster", status->cluster, "healthy", status->healthy,
+                         "hasMajority", status->has_majority, "voters", (json_int_t)status->voters, "votersAnswering",
+                         (json_int_t)status->voters_answering, "unfinished", status->unfinished, "machines", machines,
+                         "notes", notes);
 }
 
 int cluster_verb_status(void *userdata, int argc, char **argv) {
-        const ClusterGroup *group = userdata;
+        ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
+        bool as_json = false;
+        const Option options[] = {CLI_FORM_OPTION(as_json), {0}};
         Error error = ERROR_NONE;
         int code;
 
-        if (cluster_parse(group, "status", NULL, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "status", options, argc, argv, &arguments, 0, &code) < 0)
                 return code;
-        if (command_status(group->system, &status, &error) != 0)
+        if (cluster_follow_context(group, &error) < 0 || command_status(group->system, &status, &error) != 0)
                 return cluster_fail(group, "status", &error);
-        printf("%s\n", status.heading);
-        print_machines(&status.cells);
-        for (size_t i = 0; i < status.notes.length; i++)
-                printf("%s\n", status.notes.items[i]);
+        if (as_json && cli_print_json(to_json(&status)) != CLI_OK)
+                return CLI_FAILED;
+        if (!as_json)
+                print_text(&status);
         return status.healthy ? CLI_OK : CLI_FAILED;
 }

@@ -82,6 +82,8 @@ int cluster_verb_token(void *userdata, int argc, char **argv) {
         }
         if (founding)
                 return print_new();
+        if (cluster_forward(group, argc, argv, NULL, &code))
+                return code;
         offer.role = worker ? MACHINE_WORKER : MACHINE_VOTER;
         return cluster_print_token(group, "token", &offer);
 }

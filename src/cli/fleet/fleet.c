@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "cli/fleet/context.h"
+
 const Verb fleet_verbs[] = {
         {"list-machines", "", "list the machines of the cluster", fleet_verb_list_machines,
          "list-machines --full"},
@@ -343,6 +345,9 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
                         return code;
                 return verb->run(group, argc, argv);
         }
+        code = fleet_follow_context(group, verb, argc, argv);
+        if (code != 0)
+                return code;
         if (parse_endpoint(group, &error) < 0 || cli_tls_open(&group->tls, &error) < 0) {
                 fleet_complain(group, "%s", error.text[0] ? error.text : "out of memory");
                 return CLI_USAGE;

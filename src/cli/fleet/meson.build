@@ -1,6 +1,7 @@
 cli_sources += files(
   'batch.c',
   'change.c',
+  'context.c',
   'fleet.c',
   'forecast.c',
   'foreign.c',

@@ -2,11 +2,12 @@
 #include <errno.h>
 
 #include "store/cluster/srv.h"
+#include "cli/context/context.h"
 #include "cli/store/store.h"
 
 #define DEFAULT_ENDPOINTS "http://127.0.0.1:2379,http://127.0.0.1:4001"
 
-/* Flags and variables in etcdctl's order: the first that is not empty counts. */
+/* Flags and variables in etcdctl's order: the first that is not empty counts. NULL: all are empty. */
 static const char *given_endpoints(const StoreGroup *group) {
         const char *const places[] = {group->endpoints, getenv("ETCDCTL_ENDPOINTS"),
                                       group->endpoint,  getenv("ETCDCTL_ENDPOINT"),
@@ -15,7 +16,7 @@ static const char *given_endpoints(const StoreGroup *group) {
         for (size_t i = 0; i < ARRAY_SIZE(places); i++)
                 if (places[i] && *places[i])
                         return places[i];
-        return DEFAULT_ENDPOINTS;
+        return NULL;
 }
 
 static const char *or_variable(const char *flag, const char *variable) {
@@ -73,29 +74,34 @@ static int take_variable(char **file, const char *variable) {
         return *file ? 0 : -ENOMEM;
 }
 
-static int open_tls(StoreGroup *group, Error *error) {
+static int take_tls_variables(StoreGroup *group) {
         int r = take_variable(&group->tls.cert_file, "ETCDCTL_CERT_FILE");
 
         if (r >= 0)
                 r = take_variable(&group->tls.key_file, "ETCDCTL_KEY_FILE");
         if (r >= 0)
                 r = take_variable(&group->tls.ca_file, "ETCDCTL_CA_FILE");
-        return r < 0 ? r : cli_tls_open(&group->tls, error);
+        return r;
 }
 
 static int make_client(StoreGroup *group) {
         const char *domain = or_variable(group->discovery_srv, "ETCDCTL_DISCOVERY_SRV");
         const char *user = or_variable(group->username, "ETCDCTL_USERNAME");
-        _cleanup_free_ char *credentials = NULL;
+        _cleanup_free_ char *credentials = NULL, *voter = NULL;
         StoreHttpConfig config = {
                 .timeout = group->timeout, .total_timeout = group->total_timeout, .debug = group->debug};
         HttpClientConfig http = {0};
         Error error = ERROR_NONE;
-        int r = open_tls(group, &error);
+        int r = take_tls_variables(group) ?: context_point(CONTEXT_STORE, *domain || given_endpoints(group), &group->tls, &voter, &error);
 
+        if (r == -EHOSTUNREACH || r == -EKEYREVOKED)
+                return store_complain(group, r == -EKEYREVOKED ? STORE_EXIT_AUTHENTICATION : STORE_EXIT_CONNECTION, error.text, error.text);
+        if (r >= 0)
+                r = cli_tls_open(&group->tls, &error);
         if (r < 0)
                 return complain_endpoints(group, &error);
         http.tls = group->tls.context;
+        http.server_name = voter ? AUTHORITY_VOTER_HOST : NULL;
         config.http = &http;
         if (*user) {
                 credentials = store_credentials(user);
@@ -109,7 +115,7 @@ static int make_client(StoreGroup *group) {
         if (r >= 0 && *domain)
                 r = add_discovered(group, domain, &error);
         if (r >= 0 && store_http_endpoint_count(group->http) == 0)
-                r = add_list(group->http, given_endpoints(group), &error);
+                r = add_list(group->http, voter ?: given_endpoints(group) ?: DEFAULT_ENDPOINTS, &error);
         return r < 0 ? complain_endpoints(group, &error) : 0;
 }
 

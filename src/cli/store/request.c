@@ -86,6 +86,10 @@ static int complain_refusal(const StoreGroup *group, const StoreReply *reply) {
                 (void)fprintf(stderr, "Error:  %s\n", reply->error.text);
                 return STORE_EXIT_SERVER;
         }
+        if (str_equals(reply->cause ?: "", CLIENT_READ_ONLY_TEXT) || str_equals(reply->cause ?: "", CLIENT_REVOKED_TEXT)) {
+                cli_complain(group->program, "%s", reply->cause); /* no user name would help */
+                return STORE_EXIT_AUTHENTICATION;
+        }
         cli_complain(group->program, "%s: %s (%d at index %llu)%s%s",
                      reply->cause && *reply->cause ? reply->cause : "the store", reply->message ?: "refused",
                      reply->code, (unsigned long long)reply->index, next ? "; " : "", next ?: "");

@@ -31,10 +31,13 @@ static void look_at_member(System *system, const Machine *machine, Presence *pre
         TEXT_COPY(presence->state, presence->answers ? "answers" : error.text);
 }
 
-static void look_at(System *system, const Machine *machine, bool is_open, Presence *presence) {
+static void look_at(System *system, const Self *self, const Machine *machine, bool is_open, Presence *presence) {
         *presence = (Presence){.votes = machine->role == MACHINE_VOTER};
         if (!is_open) {
                 TEXT_COPY(presence->state, machine->has_started ? "does not answer" : "has not started yet");
+        } else if (machine->role == MACHINE_VOTER && !*self->key) { /* an open port is all that this user can see */
+                presence->answers = true;
+                TEXT_COPY(presence->state, "answers");
         } else if (machine->role == MACHINE_VOTER) {
                 look_at_member(system, machine, presence);
         } else {
@@ -45,9 +48,11 @@ static void look_at(System *system, const Machine *machine, bool is_open, Presen
 
 /* This machine's own view is the current one after a quorum read. */
 static void find_voters(System *system, const Self *self, Census *census) {
+        const bool is_guest = self->own.role == MACHINE_CLIENT || !*self->key;
         Members view;
 
-        if (self->own.role != MACHINE_VOTER || system_view(system, self->own.address, &view, NULL) < 0)
+        if ((self->own.role != MACHINE_VOTER && !is_guest) ||
+            system_view(system, is_guest ? STORE_HERE : self->own.address, &view, NULL) < 0)
                 return;
         census->knows_votes = true;
         roster_foreach (machine, &census->roster)
@@ -66,14 +71,15 @@ int census_count(System *system, const Self *self, Census *census) {
                 return -ENOMEM;
         for (size_t i = 0; i < count; i++) {
                 const Machine *machine = &census->roster.items[i];
+                /* a firewall may keep clients from the members' port */
+                const uint16_t port = self->own.role == MACHINE_CLIENT ? CLIENT_PORT : machine->peer_port ?: PEER_PORT;
 
-                knocks[i] =
-                        (Knock){.address = machine->address,
-                                .port = machine->role == MACHINE_VOTER ? machine->peer_port ?: PEER_PORT : FLEET_PORT};
+                knocks[i] = (Knock){.address = machine->address,
+                                    .port = machine->role == MACHINE_VOTER ? port : FLEET_PORT};
         }
         system_knock(system, NULL, knocks, count);
         for (size_t i = 0; i < count; i++)
-                look_at(system, &census->roster.items[i], knocks[i].is_open, &census->presence[i]);
+                look_at(system, self, &census->roster.items[i], knocks[i].is_open, &census->presence[i]);
         find_voters(system, self, census);
         return 0;
 }

@@ -104,9 +104,25 @@ int command_readdress(System *system, const Readdressing *readdressing, Error *e
 
 /* ---- looking ---- */
 
+enum { STATUS_TEXT_MAX = 200 };
+
+typedef struct StatusMachine {
+        char name[MACHINE_NAME_MAX + 1]; /* "": a member that has never started, and has no record */
+        char id[MACHINE_ID_MAX];         /* of /etc/machine-id; "": not recorded */
+        char address[MACHINE_ADDRESS_MAX];
+        const char *role; /* "leader", "voter", "copy", "worker", or "member" if nobody can say whether it votes */
+        char state[STATUS_TEXT_MAX]; /* for people: "answers", or why not */
+        bool answers;
+        bool votes; /* a "member" counts as a voter */
+} StatusMachine;
+
 typedef struct ClusterStatus {
-        char heading[200];
-        StringList cells; /* four for each machine: name, address, role, state */
+        char heading[STATUS_TEXT_MAX];
+        char cluster[MACHINE_NAME_MAX + 1]; /* its name */
+        StatusMachine *machines;
+        size_t machine_count;
+        bool has_majority; /* the store that was asked has answered a quorum read */
+        size_t voters, voters_answering;
         StringList notes; /* sentences: what is wrong or unfinished, and what to do */
         bool unfinished;  /* some command has to be run again */
         bool healthy;     /* all machines answer, and nothing is unfinished */
@@ -114,5 +130,6 @@ typedef struct ClusterStatus {
 
 void cluster_status_deinit(ClusterStatus *status);
 
-/* Changes nothing. An error means that the machine belongs to no cluster, and has not begun to join one. */
+/* Changes nothing, and also works with a client's System. An error means that the machine belongs to no cluster and has
+ * not begun to join one, or that the user is neither root nor in the group faering. */
 int command_status(System *system, ClusterStatus *ret, Error *error);

@@ -11,14 +11,14 @@ typedef struct Looking {
         Self self;
         Census census;
         uint64_t leader;
-        bool has_majority;
         Error store_trouble; /* "": this machine's store answers */
         ClusterStatus status;
         int failure; /* of memory */
 } Looking;
 
 void cluster_status_deinit(ClusterStatus *status) {
-        string_list_deinit(&status->cells);
+        free(take_ptr(status->machines));
+        status->machine_count = 0;
         string_list_deinit(&status->notes);
 }
 
@@ -26,6 +26,10 @@ static void looking_deinit(Looking *looking) {
         self_deinit(&looking->self);
         census_deinit(&looking->census);
         cluster_status_deinit(&looking->status);
+}
+
+static bool is_client(const Looking *looking) {
+        return looking->self.own.role == MACHINE_CLIENT;
 }
 
 /* Takes `text`, which makes the cluster count as not healthy. */
@@ -46,15 +50,16 @@ static void note_unfinished(Looking *looking) {
                 looking->status.unfinished = true;
                 add_trouble(looking, str_printf("%s.", error.text));
         }
-        (void)system_get(looking->system, STORE_HERE, UNFINISHED_KEY, looking->has_majority ? READ_QUORUM : READ_LOCAL,
-                         &keys, NULL);
+        (void)system_get(looking->system, STORE_HERE, UNFINISHED_KEY,
+                         looking->status.has_majority ? READ_QUORUM : READ_LOCAL, &keys, NULL);
         for (size_t i = 0; i < keys.values.length; i++) {
                 looking->status.unfinished = is_renewing = true;
                 add_trouble(looking, str_printf("\"faering cluster %s\" has not finished: run it again on a voter, "
                                                 "unless it is still running.",
                                                 keys.values.items[i]));
         }
-        if (!is_renewing && looking->self.trusted && self_check_single_authority(&looking->self, &error) < 0) {
+        if (!is_renewing && !is_client(looking) && looking->self.trusted &&
+            self_check_single_authority(&looking->self, &error) < 0) {
                 looking->status.unfinished = true;
                 add_trouble(looking, str_printf("On this machine %s.", error.text));
         }
@@ -63,16 +68,20 @@ static void note_unfinished(Looking *looking) {
 /* ---- the machines ---- */
 
 /* The store's roster if there is one, else the copy on disk. Without a majority the copy may know later addresses. */
-static int find_roster(Looking *looking) {
+static int find_roster(Looking *looking, Error *error) {
         System *system = looking->system;
         Roster *roster = &looking->census.roster;
+        int r;
 
         looking->leader = system_leader(system, STORE_HERE);
         if (looking->leader != 0 && roster_read(system, STORE_HERE, READ_QUORUM, roster, NULL) >= 0) {
-                looking->has_majority = true;
+                looking->status.has_majority = true;
                 return 0;
         }
-        if (roster_read(system, STORE_HERE, READ_LOCAL, roster, &looking->store_trouble) >= 0) {
+        r = roster_read(system, STORE_HERE, READ_LOCAL, roster, &looking->store_trouble);
+        if (r == -EACCES && !*looking->self.key)
+                return error_set(error, r, "only root and the group faering may look at the cluster");
+        if (r >= 0) {
                 looking->store_trouble = ERROR_NONE;
                 (void)roster_keep_moves(roster, &looking->self.roster);
                 return 0;
@@ -83,7 +92,7 @@ static int find_roster(Looking *looking) {
                         return -ENOMEM;
         }
         looking->self.own.has_started = true;
-        return roster->count > 0 ? 0 : roster_add(roster, &looking->self.own);
+        return roster->count > 0 || is_client(looking) ? 0 : roster_add(roster, &looking->self.own);
 }
 
 static const char *describe_role(const Looking *looking, const Machine *machine) {
@@ -91,28 +100,39 @@ static const char *describe_role(const Looking *looking, const Machine *machine)
 
         if (machine->role == MACHINE_WORKER)
                 return "worker";
-        if (looking->has_majority && machine->member == looking->leader)
+        if (looking->status.has_majority && machine->member == looking->leader)
                 return "leader";
         if (!presence->answers && !looking->census.knows_votes)
                 return "member";
         return presence->votes ? "voter" : "copy";
 }
 
-static void add_rows(Looking *looking) {
+static int add_machines(Looking *looking) {
+        ClusterStatus *status = &looking->status;
+
+        status->machines = calloc(looking->census.roster.count + 1, sizeof(*status->machines));
+        if (!status->machines)
+                return -ENOMEM;
         roster_foreach (machine, &looking->census.roster) {
                 const Presence *presence = census_of(&looking->census, machine);
-                const char *cells[] = {*machine->name ? machine->name : "-", machine->address,
-                                       describe_role(looking, machine), presence->state};
+                StatusMachine *row = &status->machines[status->machine_count++];
 
-                for (size_t i = 0; i < ARRAY_SIZE(cells); i++)
-                        if (string_list_add(&looking->status.cells, cells[i]) < 0)
-                                looking->failure = -ENOMEM;
-                looking->status.healthy = looking->status.healthy && presence->answers;
+                *row = (StatusMachine){.role = describe_role(looking, machine),
+                                       .answers = presence->answers,
+                                       .votes = presence->votes};
+                TEXT_COPY(row->name, machine->name);
+                TEXT_COPY(row->id, machine->id);
+                TEXT_COPY(row->address, machine->address);
+                TEXT_COPY(row->state, presence->state);
+                status->voters += presence->votes;
+                status->voters_answering += presence->votes && presence->answers;
+                status->healthy = status->healthy && presence->answers;
                 if (!machine->has_started && *machine->name)
                         add_trouble(looking, str_printf("\"faering cluster join\" has not finished on %s: run it again "
                                                         "there, or run \"faering cluster remove %s\".",
                                                         machine->name, machine->name));
         }
+        return 0;
 }
 
 /* ---- why there is no majority ---- */
@@ -147,9 +167,16 @@ static bool ask_others(Looking *looking) {
 static void explain_silence(Looking *looking) {
         _cleanup_buffer_ Buffer absent = BUFFER_INIT;
         _cleanup_free_ char *refusal = NULL;
-        size_t voters = 0, answering = 0;
+        const size_t voters = looking->status.voters, answering = looking->status.voters_answering;
         Error error = ERROR_NONE;
 
+        if (is_client(looking) && *looking->store_trouble.text) {
+                add_trouble(looking,
+                            str_printf("The state of the cluster is unknown, and these are the machines that it had "
+                                       "last: %s.",
+                                       looking->store_trouble.text));
+                return;
+        }
         if (self_check_address(looking->system, &looking->self, &error) < 0) {
                 add_trouble(looking, str_printf("%s.", error.text));
                 return;
@@ -160,13 +187,11 @@ static void explain_silence(Looking *looking) {
         }
         if (*looking->store_trouble.text)
                 add_trouble(looking, str_printf("The store cannot be asked here: %s.", looking->store_trouble.text));
-        if (ask_others(looking))
+        if (!is_client(looking) && *looking->self.key && ask_others(looking))
                 return;
         roster_foreach (machine, &looking->census.roster) {
                 const Presence *presence = census_of(&looking->census, machine);
 
-                voters += presence->votes;
-                answering += presence->votes && presence->answers;
                 if (presence->votes && !presence->answers)
                         text_list(&absent, machine_label(machine));
         }
@@ -182,7 +207,7 @@ static void explain_silence(Looking *looking) {
                                    "they have new addresses, run \"faering cluster readdress\" on them. If they are "
                                    "lost for good, \"faering cluster recover\" on a member explains how to go on.",
                                    answering, voters, voters / 2 + 1, text_of(&absent)));
-        if (answering <= voters / 2 && answering < 2)
+        if (!is_client(looking) && answering <= voters / 2 && answering < 2)
                 add_trouble(looking,
                             strdup("Look at the other machines first: if all of these were replaced while this "
                                    "one was off, it knows no member any more, and has to be removed and to "
@@ -191,20 +216,23 @@ static void explain_silence(Looking *looking) {
 
 /* ---- the command ---- */
 
-static int look(Looking *looking) {
+static int look(Looking *looking, Error *failure) {
         const Self *self = &looking->self;
         Error error = ERROR_NONE;
-        int r = find_roster(looking);
+        int r = find_roster(looking, failure);
 
         if (r < 0)
                 return r;
         r = census_count(looking->system, self, &looking->census);
         if (r < 0)
                 return r;
-        (void)snprintf(looking->status.heading, sizeof(looking->status.heading), "Cluster \"%s\"; this machine is %s.",
-                       self->cluster, self->own.name);
-        add_rows(looking);
-        if (!looking->has_majority)
+        (void)snprintf(looking->status.heading, sizeof(looking->status.heading), "Cluster \"%s\"; this %s is %s.",
+                       self->cluster, is_client(looking) ? "client" : "machine", self->own.name);
+        TEXT_COPY(looking->status.cluster, self->cluster);
+        r = add_machines(looking);
+        if (r < 0)
+                return r;
+        if (!looking->status.has_majority)
                 explain_silence(looking);
         else if (self_check_address(looking->system, self, &error) < 0)
                 add_trouble(looking, str_printf("%s.", error.text));
@@ -225,10 +253,8 @@ int command_status(System *system, ClusterStatus *ret, Error *error) {
                 if (!looking.status.unfinished)
                         return r;
                 TEXT_COPY(looking.status.heading, "This machine has no certificate of a cluster.");
-        } else if (!*looking.self.key) {
-                return error_set(error, -EACCES, "only root can read this machine's key, which is needed for this");
         } else {
-                r = look(&looking);
+                r = look(&looking, error);
                 if (r < 0)
                         return r;
         }

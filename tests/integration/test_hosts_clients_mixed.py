@@ -1,0 +1,47 @@
+"""Contexts, and read-only and revoked certificates, in a cluster where a voter runs release 0.2.0 for a while."""
+from pathlib import Path
+
+import pytest
+from hosts import Hosts, wait_until
+from stores import BUILD
+from test_hosts_cluster import roles
+from test_hosts_docs_laptop import HOME, alice, as_alice, needs_ssh, open_ports, prepare_ssh, states, wait_healthy
+from test_hosts_fall_back import boot, released_fixture  # pylint: disable=unused-import
+from test_hosts_safety import invitation
+
+pytestmark = [*needs_ssh, pytest.mark.full]
+ALL_PORTS = [2374, 2379, 49154]
+
+
+def test_release_refuses_read_only_and_is_named_when_it_misses_a_revocation(released: Path, tmp_path: Path) -> None:
+    with Hosts(tmp_path, 3) as hosts:
+        old, new, laptop = hosts
+        for host, build in ((old, released), (new, BUILD), (laptop, BUILD)):
+            boot(host, build)
+        prepare_ssh([old, new], laptop)
+        old.ok("faering", "cluster", "init")
+        old.sh("cd /root; faering cluster client-cert early")
+        new.ok("faering", "cluster", *invitation(old))
+        wait_until("both answer", lambda: len(roles(new)) == 2)
+        for name in ("ca", "cert", "key"):
+            laptop.write(f"{HOME}/early/{name}.pem", old.read(f"/root/early/{name}.pem"))
+        laptop.write(f"{HOME}/.ssh/config", f"Host m2\nHostName {new.address}\nHostKeyAlias m2\nUser core\n")
+
+        assert "upgrade it" in alice(laptop, "context", "add", "prod", f"root@{old.address}", code=1)
+        alice(laptop, "context", "add", "prod", "m2")
+        wait_until("fleet has both", lambda: laptop.run(*as_alice("faering", "fleet", "list-machines", "--no-legend")).stdout.count("\n") == 2)
+        alice(laptop, "cert", "create", "metrics", "--read-only")
+        assert (open_ports(laptop, f"{HOME}/metrics", old), open_ports(laptop, f"{HOME}/metrics", new)) == ([], ALL_PORTS)
+        assert "early" not in states(laptop)
+        assert "still accept it: h1" in alice(laptop, "cert", "revoke", "--file", "early/cert.pem", code=1)
+        wait_until("the new one refuses it", lambda: not open_ports(laptop, f"{HOME}/early", new))
+        assert open_ports(laptop, f"{HOME}/early", old) == ALL_PORTS
+
+        boot(old, BUILD)
+        wait_until("the upgraded one knows both kinds", lambda: open_ports(laptop, f"{HOME}/metrics", old) == ALL_PORTS
+                   and not open_ports(laptop, f"{HOME}/early", old))
+        boot(old, released)
+        wait_healthy(laptop)
+        assert not open_ports(laptop, f"{HOME}/metrics", old)
+        old.ok("etcdctl", "set", "/after", "falling back")
+        assert states(laptop)["early"] == "revoked"
