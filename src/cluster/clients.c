@@ -6,8 +6,10 @@
 #include "cluster/pem.h"
 #include "cluster/rules/keys.h"
 #include "net/client.h"
+#include "os/file.h"
 
 #define CLIENTS_KEY "/_faering/clients"
+#define REVOKED_FILE MACHINE_AUTHORITY CLIENTS_REVOKED_SUFFIX
 
 enum { RECORD_VERSION = 1 };
 
@@ -261,4 +263,23 @@ int client_revoke_certificate(System *system, const Self *self, Slice certificat
                 return r;
         *ret = client;
         return client_revoke(system, &client, error);
+}
+
+int clients_save_revoked(const Keys *revoked, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        int r = file_read(REVOKED_FILE, CLIENTS_REVOKED_BYTES_MAX, &text, error);
+        const size_t before = buffer_length(&text);
+
+        if (r < 0 && r != -ENOENT)
+                return r;
+        for (size_t i = 0; i < revoked->paths.length; i++) {
+                const char *key = keys_name(revoked, i);
+
+                if (strlen(key) == KEY_DIGEST_MAX - 1 && !strstr(text_of(&text), key))
+                        (void)buffer_printf(&text, "%s\n", key);
+        }
+        if (buffer_failed(&text) < 0)
+                return error_set_errno(error, -ENOMEM, "cannot write " REVOKED_FILE);
+        /* This makes no folder, so nothing is left behind on a machine that leaves its cluster. */
+        return buffer_length(&text) == before ? 0 : file_replace(REVOKED_FILE, 0644, buffer_slice(&text), true, error);
 }

@@ -90,6 +90,6 @@ int client_revoke_certificate(System *system, const Self *self, Slice certificat
 
 /* ---- on every machine ---- */
 
-/* Starts a thread that keeps the file of revoked keys (net/client.h) up to date for as long as the process lives. It
- * waits for the store's events, and reads only after one. */
-int revocations_follow(Error *error);
+/* Adds the keys below CLIENTS_REVOKED_KEY to the file that this machine's daemons read (net/client.h), by which they
+ * refuse a client also while the store does not work. The file only grows, so a store that lags behind undoes nothing. */
+int clients_save_revoked(const Keys *revoked, Error *error);

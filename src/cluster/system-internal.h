@@ -1,7 +1,7 @@
 #pragma once
 /*
  * What the files of the real System share. system.c has its life, the clock and the user; the others are system-files.c,
- * system-services.c, system-machine.c, system-store.c, system-network.c and system-knock.c.
+ * system-services.c, system-machine.c, system-store.c, system-follow.c, system-network.c and system-knock.c.
  */
 #include <limits.h>
 
@@ -14,13 +14,17 @@
 #define SYSTEM_STORE_GROUP "faering-store"
 #define SYSTEM_CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 
-enum { SYSTEM_LISTENERS_MAX = 8 };
+enum { SYSTEM_LISTENERS_MAX = 8, SYSTEM_FOLLOWED_MAX = 4 };
+
+typedef struct Followed Followed;
 
 struct System {
         SystemConfig config;
         int lock; /* -1: not held */
         int listeners[SYSTEM_LISTENERS_MAX];
         size_t listener_count;
+        Followed *followed[SYSTEM_FOLLOWED_MAX]; /* borrowed */
+        size_t followed_count;
 };
 
 CLEANUP_DEFINE(TlsContext, tls_context_free)
@@ -29,6 +33,17 @@ CLEANUP_DEFINE(TlsContext, tls_context_free)
 
 /* Where this System has the file at `path`: see SystemConfig.folder. `room` may hold the result. NULL: nowhere. */
 const char *system_place(const System *system, const char *path, char room[static PATH_MAX]);
+
+/* system-store.c */
+
+/* Adds the keys below `top`, sorted. -ENOMEM. */
+struct StoreNode;
+int system_list_keys(const struct StoreNode *top, Keys *keys);
+
+/* system-follow.c */
+
+/* Whether `key` is followed just now. Its keys are then added to `ret`. */
+bool system_recall(System *system, const char *key, Keys *ret);
 
 /* system-network.c */
 

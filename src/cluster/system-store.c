@@ -81,7 +81,7 @@ static int compare_nodes(const void *a, const void *b) {
 }
 
 /* The store sorts each directory, which is not the order of full paths: "a-b" comes before "a/b". */
-static int list_keys(const StoreNode *top, Keys *keys) {
+int system_list_keys(const StoreNode *top, Keys *keys) {
         _cleanup_buffer_ Buffer found = BUFFER_INIT; /* StoreNodes whose texts are borrowed */
         StoreNode *nodes;
         StoreNodeWalk walk;
@@ -110,11 +110,14 @@ int system_get(System *system, const char *at, const char *key, Freshness freshn
                                       .quorum = freshness == READ_QUORUM,
                                       .timeout = freshness == READ_QUORUM ? 0 : LOCAL_PATIENCE};
         _cleanup_store_reply_ StoreReply reply = {0};
-        int r = ask(system, at, &request, &reply, error);
+        int r;
 
+        if (freshness == READ_LOCAL && str_equals(at, STORE_HERE) && system_recall(system, key, ret))
+                return 0;
+        r = ask(system, at, &request, &reply, error);
         if (r < 0)
                 return reply.code == STORE_KEY_NOT_FOUND ? 0 : r;
-        if (!reply.node || list_keys(reply.node, ret) == 0)
+        if (!reply.node || system_list_keys(reply.node, ret) == 0)
                 return 0;
         string_list_deinit(&ret->paths);
         string_list_deinit(&ret->values);

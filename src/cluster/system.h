@@ -34,6 +34,12 @@ int system_check_root(Error *error);
 int system_lock(System *system, bool wait, Error *error);
 void system_unlock(System *system);
 
+/* Follows a directory of this machine's store for as long as the process lives; `key` is borrowed for so long. Reads of
+ * it with READ_LOCAL are then answered from memory. `changed` may be NULL. Another thread calls it with the keys, at
+ * first and after each change. */
+typedef int (*KeysChanged)(const Keys *keys, Error *error);
+int system_follow(System *system, const char *key, KeysChanged changed, Error *error);
+
 /* Whether the member at `address` runs a version that knows read-only and revoked clients. 1, 0, or an error. */
 int system_knows_clients(System *system, const char *address, Error *error);
 

@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 import subprocess
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -237,6 +238,33 @@ def test_context_renews_itself_unless_it_was_revoked(hosts: Hosts) -> None:
     assert "was revoked" in alice(laptop, "--context=stolen", "fleet", "list-units", code=1)
     assert "read-only" in alice(laptop, "--context=viewer", "store", "set", "/a", "b", code=3)
     assert states(laptop)["metrics"] == "replaced"
+
+
+@pytest.mark.full
+def test_context_finishes_the_renewal_that_has_locked_it_out(hosts: Hosts) -> None:
+    one, *_, laptop = hosts
+    one.ok("faering", "cluster", "renew")
+    wait_until("the old CA is gone", lambda: not any(open_ports(laptop, PROD, host) for host in hosts.hosts[:3]))
+    one.ok("etcdctl", "set", "/_faering/unfinished/renew", "renew")
+    for host in hosts.hosts[:3]:
+        host.replace("/etc/faering/cluster/ca.pem", host.read("/etc/faering/cluster/ca.pem") * 2)  # as a renewal that has failed leaves it
+    assert "has not finished" in alice(laptop, "fleet", "list-units", code=1)
+    alice(laptop, "cluster", "renew")
+    wait_healthy(laptop)
+
+
+@pytest.mark.full
+def test_idle_cluster_reads_no_key(hosts: Hosts) -> None:
+    """The keepers look at the list of machines every ten seconds."""
+    def reads() -> int:
+        figures = [json.loads(host.ok("curl", "-s", "127.0.0.1:2379/v2/stats/store")) for host in hosts.hosts[:3]]
+        return sum(one["getsSuccess"] + one["getsFail"] for one in figures)
+
+    def is_silent() -> bool:
+        before = reads()
+        time.sleep(12)
+        return reads() == before
+    wait_until("a whole round passes without a read", is_silent)
 
 
 def test_commands_work_while_the_first_voter_is_silent(hosts: Hosts) -> None:

@@ -7,6 +7,8 @@
 #include "cluster/rules/keeper.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system.h"
+#include "net/client.h"
+#include "net/worker.h"
 
 /* An exit code of 1 makes systemd skip the unit, without trying again. */
 static int check_before(const ClusterGroup *group, const char *unit) {
@@ -26,7 +28,8 @@ static int check_before(const ClusterGroup *group, const char *unit) {
 
 static int keep(System *system, Error *error) {
         _cleanup_(keeper_deinit) Keeper keeper = {0};
-        int r = revocations_follow(error);
+        int r = system_follow(system, CLIENTS_REVOKED_KEY, clients_save_revoked, error)
+                        ?: system_follow(system, RECORDS_KEY, NULL, error) ?: system_follow(system, WORKERS_KEY, NULL, error);
 
         if (r < 0)
                 return r;
