@@ -6,8 +6,6 @@
 #include "net/tls-internal.h"
 #include "net/worker.h"
 
-CLEANUP_DEFINE(FILE, fclose)
-
 static bool has_field(const X509 *certificate, int field, const char *wanted) {
         char text[TLS_PEER_NAME_MAX];
 
@@ -58,12 +56,9 @@ bool tls_context_is_of_worker(const TlsContext *context) {
 
 /* ---- revoked keys ---- */
 
-static int read_revoked(const char *path, StringList *ret) {
-        _cleanup_(fclosep) FILE *file = fopen(path, "re");
+static int read_lines(FILE *file, StringList *ret) {
         char line[TLS_KEY_DIGEST_MAX + 1];
 
-        if (!file)
-                return errno == ENOENT ? 0 : -errno;
         while (fgets(line, sizeof(line), file)) {
                 line[strcspn(line, "\n")] = '\0';
                 if (ret->length >= CLIENTS_REVOKED_BYTES_MAX / TLS_KEY_DIGEST_MAX)
@@ -72,6 +67,17 @@ static int read_revoked(const char *path, StringList *ret) {
                         return -ENOMEM;
         }
         return ferror(file) ? -EIO : 0;
+}
+
+static int read_revoked(const char *path, StringList *ret) {
+        FILE *file = fopen(path, "re");
+        int r;
+
+        if (!file)
+                return errno == ENOENT ? 0 : -errno;
+        r = read_lines(file, ret);
+        (void)fclose(file);
+        return r;
 }
 
 void tls_context_look_at_revoked(TlsContext *context) {

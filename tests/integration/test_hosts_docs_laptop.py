@@ -30,7 +30,7 @@ def prepare_ssh(machines: list[Host], laptop: Host) -> None:
         host.write("/etc/ssh/keys", laptop.read("/root/.ssh/id_ed25519.pub"))
         host.write("/etc/sudoers", "Defaults !fqdn\ncore ALL=(ALL) NOPASSWD: ALL\n", 0o440)
         host.write("/etc/systemd/system/test-sshd.service", SSHD)
-        host.sh(f"""ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/host_key; useradd -m -p '*' core; useradd -m -p '*' guest
+        host.sh("""ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/host_key; useradd -m -p '*' core; useradd -m -p '*' guest
             echo 127.0.1.1 $(cat /etc/hostname) >>/etc/hosts; systemctl enable --quiet --now test-sshd""")
         known += f"{'m2' if host.number == 2 else host.address} {host.read('/etc/ssh/host_key.pub')}"
     laptop.write("/root/.ssh/known_hosts", known)
@@ -180,7 +180,8 @@ def test_read_only_certificate_looks_and_changes_nothing(hosts: Hosts) -> None:
     alice(laptop, "context", "add", "viewer", f"root@{one.address}", "--read-only")
     for words in ("cluster status", "fleet status talk", "fleet journal talk", "fleet top", "fleet plan talk.service", "fleet lint talk.service",
                   "fleet whatif node-loss any-1", "volume list", "store ls -r /", "store health", "store member list", "cert list"):
-        assert "read-only, and" not in laptop.run(*as_alice("faering", "--context=viewer", *words.split())).stderr, words
+        full, limited = (laptop.run(*as_alice("faering", f"--context={name}", *words.split())) for name in ("prod", "viewer"))
+        assert (limited.returncode, limited.stderr, bool(limited.stdout)) == (full.returncode, full.stderr, bool(full.stdout)), words
     assert "hello-from-m4" in alice(laptop, "--context=viewer", "fleet", "journal", "talk")
     for words, code in (("fleet stop talk", 1), ("fleet destroy talk", 1), ("fleet cordon m2", 1), ("store set /a b", 3), ("store rm /greeting", 3),
                         ("cluster token", 1), ("cert create x", 1), ("cert revoke lost", 1), ("backup x", 1)):

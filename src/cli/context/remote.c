@@ -53,7 +53,7 @@ static int finish(const Login *login, pid_t child, Error *error) {
 static int login_run(const Login *login, const char *const *words, Error *error) {
         const bool has_terminal = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
         _cleanup_string_list_ StringList command = {0};
-        pid_t child;
+        pid_t child = -1;
         int r = login_command(login, has_terminal ? LOGIN_INPUT_TERMINAL : LOGIN_INPUT_NONE, words, &command);
 
         if (r < 0)
@@ -68,7 +68,7 @@ static int login_capture(const Login *login, const char *const *words, Slice inp
         _cleanup_close_ int out = memfd_create("output", MFD_CLOEXEC);
         _cleanup_string_list_ StringList command = {0};
         ssize_t got = 1;
-        pid_t child;
+        pid_t child = -1;
         int code, r = login_command(login, LOGIN_INPUT_PIPE, words, &command);
 
         if (r < 0)

@@ -30,14 +30,15 @@ int context_check_name(const char *name, Error *error) {
 
 static int find_path(const char *first, const char *second, char **ret, Error *error) {
         const char *configuration = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
+        const bool has_own = configuration && *configuration == '/';
 
-        if (configuration && *configuration == '/')
-                *ret = str_printf("%s/faering/%s%s", configuration, first, second);
-        else if (home && *home == '/')
-                *ret = str_printf("%s/.config/faering/%s%s", home, first, second);
-        else
-                return error_set(error, -ENOENT,
-                                 "contexts are kept below $HOME or $XDG_CONFIG_HOME, and neither is set");
+        if (!has_own && (!home || *home != '/')) {
+                (void)error_set(error, -ENOENT,
+                                "contexts are kept below $HOME or $XDG_CONFIG_HOME, and neither is set");
+                return -ENOENT;
+        }
+        *ret = str_printf("%s%s/faering/%s%s", has_own ? configuration : home, has_own ? "" : "/.config", first,
+                          second);
         return *ret ? 0 : -ENOMEM;
 }
 

@@ -76,7 +76,7 @@ static int create(Context *context, Usec lifetime, Error *error) {
         _cleanup_free_ char *all = NULL, *folder = NULL;
         int r = context_find_folder("", &all, error) ?: context_find_folder(context->name, &folder, error);
 
-        if (r < 0)
+        if (r != 0)
                 return r;
         if (access(folder, F_OK) == 0)
                 return error_set(error, -EEXIST,
