@@ -27,6 +27,8 @@ enum {
 /* A log that has more than this is worth a small snapshot; but not one right after the other. */
 #define REPLICA_LOG_SMALL ((uint64_t)3 << 19)
 #define REPLICA_SNAPSHOT_INTERVAL USEC_PER_SEC
+/* A store with few writes makes a snapshot so often, and then forgets the entries that are older than that. */
+#define REPLICA_LOG_AGE (600 * USEC_PER_SEC)
 
 /* Work that the core gave the disk: what must be safe before `responses` go out. */
 typedef struct PersistWork {
@@ -198,6 +200,8 @@ struct Replica {
         uint64_t bytes_before_snapshot; /* between the one before and the last: the log has them still */
         uint64_t snapshot_size; /* of the last one made here */
         Usec snapshot_begun;
+        Usec log_begun;       /* when the last snapshot of this life was begun, or else this life */
+        bool snapshot_by_age; /* the one under way, or the last */
         uint64_t compact_up_to; /* entries in memory go up to here */
         SnapshotPurge purge;
         bool purging;

@@ -4,7 +4,7 @@
 
 #include "store/replica/internal.h"
 
-enum { SNAPSHOT_WRITE_MIN = 256 << 10 };
+enum { SNAPSHOT_WRITE_MIN = 256 << 10, OLD_LOG_PARTS = 8 };
 
 static uint64_t last_snapshot_index(const Replica *replica) {
         return replica->storage.snapshot ? replica->storage.snapshot->index : 0;
@@ -17,11 +17,19 @@ static bool log_is_long(const Replica *replica) {
                replica->now - replica->snapshot_begun >= REPLICA_SNAPSHOT_INTERVAL;
 }
 
+/* Renewals alone would take hours to reach the other limits, and memory would grow all that time. A log that is small beside the tree
+ * is not worth a snapshot. */
+static bool log_is_old(const Replica *replica) {
+        return replica->ticked && replica->now - replica->log_begun >= REPLICA_LOG_AGE &&
+               replica->bytes_since_snapshot > replica->tree.bytes / OLD_LOG_PARTS;
+}
+
 /* A large tree is worth a longer log: the cost of snapshots stays in proportion to the writes. */
 static bool compact_is_due(const Replica *replica) {
         uint64_t entries = max_of(replica->config.snapshot_entries, (uint64_t)replica->tree.count / 4);
+        bool wanted = replica->snapshot_wanted || log_is_long(replica) || log_is_old(replica);
 
-        return ((replica->snapshot_wanted || log_is_long(replica)) && replica->counts.applied_index > last_snapshot_index(replica)) ||
+        return (wanted && replica->counts.applied_index > last_snapshot_index(replica)) ||
                replica->counts.applied_index - last_snapshot_index(replica) >= entries ||
                replica->bytes_since_snapshot >= max_of(replica->config.snapshot_bytes, (uint64_t)replica->tree.bytes);
 }
@@ -44,9 +52,10 @@ static int compact_begin(Replica *replica) {
                 return r;
         }
         replica->snapshot_walked = replica->snapshot_last = false;
+        replica->snapshot_by_age = log_is_old(replica);
         replica->bytes_before_snapshot = replica->bytes_since_snapshot;
         replica->bytes_since_snapshot = 0;
-        replica->snapshot_begun = replica->now;
+        replica->snapshot_begun = replica->log_begun = replica->now;
         replica->snapshot_size = 0;
         replica->snapshot_wanted = false;
         return 0;
@@ -148,6 +157,8 @@ static void compact_complete(Replica *replica) {
         int r;
 
         assert(meta->index <= replica->counts.applied_index);
+        if (replica->snapshot_by_age && meta->index > replica->previous_snapshot_index)
+                keep = min_of(keep, meta->index - replica->previous_snapshot_index);
         r = raft_snapshot_new(meta->index, meta->term, &meta->conf_state, NULL, &snapshot);
         if (r < 0) {
                 replica_fail(replica, r, "no memory for a finished snapshot");

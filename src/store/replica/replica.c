@@ -308,7 +308,7 @@ void replica_tick(Replica *replica, Usec now, WallUsec wall) {
         if (!replica->ticked) {
                 replica->ticked = true;
                 replica->last_tick = now;
-                replica->time.since = now;
+                replica->time.since = replica->log_begun = now;
                 compact_purge(replica); /* the last life may have ended before it did so */
         }
         while (r >= 0 && now - replica->last_tick >= replica->config.tick && ticks < TICKS_AT_ONCE) {

@@ -1,3 +1,4 @@
+#include "store/replica/internal.h"
 #include "store/replica/test-cluster.h"
 
 static uint64_t disk_bytes(Disk *disk) {
@@ -411,6 +412,26 @@ static void test_renewals_do_not_fill_the_disk(void **state) {
                         cluster_pass(&cluster, USEC_PER_SEC / 4);
         }
         assert_true(disk_bytes(cluster.members[0].disk) < 5000000);
+        cluster_deinit(&cluster);
+}
+
+/* One write in two seconds is what three machines with the default agent_ttl renew. */
+static void test_few_writes_take_no_more_memory_after_hours(void **state) {
+        const RaftEntries *entries;
+        size_t most = 0;
+        Cluster cluster;
+
+        (void)state;
+        cluster_init(&cluster, 1, 0, 0);
+        cluster_pass(&cluster, 4 * USEC_PER_SEC);
+        entries = &cluster.members[0].replica->storage.entries;
+        for (int i = 0; i < 3 * 1800; i++) {
+                assert_int_equal(cluster_set(&cluster, &cluster.members[0], "/1/key", "value").r, 0);
+                cluster_pass(&cluster, 2 * USEC_PER_SEC);
+                if (i < 1800)
+                        most = max_of(most, entries->length);
+                assert_true(entries->length <= most);
+        }
         cluster_deinit(&cluster);
 }
 
@@ -860,6 +881,7 @@ int main(void) {
                 cmocka_unit_test(test_quorum_read_on_every_member),
                 cmocka_unit_test(test_requests_without_quorum_time_out),
                 cmocka_unit_test(test_renewals_do_not_fill_the_disk),
+                cmocka_unit_test(test_few_writes_take_no_more_memory_after_hours),
                 cmocka_unit_test(test_keys_expire_on_all_members_alike),
                 cmocka_unit_test(test_cluster_grows_from_one_to_five_by_learners_that_catch_up),
                 cmocka_unit_test(test_of_two_that_remain_one_keeps_a_copy_and_takes_over_when_the_other_leaves),
