@@ -29,12 +29,22 @@ int cluster_read_requirements(const RegistryUnit *unit, UnitRequirements *ret) {
         return unit_requirements_read(&file, unit->name, ret);
 }
 
+/* The picture has a machine that is not present only while units are placed there, so this follows each change of either. */
+static void note_silence(Cluster *cluster, const char *id) {
+        const RegistryMachine *machine = id ? registry_machine(cluster->registry, id) : NULL;
+        PictureMachine *pictured = id ? picture_machine(&cluster->picture, id) : NULL;
+
+        if (pictured)
+                pictured->silent = machine && machine->has_key && !machine->present;
+}
+
 static int update_machine(Cluster *cluster, const char *id) {
         const RegistryMachine *machine = registry_machine(cluster->registry, id);
         MetadataPair *metadata;
         size_t count;
         int r;
 
+        note_silence(cluster, id);
         if (!machine || !machine->present)
                 return picture_remove_machine(&cluster->picture, id);
         r = registry_machine_metadata(machine, &metadata, &count);
@@ -88,6 +98,8 @@ static int update_unit(Cluster *cluster, const char *name) {
         r = picture_put_unit(&cluster->picture, name, &requirements, sound ? unit->desired : UNIT_INACTIVE, unit->order);
         if (r >= 0)
                 r = picture_set_placement(&cluster->picture, name, unit->machine, unit->source);
+        note_silence(cluster, unit->machine);
+        note_silence(cluster, unit->source);
         /* one with volumes has no other machine to go to */
         return r < 0 ? r : has_volumes ? picture_set_bans(&cluster->picture, name, NULL, 0) : update_bans(cluster, unit);
 }

@@ -24,11 +24,14 @@ struct Engine {
         bool dirty;
 
         uint64_t lease_index;  /* 0: not ours */
+        uint64_t lease_created; /* index at which the key was made: another one means that it was gone in between */
         Usec lease_until;      /* ours for certain up to then */
         Usec lease_from;       /* it was seized, and the engine that had it may lead up to then */
         Usec lease_seized;     /* how long that is, until the next run knows the time; else 0 */
         Usec lease_sent;       /* when the request under way was sent */
         Usec lease_next;       /* when to ask again */
+        unsigned lease_claims; /* tries that are left to renew a lease that may be ours, as requests went unanswered */
+        bool lease_contested;  /* a request to seize it went unanswered */
         bool lease_asking;
         bool lease_shown;      /* the request under way can be seen in the mirror, and nothing was lost since */
         uint64_t lease_refused; /* index of the store when it last refused us */
@@ -45,6 +48,7 @@ struct Engine {
         bool closing;
 
         Usec hold_until;       /* machines that seem gone are not judged before: the store was away */
+        Usec pulse_hold_until; /* the same for machines with a pulse */
         bool troubled;         /* the last renewal of the lease failed */
 
         char *moving;          /* the unit that moves now, or NULL */

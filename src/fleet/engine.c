@@ -3,8 +3,13 @@
 #include <errno.h>
 
 #include "fleet/registry/roll.h"
+#include "fleet/timing.h"
 
-enum { SWEEP_SEC = 2, WAIT_MSEC = 100 };
+enum {
+        SWEEP_SEC = 2,
+        WAIT_MSEC = 100,
+        LEASE_CLAIMS = 2, /* few: an engine that gets no answers must not keep the lease from the others for ever */
+};
 
 int engine_new(const EngineConfig *config, Registry *registry, Cluster *cluster, const EngineEvents *events, void *userdata,
                Engine **ret_engine) {
@@ -49,6 +54,7 @@ bool engine_leads(const Engine *engine, Usec now) {
 
 void engine_doubt(Engine *engine, Usec now) {
         engine->hold_until = max_of(engine->hold_until, now + engine->config.grace);
+        engine->pulse_hold_until = max_of(engine->pulse_hold_until, now + PULSE_GRACE);
 }
 
 static void engine_note_contact(Engine *engine, bool answered) {
@@ -57,14 +63,25 @@ static void engine_note_contact(Engine *engine, bool answered) {
         engine->troubled = !answered;
 }
 
+static Usec engine_hold_of(const Engine *engine, const char *id) {
+        const RegistryMachine *machine = registry_machine(engine->registry, id);
+
+        if (!machine || !machine->record.id) /* it was gone when the mirror was read */
+                return max_of(engine->hold_until, engine->pulse_hold_until);
+        return machine_record_has_pulse(&machine->record) ? engine->pulse_hold_until : engine->hold_until;
+}
+
 /* Machines that could not renew their keys while the store was away look like dead ones: they get time to say that they
  * live before their units are started elsewhere, and stopped with them. */
 static bool engine_must_wait(const Engine *engine, const Picture *picture) {
-        if (engine->now >= engine->hold_until)
+        if (engine->now >= max_of(engine->hold_until, engine->pulse_hold_until))
                 return false;
-        for (size_t slot = 0; slot < picture->n_slots; slot++)
-                if (picture->slots[slot] && !picture->slots[slot]->present && picture->slots[slot]->placed > 0)
+        for (size_t slot = 0; slot < picture->n_slots; slot++) {
+                const PictureMachine *machine = picture->slots[slot];
+
+                if (machine && !machine->present && machine->placed > 0 && engine->now < engine_hold_of(engine, machine->id))
                         return true;
+        }
         return false;
 }
 
@@ -84,6 +101,19 @@ static bool lease_is_outdated(const Engine *engine) {
                registry_has_reached(engine->registry, engine->lease_refused) && engine_has_volumes(engine);
 }
 
+/* The mirror names this machine, and it may have been this daemon that wrote that. The store decides by the lease's value. */
+static bool lease_may_be_own(const Engine *engine) {
+        const char *leader = registry_leader(engine->registry);
+
+        return engine->lease_claims > 0 && leader && str_equals(leader, engine->config.machine);
+}
+
+/* The engine that had the lease may believe to lead for so long. */
+static void lease_wait_out(Engine *engine, Usec time) {
+        engine->lease_seized = time + USEC_PER_SEC;
+        engine->lease_from = USEC_INFINITY;
+}
+
 /* The key is somebody else's, or it is gone. Any other refusal is the store's own trouble: it has no leader. */
 static bool lease_is_lost(const StoreReply *reply) {
         return reply->code == STORE_KEY_NOT_FOUND || reply->code == STORE_KEY_EXISTS || reply->code == STORE_COMPARE_FAILED;
@@ -94,8 +124,17 @@ static void on_lease(void *userdata, const StoreReply *reply) {
         bool led = engine->lease_index != 0;
 
         engine->lease_asking = false;
+        if (engine->closing && !led) /* it was given back meanwhile */
+                return;
         engine_note_contact(engine, reply->r >= 0 || lease_is_lost(reply));
         if (reply->r >= 0 && reply->node) {
+                if (led && reply->node->created != engine->lease_created) /* a late request of ours took it anew */
+                        engine->blind = engine->dirty = true;
+                if (engine->lease_contested)
+                        lease_wait_out(engine, LEASE_TTL_MAX);
+                engine->lease_contested = false;
+                engine->lease_claims = LEASE_CLAIMS;
+                engine->lease_created = reply->node->created;
                 engine->lease_index = reply->node->modified;
                 engine->lease_until = engine->lease_sent + engine->config.lease_ttl;
                 engine->lease_next = engine->lease_sent + engine->config.lease_ttl / 3;
@@ -107,6 +146,8 @@ static void on_lease(void *userdata, const StoreReply *reply) {
                         engine->lease_next = engine->now;
                 }
                 if (!led) {
+                        if (!engine->config.has_pulse) /* an outage of the store may have ended the lease, unnoticed here */
+                                engine->pulse_hold_until = engine->lease_sent + PULSE_GRACE;
                         engine->figures.leads_since = engine->lease_sent;
                         engine->events->note(engine->userdata, "this machine now schedules the cluster's units "
                                                                "(engine leader)");
@@ -120,8 +161,12 @@ static void on_lease(void *userdata, const StoreReply *reply) {
                         engine->events->note(engine->userdata, "this machine no longer schedules the cluster's units "
                                                                "(engine lease lost)");
                 engine->lease_index = 0;
-                engine->lease_refused = reply->index;
-                engine->lease_next = lease_is_free(engine) ? engine->now : USEC_INFINITY; /* the watch tells when it is free */
+                if (reply->code != STORE_KEY_EXISTS)
+                        engine->lease_claims = 0;
+                /* no event may follow the end of a key, so the mirror might never reach the index of that refusal */
+                engine->lease_refused = reply->code == STORE_KEY_NOT_FOUND ? 0 : reply->index;
+                /* otherwise the watch tells when it is free */
+                engine->lease_next = lease_is_free(engine) || lease_may_be_own(engine) ? engine->now : USEC_INFINITY;
                 engine->events->wake(engine->userdata);
                 return;
         }
@@ -133,20 +178,25 @@ static void on_seized(void *userdata, const StoreReply *reply) {
         Engine *engine = userdata;
 
         if (reply->r >= 0) {
-                engine->lease_seized = (Usec)(reply->prev_node ? max_of(reply->prev_node->ttl, (int64_t)0) + 1 : 1) * USEC_PER_SEC;
-                engine->lease_from = USEC_INFINITY;
+                lease_wait_out(engine, (Usec)(reply->prev_node ? max_of(reply->prev_node->ttl, (int64_t)0) : 0) * USEC_PER_SEC);
                 engine->events->note(engine->userdata, "the engine leader runs a release that does not know volumes; taking its lease");
+        } else if (!lease_is_lost(reply)) {
+                engine->lease_contested = true;
+                engine->lease_claims = LEASE_CLAIMS;
         }
         on_lease(userdata, reply);
 }
 
 static void engine_ask_lease(Engine *engine) {
+        bool claims;
+
         if (engine->lease_asking || engine->config.disabled || engine->closing || engine->now < engine->lease_next ||
             !registry_is_loaded(engine->registry))
                 return;
         if (engine->lease_index && engine->now > engine->lease_until)
                 engine->lease_index = 0;
-        if (!engine->lease_index && registry_leader(engine->registry)) {
+        claims = !engine->lease_index && lease_may_be_own(engine);
+        if (!engine->lease_index && !claims && registry_leader(engine->registry)) {
                 engine->lease_next = engine->now + engine->config.lease_ttl;
                 engine->lease_sent = engine->now;
                 engine->lease_asking = lease_is_outdated(engine) &&
@@ -154,10 +204,12 @@ static void engine_ask_lease(Engine *engine) {
                                                             engine->config.lease_ttl, on_seized, engine) >= 0;
                 return;
         }
+        if (!engine->lease_index)
+                engine->lease_claims = claims ? engine->lease_claims - 1 : LEASE_CLAIMS;
         engine->lease_sent = engine->now;
-        engine->lease_shown = engine->blind;
-        if (registry_lease(engine->registry, engine->config.machine, engine->lease_index, engine->lease_shown, engine->config.lease_ttl, on_lease,
-                           engine) >= 0)
+        engine->lease_shown = engine->blind || claims;
+        if (registry_lease(engine->registry, engine->config.machine, engine->lease_index || claims, engine->lease_shown,
+                           engine->config.lease_ttl, on_lease, engine) >= 0)
                 engine->lease_asking = true;
         else
                 engine->lease_next = engine->now + engine->config.lease_ttl / 10;
@@ -168,7 +220,7 @@ static void engine_settle_release(Engine *engine) {
         if (!engine->closing || engine->writing > 0)
                 return;
         if (engine->lease_index && engine->now >= engine->lease_from) /* the next one would not know that it has to wait */
-                (void)registry_release_lease(engine->registry, engine->lease_index, NULL, NULL);
+                (void)registry_release_lease(engine->registry, engine->config.machine, NULL, NULL);
         engine->lease_index = 0;
 }
 
@@ -340,7 +392,7 @@ static void engine_sweep(Engine *engine) {
 
 void engine_touch(Engine *engine) {
         engine->dirty = true;
-        if (!engine->lease_index && (lease_is_free(engine) || lease_is_outdated(engine)))
+        if (!engine->lease_index && (lease_is_free(engine) || lease_is_outdated(engine) || lease_may_be_own(engine)))
                 engine->lease_next = 0;
 }
 
@@ -390,6 +442,8 @@ Usec engine_next(const Engine *engine) {
         next = engine->lease_asking ? USEC_INFINITY : engine->lease_next;
         if (engine->lease_index && engine->lease_from > engine->now)
                 next = min_of(next, engine->lease_from);
+        if (engine->lease_index && engine->dirty && engine->pulse_hold_until > engine->now)
+                next = min_of(next, engine->pulse_hold_until);
         if (engine->lease_index && engine->moving)
                 next = min_of(next, max_of(engine->moving_until, engine->now + WAIT_MSEC * USEC_PER_MSEC));
         if (engine->lease_index && engine->dirty && engine->hold_until > engine->now)

@@ -13,8 +13,9 @@ typedef struct Engine Engine;
 typedef struct EngineConfig {
         const char *machine; /* this machine's ID; borrowed */
         Usec lease_ttl;
+        bool has_pulse;      /* this daemon notices a store that is away within seconds, and calls engine_doubt() */
         bool disabled;       /* never take the lease */
-        Usec grace;          /* after the store was away: how long machines have to say that they live */
+        Usec grace;          /* after the store was away: how long machines without a pulse have to say that they live */
         Usec text_age;   /* a unit file's text that no unit has for so long is removed */
 } EngineConfig;
 

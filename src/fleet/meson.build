@@ -17,14 +17,17 @@ fleet_sources = files(
   'listeners.c',
   'partition.c',
   'presence.c',
+  'renewal.c',
   'server.c',
   'settings.c',
+  'timing.c',
 )
 fleet_dependencies = [fleet_api_dep, fleet_agent_dep, fleet_registry_dep, storeclient_dep, supervisor_dep, daemon_dep]
 libfleet = static_library('fleet', fleet_sources, include_directories: source_root, dependencies: fleet_dependencies)
 fleet_dep = declare_dependency(link_with: libfleet, dependencies: fleet_dependencies)
 
 subdir('test')
+unit_tests += [{'folder': 'fleet', 'dependencies': [fleet_dep], 'names': ['timing']}]
 
 faering_fleet = executable('faering-fleet', 'main.c', include_directories: source_root, dependencies: [fleet_dep, supervisor_fake_dep], install: true,
            install_dir: get_option('sbindir'))

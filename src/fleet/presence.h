@@ -1,7 +1,8 @@
 #pragma once
 /*
  * This machine's key in the registry: made at the start, renewed at half its time to live, made anew when it was lost,
- * removed at a leave. While another daemon holds the same machine ID it waits.
+ * removed at a leave. While another daemon holds the same machine ID it waits. If the record says so, the machine has a pulse
+ * beside that key, and both are renewed as timing.h says.
  */
 #include "fleet/partition.h"
 #include "fleet/registry/registry.h"
@@ -10,7 +11,7 @@ typedef struct Presence Presence;
 
 typedef struct PresenceEvents {
         void (*note)(void *userdata, const char *text);
-        /* presence_is_partitioned() is another. */
+        /* presence_is_partitioned() or presence_has_arrived() has changed. */
         void (*wake)(void *userdata);
 } PresenceEvents;
 
@@ -26,11 +27,15 @@ Usec presence_next(const Presence *presence);
 /* The key certainly stands, as far as this machine can know. */
 bool presence_is_registered(const Presence *presence);
 
+/* This daemon has been registered, and the mirror has shown it. The agent waits for that: until then an engine may be giving this
+ * machine's units to others, and no deadline would stop those with OnPartition=stop. */
+bool presence_has_arrived(const Presence *presence);
+
 /* The machine has lost the store for so long that others may soon take it for dead; and after that until it knows again what
  * has become of its units. */
 bool presence_is_partitioned(const Presence *presence, Usec now);
 
-/* The store has not taken the last renewal. */
+/* The store has not taken this machine's last renewals, and so perhaps not those of others. */
 bool presence_is_troubled(const Presence *presence, Usec now);
 
 /* Removes the key; `done` gets the store's reply. < 0: there is none to remove, `done` is not called. */

@@ -20,11 +20,6 @@
 #include "storeclient/http-storeclient.h"
 
 enum {
-        LEASE_SEC_MAX = 10,
-        GRACE_PARTS = 6,      /* of the TTL: the longest that a renewal under way takes to fail, see registry-write.c */
-        GRACE_SEC = 2,        /* and a few tries after that */
-        TEXT_AGE_TTLS = 4,
-        TEXT_AGE_SEC_MIN = 10,
         LEAVE_MSEC = 60000,   /* longest wait for units to end, as fleet's */
         TELL_MSEC = 5000,     /* longest wait for the store when they have ended: what it keeps of this machine runs out by itself */
         YIELD_MSEC = 1000,    /* longest wait for requests under way */
@@ -187,10 +182,14 @@ static void on_timer(uv_timer_t *timer) {
         server_run(server);
 }
 
+static bool server_runs_agent(const FleetServer *server) {
+        return presence_has_arrived(server->presence) || (server->stopping && !server->yielded);
+}
+
 static Usec server_next(const FleetServer *server) {
         Usec next = min_of(engine_next(server->engine), presence_next(server->presence));
 
-        return min_of(next, agent_next(server->agent));
+        return server_runs_agent(server) ? min_of(next, agent_next(server->agent)) : next;
 }
 
 static void server_arm(FleetServer *server, Usec now) {
@@ -230,7 +229,8 @@ static void server_run(FleetServer *server) {
                 engine_run(server->engine, now);
                 if (cluster_globals_have_changed(&server->cluster, server->settings->machine.id))
                         agent_touch_all(server->agent);
-                agent_run(server->agent, now);
+                if (server_runs_agent(server))
+                        agent_run(server->agent, now);
                 server_note_leave(server);
         }
         if (!server->closing)
@@ -285,15 +285,11 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
         FleetServer *server = calloc(1, sizeof(*server));
         const EngineConfig engine = {
                 .machine = settings->machine.id,
-                .lease_ttl = min_of(settings->agent_ttl, LEASE_SEC_MAX * USEC_PER_SEC),
-                .text_age = max_of(TEXT_AGE_TTLS * settings->agent_ttl, TEXT_AGE_SEC_MIN * USEC_PER_SEC),
-                .grace = settings->agent_ttl / GRACE_PARTS + GRACE_SEC * USEC_PER_SEC,
+                .lease_ttl = settings->timing.lease_ttl,
+                .text_age = settings->timing.text_age,
+                .grace = settings->timing.grace,
+                .has_pulse = machine_record_has_pulse(&settings->machine),
                 .disabled = settings->disable_engine,
-        };
-        const PartitionRule partition = {
-                .ttl = settings->agent_ttl,
-                .drift = (unsigned)settings->clock_drift,
-                .margin = settings->partition_margin,
         };
         int r;
 
@@ -311,6 +307,7 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
                 r = registry_new(server->client, settings->etcd_key_prefix, &retry_timer, server, &registry_events, server,
                                  &server->registry);
         if (r >= 0) {
+                registry_set_life(server->registry, settings->life);
                 cluster_init(&server->cluster, server->registry);
                 r = engine_new(&engine, server->registry, &server->cluster, &engine_events, server, &server->engine);
         }
@@ -323,7 +320,7 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
                 r = server->prober ? agent_enable_health(server->agent, &health_prober_ops, server->prober) : -ENOMEM;
         }
         if (r >= 0)
-                r = presence_new(&settings->machine, &partition, server->registry, &presence_events, server,
+                r = presence_new(&settings->machine, &settings->timing.partition, server->registry, &presence_events, server,
                                  &server->presence);
         return r < 0 ? error_set_errno(error, r, "cannot start") : 0;
 }

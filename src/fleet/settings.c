@@ -83,13 +83,16 @@ static const Option *fleet_options(FleetSettings *s) {
                 {"metadata", 0, OPTION_STRING, "K=V,…", "FLEET_METADATA", "metadata of this machine, for "
                                                                           "MachineMetadata=", &s->metadata, NULL},
                 {"agent_ttl", 0, OPTION_DURATION, "TIME", "FLEET_AGENT_TTL",
-                 "time without contact after which a machine counts as gone (default: 30s)", &s->agent_ttl, NULL},
+                 "time without contact after which a machine counts as gone; overrides failover", &s->agent_ttl, NULL},
+                {"failover", 0, OPTION_STRING, "quick|TIME", "FLEET_FAILOVER",
+                 "the cluster's timing: quick moves units within 10 s, and a time is the default of agent_ttl (default: 30s)",
+                 &s->failover, NULL},
                 {"reserve", 0, OPTION_STRING, "MEMORY[,CPUS]", "FLEET_RESERVE",
                  "resources to keep back from units: memory and CPUs, such as 512M,0.5 (default: "
                  "none)", &s->reserve, NULL},
                 {"partition_margin", 0, OPTION_DURATION, "TIME", "FLEET_PARTITION_MARGIN",
                  "time that units with OnPartition=stop get to stop (default: a quarter of "
-                 "agent_ttl)", &s->partition_margin, NULL},
+                 "agent_ttl, or 7.5s with quick failover)", &s->partition_margin, NULL},
                 {"clock_drift", 0, OPTION_U64, "N", "FLEET_CLOCK_DRIFT",
                  "maximum difference in speed between machines' clocks, in thousandths (default: "
                  "10)", &s->clock_drift, NULL},
@@ -131,7 +134,8 @@ int fleet_settings_format_help(Buffer *buffer) {
 
 void fleet_settings_deinit(FleetSettings *s) {
         char *strings[] = {s->config, s->state_dir, s->run_dir, s->listen, s->serve_logs, s->supervisor, s->etcd_servers, s->etcd_key_prefix, s->public_ip,
-                           s->metadata, s->machine_id, s->units_directory, s->etcd_username, s->etcd_password, s->reserve, s->volumes_dir};
+                           s->metadata, s->machine_id, s->units_directory, s->etcd_username, s->etcd_password, s->reserve, s->volumes_dir,
+                           s->failover};
 
         for (size_t i = 0; i < ARRAY_SIZE(strings); i++)
                 free(strings[i]);
@@ -158,6 +162,8 @@ void fleet_settings_tell_ignored(const FleetSettings *settings, void (*tell)(con
         for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
                 if (settings->ignored[i])
                         tell(texts[i]);
+        if (settings->agent_ttl != USEC_INFINITY && settings->failover && str_equals(settings->failover, FAILOVER_QUICK))
+                tell("failover=quick is ignored, because agent_ttl is set");
 }
 
 /* ---- the configuration file ---- */
@@ -432,19 +438,40 @@ static int settle_logs(FleetSettings *s, Error *error) {
 }
 
 /* A stop that had to begin before the next renewal is due would come in every idle hour. */
-static int settle_partition(FleetSettings *s, Error *error) {
-        if (s->partition_margin == USEC_INFINITY)
-                s->partition_margin = s->agent_ttl / 4;
+static int settle_ttl(FleetSettings *s, Usec ttl, const char *name, Error *error) {
+        if (ttl < AGENT_TTL_SEC_MIN * USEC_PER_SEC)
+                return error_set(error, -EINVAL, "%s must be at least %d seconds", name, AGENT_TTL_SEC_MIN);
+        s->timing = timing_of_ttl(ttl, s->partition_margin, (unsigned)s->clock_drift);
+        if (s->timing.partition.margin > ttl * 2 / 5)
+                return error_set(error, -EINVAL,
+                                 "partition_margin must be at most two fifths of agent_ttl (%llu s), or units would "
+                                 "stop between two renewals of the registration; raise agent_ttl",
+                                 (unsigned long long)(ttl / USEC_PER_SEC));
+        if (ttl == AGENT_TTL_DEFAULT)
+                return 0;
+        s->machine.failover = ttl % USEC_PER_SEC == 0 ? str_printf("%llus", (unsigned long long)(ttl / USEC_PER_SEC))
+                                                      : str_printf("%llums", (unsigned long long)(ttl / USEC_PER_MSEC));
+        return s->machine.failover ? 0 : -ENOMEM;
+}
+
+/* The machine's record tells the result, for the engine and for machines that join. */
+static int settle_timing(FleetSettings *s, Error *error) {
+        const bool quick = s->failover && str_equals(s->failover, FAILOVER_QUICK);
+        Usec ttl = AGENT_TTL_DEFAULT;
+
         if (s->clock_drift > CLOCK_DRIFT_MAX)
                 return error_set(error, -EINVAL, "clock_drift is %llu; the maximum is %d "
                                                  "thousandths", (unsigned long long)s->clock_drift,
                                  CLOCK_DRIFT_MAX);
-        if (s->partition_margin > s->agent_ttl * 2 / 5)
-                return error_set(error, -EINVAL,
-                                 "partition_margin must be at most two fifths of agent_ttl (%llu s), or units would "
-                                 "stop between two renewals of the registration; raise agent_ttl",
-                                 (unsigned long long)(s->agent_ttl / USEC_PER_SEC));
-        return 0;
+        if (!quick && s->failover && *s->failover && str_parse_duration(slice_from(s->failover), &ttl) < 0)
+                return error_set(error, -EINVAL, "failover is \"%s\"; it must be quick, or a time such as 30s", s->failover);
+        if (s->agent_ttl != USEC_INFINITY)
+                return settle_ttl(s, s->agent_ttl, "agent_ttl", error);
+        if (!quick)
+                return settle_ttl(s, ttl, "failover", error);
+        s->timing = timing_of_quick(s->partition_margin, (unsigned)s->clock_drift);
+        s->machine.failover = strdup(FAILOVER_QUICK);
+        return s->machine.failover ? 0 : -ENOMEM;
 }
 
 /* fleet.conf has the servers as a list, too: ["http://a:4001","http://b:4001"]. */
@@ -471,10 +498,11 @@ static int settle_folders(FleetSettings *s) {
 }
 
 static int settle(FleetSettings *s, Error *error) {
-        int r;
+        int r = settle_timing(s, error);
 
-        if (s->agent_ttl < AGENT_TTL_SEC_MIN * USEC_PER_SEC)
-                return error_set(error, -EINVAL, "agent_ttl must be at least %d seconds", AGENT_TTL_SEC_MIN);
+        if (r < 0)
+                return r;
+        random_secret(&s->life, sizeof(s->life));
         r = settle_folders(s);
         if (r >= 0)
                 r = option_default(&s->listen, "unix:///run/faering/fleet.sock");
@@ -494,8 +522,6 @@ static int settle(FleetSettings *s, Error *error) {
                 r = option_default(&s->machine_id, "");
         if (r >= 0)
                 r = option_default(&s->reserve, "");
-        if (r >= 0)
-                r = settle_partition(s, error);
         if (r >= 0) {
                 strip_list(s->etcd_servers);
                 r = url_parse_list(s->etcd_servers, 2379, &s->servers, &s->server_count, error);
@@ -512,7 +538,7 @@ static int settle(FleetSettings *s, Error *error) {
 /* The file first, then the environment and the command line over it. */
 int fleet_settings_parse(int argc, char *const *argv, FleetSettings *ret_settings, Error *error) {
         _cleanup_(fleet_settings_deinit) FleetSettings probe = {0}, settings = {
-                .agent_ttl = 30 * USEC_PER_SEC, .partition_margin = USEC_INFINITY, .clock_drift = 10};
+                .agent_ttl = USEC_INFINITY, .partition_margin = USEC_INFINITY, .clock_drift = 10};
         _cleanup_string_list_ StringList ignored = {0}, arguments = {0};
         int r;
 

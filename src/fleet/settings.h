@@ -2,7 +2,8 @@
 /* faering-fleet's settings: flags, FLEET_* variables, and /etc/fleet/fleet.conf with fleet's own keys. */
 #include "base/options.h"
 #include "daemon/tls-flags.h"
-#include "fleet/registry/records.h"
+#include "fleet/registry/registry.h"
+#include "fleet/timing.h"
 
 #define FLEET_SETTINGS_IGNORED 7
 
@@ -22,8 +23,9 @@ typedef struct FleetSettings {
         char *public_ip;
         char *metadata;         /* "k=v,k=v" */
         char *machine_id;       /* for tests; "": /etc/machine-id */
-        Usec agent_ttl;
-        Usec partition_margin;  /* USEC_INFINITY: a quarter of agent_ttl */
+        char *failover;         /* the cluster's: "quick", or a TTL; NULL or "": the default TTL */
+        Usec agent_ttl;         /* overrides that; USEC_INFINITY: not given */
+        Usec partition_margin;  /* USEC_INFINITY: not given */
         uint64_t clock_drift;   /* thousandths */
         char *reserve;          /* "MEMORY[,CPUS]" that units do not get */
         uint64_t verbosity;
@@ -39,6 +41,8 @@ typedef struct FleetSettings {
         Url logs_url;           /* when serve_logs is not "" */
         bool logs_by_default;   /* nobody asked for it: without that address the daemon goes on */
         MachineRecord machine;
+        Timing timing;
+        uint64_t life;          /* see registry_set_life() */
 } FleetSettings;
 
 int fleet_settings_parse(int argc, char *const *argv, FleetSettings *ret_settings, Error *error);

@@ -91,6 +91,13 @@ def test_wrong_settings_are_refused_with_their_place(daemon, config, told):
     assert [word for word in told if word not in log] == []
 
 
+@pytest.mark.parametrize("config,told", [("failover=fast\n", "must be quick, or a time"), ("failover=1s\n", "failover must be at least 2 seconds")])
+def test_wrong_failover_is_refused(daemon, config, told):
+    machine = daemon(config)
+    assert machine.process.wait(timeout=15) == 2
+    assert told in machine.log.read_text()
+
+
 def test_a_folder_is_no_file_of_settings(tmp_path):
     """It was read as an empty file: the daemon ran with other settings than those that were meant."""
     done = subprocess.run([str(BUILD / "src/fleet/faering-fleet"), "--config", str(tmp_path), "--state-dir", str(tmp_path / "state"), "--supervisor", "fake",

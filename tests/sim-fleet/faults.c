@@ -70,7 +70,7 @@ static void shake_all(World *world) {
                 link_shake(&world->machines[i].link);
 }
 
-static void set_store(World *world, StoreState state) {
+void faults_set_store(World *world, StoreState state) {
         static const char *const words[] = {"answers", "has no leader", "is gone", "is silent"};
 
         if (world->store_state == state)
@@ -85,7 +85,7 @@ static void set_store(World *world, StoreState state) {
 
 static void on_store_mended(World *world, Timer *timer) {
         (void)timer;
-        set_store(world, STORE_WELL);
+        faults_set_store(world, STORE_WELL);
 }
 
 static void strike_store(World *world, StoreState state) {
@@ -93,7 +93,7 @@ static void strike_store(World *world, StoreState state) {
                 return;
         world_count(world, COUNT_STORE_OUTAGES);
         world->store_mend = TIMER_INIT(on_store_mended);
-        set_store(world, state);
+        faults_set_store(world, state);
         world_schedule(world, &world->store_mend, world->now + draw_length(world));
 }
 
@@ -260,7 +260,7 @@ static void heal_machine(World *world, Machine *machine) {
 void faults_heal(World *world) {
         world_cancel(world, &world->fault);
         world_cancel(world, &world->store_mend);
-        set_store(world, STORE_WELL);
+        faults_set_store(world, STORE_WELL);
         if (world->plan.loses_machine) {
                 Machine *machine = draw_machine(world);
 

@@ -32,7 +32,8 @@ typedef struct LinkCall {
 /* ---- link.c ---- */
 void link_call_free(LinkCall *call);
 void link_copy_reply(const Link *link, const StoreReply *from, StoreReply *to);
-Usec link_draw_delay(const Link *link);
+/* How long an answer or an event takes from the store. */
+Usec link_draw_return(const Link *link);
 
 /* ---- link-stream.c ---- */
 /* The request has come to the store. */

@@ -132,14 +132,14 @@ static void stream_send(LinkCall *call, ParcelKind kind, uint64_t index, const S
 static void on_begun(void *userdata, uint64_t index) {
         LinkCall *call = userdata;
 
-        stream_send(call, PARCEL_BEGUN, index, NULL, link_draw_delay(call->link));
+        stream_send(call, PARCEL_BEGUN, index, NULL, link_draw_return(call->link));
 }
 
 static void on_events(void *userdata, const StoreReply *events, size_t count) {
         LinkCall *call = userdata;
 
         for (size_t i = 0; i < count; i++)
-                stream_send(call, PARCEL_EVENT, 0, &events[i], link_draw_delay(call->link));
+                stream_send(call, PARCEL_EVENT, 0, &events[i], link_draw_return(call->link));
 }
 
 static void on_ended(void *userdata, const StoreReply *reply) {
@@ -147,7 +147,7 @@ static void on_ended(void *userdata, const StoreReply *reply) {
 
         call->at_fake = false;
         call->stage = STAGE_ANSWERED;
-        stream_send(call, PARCEL_ENDED, 0, reply, link_draw_delay(call->link));
+        stream_send(call, PARCEL_ENDED, 0, reply, link_draw_return(call->link));
 }
 
 static const StoreStreamEvents store_events = {on_begun, on_events, on_ended};
@@ -163,7 +163,7 @@ void link_stream_refuse(LinkCall *call, int r, int code, const char *text) {
 
         (void)error_set(&reply.error, r, "%s", text);
         call->stage = STAGE_ANSWERED;
-        stream_send(call, PARCEL_ENDED, 0, &reply, link_draw_delay(call->link));
+        stream_send(call, PARCEL_ENDED, 0, &reply, link_draw_return(call->link));
 }
 
 /* All with a chance of a half each. */

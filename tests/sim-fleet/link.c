@@ -105,7 +105,7 @@ static void on_timeout(World *world, Timer *timer) {
 
         if (call->link->machine) {
                 call->link->machine->troubled = world->now;
-                if (world->store_state == STORE_WELL && world->store_troubled + 6 * USEC_PER_SEC < world->now)
+                if (world->store_state == STORE_WELL && world->store_troubled + USEC_PER_SEC < call->sent)
                         call->link->machine->at_fault = world->now;
         }
         break_streams(call->link);
@@ -131,11 +131,16 @@ static void on_delivered(World *world, Timer *timer) {
 
 /* ---- the store's end ---- */
 
-Usec link_draw_delay(const Link *link) {
+static Usec link_draw_delay(const Link *link) {
         World *world = link->world;
         Usec delay = 50 + world_draw_time(&world->link_chance, world->plan.delay);
 
         return delay + (link->slow ? random_below(&world->link_chance, link->slow) : 0);
+}
+
+/* A write takes its place in the log when it arrives. It then waits for the sync under way, and for its own. */
+Usec link_draw_return(const Link *link) {
+        return link_draw_delay(link) + (link->sync ? 2 * link->sync - link->world->now % link->sync : 0);
 }
 
 static bool draw_loss(const Link *link) {
@@ -150,7 +155,7 @@ static void call_answer(LinkCall *call, const StoreReply *reply) {
         call->stage = STAGE_ANSWERED;
         call->at_fake = false;
         link_copy_reply(call->link, reply, &call->reply);
-        if (call->request.verb != STORE_WATCH && draw_loss(call->link)) {
+        if (call->request.verb != STORE_WATCH && (draw_loss(call->link) || world->now < call->link->mute_until)) {
                 world_count(world, COUNT_REPLIES_LOST);
                 call->lost = true;
                 if (!call->replied)
@@ -158,7 +163,7 @@ static void call_answer(LinkCall *call, const StoreReply *reply) {
                 return;
         }
         call->timer.fire = on_delivered;
-        world_schedule(world, &call->timer, world->now + link_draw_delay(call->link));
+        world_schedule(world, &call->timer, world->now + link_draw_return(call->link));
 }
 
 static void on_replied(void *userdata, const StoreReply *reply) {
@@ -188,6 +193,8 @@ static void call_arrive(LinkCall *call) {
         call->stage = STAGE_AT_STORE;
         if (call->request.verb != STORE_GET && call->request.verb != STORE_WATCH)
                 world->writes++;
+        if (call->request.has_ttl && str_ends_with(call->key, "/object"))
+                call->link->renewed = world->now;
         store_run(world);
         if (call->events)
                 link_stream_arrive(call);
@@ -201,7 +208,9 @@ static void on_arrived(World *world, Timer *timer) {
         LinkCall *call = container_of(timer, LinkCall, timer);
         bool watch = call->request.verb == STORE_WATCH;
 
-        if (call->link->cut || world->store_state == STORE_IS_SILENT) {
+        if (call->link->machine && world->now < call->link->machine->stalled_until) {
+                world_schedule(world, timer, call->link->machine->stalled_until);
+        } else if (call->link->cut || world->store_state == STORE_IS_SILENT) {
                 if (watch && world->now - call->sent >= TIMEOUT_SEC * USEC_PER_SEC)
                         call_refuse(call, -ETIMEDOUT, 0, "the store does not begin in time");
                 else if (watch)
@@ -214,7 +223,7 @@ static void on_arrived(World *world, Timer *timer) {
                 call_refuse(call, -ECONNREFUSED, 0, "nobody listens there");
         } else if (world->store_state == STORE_REFUSES && !watch) {
                 call_refuse(call, -EREMOTEIO, STORE_RAFT_INTERNAL, "the store has no leader");
-        } else if (!watch && draw_loss(call->link)) {
+        } else if (!watch && (draw_loss(call->link) || (call->request.verb != STORE_GET && world->now < call->link->deaf_until))) {
                 world_count(world, COUNT_REQUESTS_LOST);
                 call_lose(call);
         } else {

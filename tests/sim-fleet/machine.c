@@ -2,9 +2,10 @@
 #include <stdio.h>
 
 #include "fleet/registry/text-guard.h"
+#include "fleet/timing.h"
 #include "volumes.h"
 
-enum { TURNS_AT_ONCE_MAX = 2000, LEAVE_SEC = 60, GRACE_PARTS = 6, GRACE_SEC = 2, LEASE_SEC_MAX = 10 };
+enum { TURNS_AT_ONCE_MAX = 2000, LEAVE_SEC = 60 };
 
 /* ---- its clock ---- */
 
@@ -102,10 +103,14 @@ static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake}
 
 /* ---- turns ---- */
 
+static bool machine_runs_agent(const Machine *machine) {
+        return presence_has_arrived(machine->presence) || machine->leaving;
+}
+
 static Usec machine_next(const Machine *machine) {
         Usec next = min_of(engine_next(machine->engine), presence_next(machine->presence));
 
-        return min_of(next, agent_next(machine->agent));
+        return machine_runs_agent(machine) ? min_of(next, agent_next(machine->agent)) : next;
 }
 
 /* As server_run() in src/fleet/server.c. */
@@ -133,7 +138,8 @@ static void machine_run(Machine *machine) {
                 engine_run(machine->engine, now);
                 if (cluster_globals_have_changed(&machine->cluster, machine->id))
                         agent_touch_all(machine->agent);
-                agent_run(machine->agent, now);
+                if (machine_runs_agent(machine))
+                        agent_run(machine->agent, now);
         }
 }
 
@@ -163,6 +169,10 @@ void machine_turn(Machine *machine) {
 
         if (machine->turning || !machine->up)
                 return;
+        if (machine->world->now < machine->stalled_until) {
+                world_schedule(machine->world, &machine->run, machine->stalled_until);
+                return;
+        }
         machine->turning = true;
         machine->turns = 0;
         machine->world->turns++;
@@ -239,7 +249,7 @@ static void draw_stop(Machine *machine, const char *name, const char *verb, Fake
         world_tell(world, machine, "%s %s", verb, name);
         if (unit != NOBODY && machine->running[unit])
                 watch_stop(machine, (size_t)unit);
-        fake_supervisor_set_delay(machine->fake, operation, random_below(&world->chance, world->plan.stop + 1));
+        fake_supervisor_set_delay(machine->fake, operation, world->plan.stop_least + random_below(&world->chance, world->plan.stop + 1));
 }
 
 static void watched_stop(Supervisor *supervisor, const char *name, SupervisorDone done, void *userdata) {
@@ -298,13 +308,16 @@ static void machine_drop_supervisor(Machine *machine) {
 
 void machine_start_daemon(Machine *machine) {
         World *world = machine->world;
+        static char quick_name[] = FAILOVER_QUICK;
+        const bool quick = !machine->old && (world->plan.quick >> machine->index & 1);
+        const Timing timing = quick ? timing_of_quick(world->plan.margin, 10) : timing_of_ttl(world->plan.ttl, world->plan.margin, 10);
         const EngineConfig engine = {
                 .machine = machine->id,
-                .lease_ttl = min_of(world->plan.ttl, LEASE_SEC_MAX * USEC_PER_SEC),
-                .text_age = max_of(4 * world->plan.ttl, 10 * USEC_PER_SEC),
-                .grace = world->plan.ttl / GRACE_PARTS + GRACE_SEC * USEC_PER_SEC,
+                .lease_ttl = timing.lease_ttl,
+                .text_age = timing.text_age,
+                .grace = timing.grace,
+                .has_pulse = quick,
         };
-        const PartitionRule rule = {.ttl = world->plan.ttl, .drift = 10, .margin = world->plan.margin};
 
         if (!machine->up || machine->alive || world->failed)
                 return;
@@ -313,10 +326,13 @@ void machine_start_daemon(Machine *machine) {
         machine->partitioned = false;
         if (registry_new(&machine->link.base, REGISTRY_PREFIX_DEFAULT, &retry_timer, machine, &registry_events, machine, &machine->registry) < 0)
                 abort();
+        machine->record.failover = quick ? quick_name : NULL;
+        if (!machine->old)
+                registry_set_life(machine->registry, ++world->tie);
         cluster_init(&machine->cluster, machine->registry);
         if (engine_new(&engine, machine->registry, &machine->cluster, &engine_events, machine, &machine->engine) < 0 ||
             agent_new(machine->id, machine->registry, &agent_events, runs_global, machine, &machine->agent) < 0 ||
-            presence_new(&machine->record, &rule, machine->registry, &presence_events, machine, &machine->presence) < 0)
+            presence_new(&machine->record, &timing.partition, machine->registry, &presence_events, machine, &machine->presence) < 0)
                 abort();
         if (!machine->old)
                 agent_enable_volumes(machine->agent, &machine->disk.base, machine->instance);

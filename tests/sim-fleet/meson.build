@@ -1,5 +1,6 @@
 sim_fleet_sources = files(
   'end.c',
+  'failover.c',
   'faults.c',
   'link-stream.c',
   'link.c',

@@ -1,11 +1,13 @@
-/* A daemon of a release that does not know volumes is today's, with the words that it would not know spoiled. */
+/* A daemon of a release that knows neither volumes nor pulses is today's, with the words that it would not know spoiled. */
 #include "storeclient/node-walk.h"
 #include "volumes.h"
 
 /* Each pair has one length. */
-static const char *const in_keys[][2] = {{"/volume", "/_olume"}, {"/census", "/_ensus"}};
-static const char *const in_values[][2] = {
-        {"Volume=", "_olume="}, {"AssertPathExists=", "_ssertPathExists="}, {"\"Applications", "\"_pplications"}};
+static const char *const in_keys[][2] = {{"/volume", "/_olume"}, {"/census", "/_ensus"}, {"/pulse", "/_ulse"}};
+static const char *const in_values[][2] = {{"Volume=", "_olume="},
+                                           {"AssertPathExists=", "_ssertPathExists="},
+                                           {"\"Applications", "\"_pplications"},
+                                           {"\"Failover", "\"_ailover"}};
 
 static void replace_all(char *text, const char *from, const char *to) {
         while (text && (text = strstr(text, from)))

@@ -111,6 +111,15 @@ const Spec *spec_draw(World *world, Random *random, size_t unit) {
         return keep(world, spec);
 }
 
+const Spec *spec_plain(World *world, bool stop, int peer) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)buffer_printf(&text, "[Service]\nExecStart=/bin/true\n[X-Fleet]\n%s", stop ? "OnPartition=stop\n" : "");
+        if (peer != NOBODY)
+                (void)buffer_printf(&text, "MachineOf=%s\n", world->units[peer].name);
+        return keep(world, (Spec){.text = buffer_steal_string(&text, NULL), .stop = stop, .peers = peer == NOBODY ? 0 : 1u << peer, .machine = NOBODY});
+}
+
 const Spec *spec_reword(World *world, const Spec *spec) {
         Spec other = *spec;
         char *digit;

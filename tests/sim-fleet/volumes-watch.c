@@ -122,6 +122,8 @@ static void judge_first_start(Machine *machine, size_t index, const FakeDirector
         for (size_t i = 0; i < world->plan.machines; i++) {
                 const Machine *other = &world->machines[i];
 
+                if (!other->link.renewed) /* it has never registered, so nobody can ask it */
+                        continue;
                 if ((world->volumes.each[index].had_data >> i & 1) && other != machine && !other->disk_changed &&
                     !other->unwitnessed)
                         world_violate(world, "%s is first used on %.4s, %s, though %.4s has data and nobody chose",

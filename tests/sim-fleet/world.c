@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "fleet/timing.h"
 #include "volumes.h"
 
 enum { EVENTS_MAX = 3000000 };
@@ -169,13 +170,9 @@ static void on_store_tick(World *world, Timer *timer) {
         world_schedule(world, timer, world->now + 200 * USEC_PER_MSEC);
 }
 
-static void world_init(World *world, uint64_t seed, bool verbose) {
-        static const RegistryTimer none = {timer_start, timer_stop};
+static void world_draw_plan(World *world) {
+        const uint64_t seed = world->seed;
 
-        *world = (World){.seed = seed, .verbose = verbose, .digest = 0xcbf29ce484222325u ^ seed, .now = WORLD_BEGIN, .store_time = WORLD_BEGIN};
-        random_seed(&world->chance, seed);
-        random_seed(&world->link_chance, seed ^ (uint64_t)1 << 40);
-        random_seed(&world->people_chance, seed ^ (uint64_t)2 << 40);
         plan_draw(&world->plan, &world->chance);
         world->plan.volumes = seed % 2 == 0;
         if (seed % 4 == 0) { /* volumes need time, and a store that mostly works, to go through many lives */
@@ -183,6 +180,21 @@ static void world_init(World *world, uint64_t seed, bool verbose) {
                 world->plan.fault_interval *= 8;
                 world->plan.think = 2 * USEC_PER_SEC;
         }
+        if (world->plan.ttl == AGENT_TTL_DEFAULT && seed % 3 > 0) /* on all machines, or on some */
+                world->plan.quick = seed % 3 == 1 ? UINT32_MAX : (uint32_t)random_u64(&world->chance);
+}
+
+void world_init(World *world, uint64_t seed, bool verbose, const FleetPlan *plan) {
+        static const RegistryTimer none = {timer_start, timer_stop};
+
+        *world = (World){.seed = seed, .verbose = verbose, .digest = 0xcbf29ce484222325u ^ seed, .now = WORLD_BEGIN, .store_time = WORLD_BEGIN};
+        random_seed(&world->chance, seed);
+        random_seed(&world->link_chance, seed ^ (uint64_t)1 << 40);
+        random_seed(&world->people_chance, seed ^ (uint64_t)2 << 40);
+        if (plan)
+                world->plan = *plan;
+        else
+                world_draw_plan(world);
         world->store = fake_store_new(world->plan.history);
         if (!world->store || registry_new(fake_store_client(world->store), REGISTRY_PREFIX_DEFAULT, &none, world, &watch_events, world, &world->seen) < 0)
                 abort();
@@ -193,22 +205,20 @@ static void world_init(World *world, uint64_t seed, bool verbose) {
         }
         registry_start(world->seen);
         store_run(world);
-        world_tell(world, NULL, "seed %" PRIu64 ": %zu machines, %zu units, TTL %.0f s, faults of kinds %x for %.0f s", seed,
-                   world->plan.machines, world->plan.units, (double)world->plan.ttl / 1e6, world->plan.fault_kinds,
+        world_tell(world, NULL, "seed %" PRIu64 ": %zu machines, %zu units, TTL %.0f s, quick %x, faults of kinds %x for %.0f s", seed,
+                   world->plan.machines, world->plan.units, (double)world->plan.ttl / 1e6, world->plan.quick, world->plan.fault_kinds,
                    (double)world->plan.faulty / 1e6);
         for (size_t i = 0; i < world->plan.machines; i++)
                 machine_init(&world->machines[i], world, (int)i);
         volumes_init(world);
-        for (size_t i = 0; i < world->plan.machines; i++)
-                machine_power_on(&world->machines[i]);
         world->store_tick = TIMER_INIT(on_store_tick);
         world_schedule(world, &world->store_tick, world->now);
         people_init(world);
-        faults_init(world);
         watch_init(world);
 }
 
-static void world_deinit(World *world) {
+void world_deinit(World *world) {
+        world->over = true;
         for (size_t i = 0; i < world->plan.machines; i++)
                 machine_deinit(&world->machines[i]);
         people_end(world);
@@ -222,7 +232,7 @@ static void world_deinit(World *world) {
 
 /* ---- the run ---- */
 
-static void world_pass(World *world, Usec until) {
+void world_pass(World *world, Usec until) {
         HeapNode *first;
 
         while (!world->failed && (first = heap_first(&world->timers)) && first->key <= until) {
@@ -266,12 +276,15 @@ static void check_settles(World *world) {
 /* An idle fleet renews its keys and its lease, and does nothing else. */
 static void check_is_quiet(World *world) {
         uint64_t writes = world->writes, turns = world->turns, machines = world->plan.machines;
-        Usec lease = min_of(world->plan.ttl, 10 * USEC_PER_SEC);
+        Usec lease = min_of(world->plan.ttl, world->plan.quick ? PULSE_TTL : LEASE_TTL_MAX);
         uint64_t renewals = machines * (TIME_OF_QUIET / (world->plan.ttl / 2) + 1), leases = TIME_OF_QUIET / (lease / 3) + 1;
         uint64_t rounds = world->plan.volumes ? machines * (TIME_OF_QUIET / AGENT_VOLUME_ROUND + 1) : 0;
         char text[VIOLATION_MAX / 2];
         bool banned = registry_bans(world->seen)->length > 0; /* a ban's beginning or end is a reason to do something */
 
+        for (size_t i = 0; i < machines; i++)
+                if (machine_record_has_pulse(&world->machines[i].record))
+                        renewals += TIME_OF_QUIET / PULSE_INTERVAL + TIME_OF_QUIET / QUICK_RENEWAL_INTERVAL + 1;
         world_pass(world, world->now + TIME_OF_QUIET);
         if (world->failed || banned || registry_bans(world->seen)->length > 0)
                 return;
@@ -286,7 +299,14 @@ static void check_is_quiet(World *world) {
 }
 
 void world_run(World *world, uint64_t seed, bool verbose) {
-        world_init(world, seed, verbose);
+        if (seed % FAILOVER_SEEDS == 3) {
+                failover_run(world, seed, verbose);
+                return;
+        }
+        world_init(world, seed, verbose, NULL);
+        for (size_t i = 0; i < world->plan.machines; i++)
+                machine_power_on(&world->machines[i]);
+        faults_init(world);
         world_pass(world, world->now + world->plan.faulty);
         if (!world->failed) {
                 world_tell(world, NULL, "the faults are over");
@@ -299,6 +319,5 @@ void world_run(World *world, uint64_t seed, bool verbose) {
                 world_pass(world, world->now + TIME_TO_CALM);
         if (!world->failed)
                 check_is_quiet(world);
-        world->over = true;
         world_deinit(world);
 }

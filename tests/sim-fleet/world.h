@@ -27,6 +27,7 @@ enum {
         VIOLATION_MAX = 1024,
         STORY_LINES = 60, /* told with a violation */
         STORY_LINE_MAX = 240,
+        FAILOVER_SEEDS = 10, /* one of so many is for failover.c */
         REPLIES_LOST_MAX = 100000, /* a million: all */
 };
 
@@ -91,6 +92,7 @@ typedef struct Spec {
 typedef struct FleetPlan {
         size_t machines, units;
         Usec ttl, margin;
+        uint32_t quick;      /* bits by machine: those that have quick failover in place of that TTL */
         Usec faulty;         /* faults come for so long, then all is healed */
         Usec fault_interval; /* mean time between faults */
         uint32_t fault_kinds;
@@ -102,6 +104,7 @@ typedef struct FleetPlan {
         size_t history;      /* events that the store keeps */
         bool volumes;        /* some units have them */
         Usec start, stop;    /* most that a unit takes */
+        Usec stop_least;
 } FleetPlan;
 
 /* A way to the store. */
@@ -112,6 +115,10 @@ typedef struct Link {
         List calls;
         bool cut;
         Usec slow;        /* on top of the plan's delay */
+        Usec sync;        /* what each sync of the disk takes, one after the other; 0: nothing */
+        Usec deaf_until;  /* writes are lost before then */
+        Usec mute_until;  /* replies are */
+        Usec renewed;     /* when a write of the machine's registration last reached the store */
 } Link;
 
 struct Machine {
@@ -127,6 +134,7 @@ struct Machine {
         bool leaving;     /* and is about to end */
         bool partitioned; /* as FleetServer's */
         bool awake, turning;
+        Usec stalled_until; /* its daemon has no turn, and nothing leaves it */
         Link link;
         Registry *registry;
         Cluster cluster;
@@ -278,6 +286,14 @@ struct World {
 /* Runs one seed to its end. */
 void world_run(World *world, uint64_t seed, bool verbose);
 
+/* Its parts. The machines are off at first. Without a `plan` the seed draws one. */
+void world_init(World *world, uint64_t seed, bool verbose, const FleetPlan *plan);
+void world_pass(World *world, Usec until);
+void world_deinit(World *world);
+
+/* failover.c: runs each of its scenes in a world of its own, until one fails. */
+void failover_run(World *world, uint64_t seed, bool verbose);
+
 void world_schedule(World *world, Timer *timer, Usec at);
 void world_cancel(World *world, Timer *timer);
 
@@ -322,6 +338,9 @@ bool machine_is_troubled(const Machine *machine, Usec since);
 /* ---- units.c ---- */
 const Spec *spec_draw(World *world, Random *random, size_t unit);
 
+/* One that asks for nothing, but OnPartition=stop, and MachineOf= unless `peer` is NOBODY. */
+const Spec *spec_plain(World *world, bool stop, int peer);
+
 /* Another text that asks for the same. */
 const Spec *spec_reword(World *world, const Spec *spec);
 const Spec *spec_find(const World *world, const char *hash); /* NULL: none */
@@ -336,6 +355,7 @@ void people_end(World *world);
 /* ---- faults.c ---- */
 void faults_init(World *world);
 void faults_heal(World *world); /* all of them, for good */
+void faults_set_store(World *world, StoreState state);
 uint32_t faults_draw_kinds(Random *random);
 uint32_t faults_draw_one_sort(Random *random);
 

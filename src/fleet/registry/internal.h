@@ -31,6 +31,8 @@ struct Registry {
         StoreCall *checking;   /* of the epoch; NULL: it is not read */
         bool unchecked;        /* the store was away since the epoch was last read */
         char *leader;
+        uint64_t life;       /* see registry_set_life(); 0: not set */
+        Usec patience;       /* see registry_set_patience(); 0: not set */
         size_t split;        /* units with more than one placement */
         StoreCall *stream;   /* of events; NULL: none stands */
         StoreCall *reading;  /* of everything; NULL: it is not read */

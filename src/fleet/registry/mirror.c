@@ -99,7 +99,7 @@ static int mirror_machine(Registry *registry, const char *id, const char *value,
         }
         machine_record_deinit(&machine->record);
         machine->record = record;
-        machine->present = true;
+        registry_machine_note_keys(machine, true, machine->has_pulse);
         machine->registered = created;
         mirror_tell(registry, quiet, REGISTRY_MACHINE, id);
         return 0;
@@ -339,6 +339,8 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
                 return r;
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], "object"))
                 return mirror_machine(registry, part[1], value, created, quiet);
+        if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], "pulse"))
+                return registry_mirror_pulse(registry, part[1], quiet);
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], "rebooting"))
                 return mirror_rebooting(registry, part[1], quiet);
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], REGISTRY_DISK_KEY))
@@ -369,8 +371,8 @@ static void machine_gone(Registry *registry, const char *id, const char *what, c
                 return;
         registry->volume_changes++;
         machine->listed = machine->listed && what;
-        if (!what || str_equals(what, "object"))
-                machine->present = false;
+        registry_machine_note_keys(machine, machine->has_key && what && !str_equals(what, "object"),
+                                   machine->has_pulse && what && !str_equals(what, "pulse"));
         if (!what || str_equals(what, "rebooting"))
                 machine->rebooting = false;
         if (!what || str_equals(what, REGISTRY_DISK_KEY))

@@ -13,6 +13,7 @@ void machine_record_deinit(MachineRecord *record) {
         free(record->version);
         free(record->instance);
         free(record->logs);
+        free(record->failover);
         for (size_t i = 0; i < record->n_metadata; i++) {
                 free(record->metadata[i].key);
                 free(record->metadata[i].value);
@@ -56,6 +57,8 @@ int machine_record_write(const MachineRecord *record, Buffer *to) {
                 json_field_string(&json, "Hostname", record->hostname);
         if (record->logs && *record->logs)
                 json_field_string(&json, "LogsURL", record->logs);
+        if (record->failover && *record->failover)
+                json_field_string(&json, "Failover", record->failover);
         if (record->applications)
                 json_field_u64(&json, "Applications", 1);
         if (repeats)
@@ -226,6 +229,8 @@ int machine_record_read(const char *text, MachineRecord *ret) {
                 r = copy_string(object, "Instance", &record.instance);
         if (r >= 0)
                 r = copy_string(object, "LogsURL", &record.logs);
+        if (r >= 0)
+                r = copy_string(object, "Failover", &record.failover);
         if (r >= 0)
                 r = read_metadata(object, &record);
         record.applications = read_amount(object, "Applications") > 0;

@@ -13,6 +13,7 @@ typedef struct MachineRecord {
         char *version;
         char *instance; /* of the daemon's state directory: tells a restart from a second machine with the same ID */
         char *logs;     /* URL where other daemons read its units' logs and states ("LogsURL"); "" or NULL: nowhere */
+        char *failover; /* "quick", or its agent_ttl such as "12s"; "" or NULL: the default TTL, or it did not say */
         uint64_t memory, cpu; /* for units: bytes, thousandths of a CPU; 0: not told */
         MetadataPair *metadata;
         size_t n_metadata;

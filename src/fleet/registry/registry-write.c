@@ -1,5 +1,6 @@
 /* The writes. */
 #include <errno.h>
+#include <inttypes.h>
 
 #include "fleet/registry/internal.h"
 #include "fleet/registry/roll.h"
@@ -188,7 +189,7 @@ static int write_machine(Registry *registry, const MachineRecord *record, StoreE
                 return -ENOMEM;
         return registry_write_key(registry, key_of(registry, "machines", record->id, "object"),
                                   (StoreRequest){.verb = STORE_SET, .value = buffer_string(&value), .exist = exist, .has_ttl = true,
-                                                 .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)},
+                                                 .ttl = ttl_seconds(ttl), .timeout = registry->patience ?: renewal_timeout(ttl)},
                                   done, userdata);
 }
 
@@ -204,8 +205,20 @@ int registry_put_machine(Registry *registry, const MachineRecord *record, Usec t
 int registry_renew_machine(Registry *registry, const char *id, Usec ttl, RegistryDone done, void *userdata) {
         return registry_write_key(registry, key_of(registry, "machines", id, "object"),
                                   (StoreRequest){.verb = STORE_SET, .refresh = true, .exist = STORE_EXIST_MUST, .has_ttl = true,
-                                                 .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)},
+                                                 .ttl = ttl_seconds(ttl), .timeout = registry->patience ?: renewal_timeout(ttl)},
                                   done, userdata);
+}
+
+int registry_pulse(Registry *registry, const char *id, bool stands, Usec ttl, RegistryDone done, void *userdata) {
+        const StoreRequest request = {.verb = STORE_SET, .value = stands ? NULL : "1", .refresh = stands,
+                                      .exist = stands ? STORE_EXIST_MUST : STORE_EXIST_ANY, .has_ttl = true, .ttl = ttl_seconds(ttl),
+                                      .timeout = registry->patience ?: renewal_timeout(ttl)};
+
+        return registry_write_key(registry, key_of(registry, "machines", id, "pulse"), request, done, userdata);
+}
+
+void registry_set_patience(Registry *registry, Usec patience) {
+        registry->patience = patience;
 }
 
 int registry_remove_machine(Registry *registry, const char *id, RegistryDone done, void *userdata) {
@@ -222,35 +235,55 @@ int registry_set_metadata(Registry *registry, const char *id, const char *key, c
                                   userdata);
 }
 
-int registry_lease(Registry *registry, const char *machine, uint64_t index, bool shown, Usec ttl, RegistryDone done, void *userdata) {
-        StoreRequest request = {.verb = STORE_SET, .has_ttl = true, .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)};
+void registry_set_life(Registry *registry, uint64_t life) {
+        registry->life = life;
+}
+
+/* NULL without memory. */
+static char *own_lease(const Registry *registry, const char *machine) {
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
 
-        if (index) {
-                request.prev_index = index;
+        if (lease_write(machine, &value) < 0)
+                return NULL;
+        if (registry->life) {
+                buffer_truncate(&value, buffer_length(&value) - strlen("}"));
+                (void)buffer_printf(&value, ",\"Life\":\"%016" PRIx64 "\"}", registry->life);
+        }
+        return buffer_steal_string(&value, NULL);
+}
+
+int registry_lease(Registry *registry, const char *machine, bool renews, bool shown, Usec ttl, RegistryDone done, void *userdata) {
+        StoreRequest request = {.verb = STORE_SET, .has_ttl = true, .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)};
+        _cleanup_free_ char *ours = own_lease(registry, machine);
+
+        if (!ours)
+                return -ENOMEM;
+        if (renews) {
+                request.prev_value = ours;
                 request.refresh = !shown;
         } else {
                 request.exist = STORE_EXIST_MUST_NOT;
         }
-        if (!request.refresh) {
-                if (lease_write(machine, &value) < 0 || !buffer_string(&value))
-                        return -ENOMEM;
-                request.value = buffer_string(&value);
-        }
+        if (!request.refresh)
+                request.value = ours;
         return registry_write_key(registry, key_of(registry, "lease", "engine-leader", NULL), request, done, userdata);
 }
 
 int registry_seize_lease(Registry *registry, const char *machine, const char *from, Usec ttl, RegistryDone done, void *userdata) {
         StoreRequest request = {.verb = STORE_SET, .has_ttl = true, .ttl = ttl_seconds(ttl), .timeout = renewal_timeout(ttl)};
-        _cleanup_buffer_ Buffer ours = BUFFER_INIT, theirs = BUFFER_INIT;
+        _cleanup_free_ char *ours = own_lease(registry, machine);
+        _cleanup_buffer_ Buffer theirs = BUFFER_INIT;
 
-        if (lease_write(machine, &ours) < 0 || lease_write(from, &theirs) < 0 || !(request.value = buffer_string(&ours)) ||
-            !(request.prev_value = buffer_string(&theirs)))
+        if (!(request.value = ours) || lease_write(from, &theirs) < 0 || !(request.prev_value = buffer_string(&theirs)))
                 return -ENOMEM;
         return registry_write_key(registry, key_of(registry, "lease", "engine-leader", NULL), request, done, userdata);
 }
 
-int registry_release_lease(Registry *registry, uint64_t index, RegistryDone done, void *userdata) {
+int registry_release_lease(Registry *registry, const char *machine, RegistryDone done, void *userdata) {
+        _cleanup_free_ char *ours = own_lease(registry, machine);
+
+        if (!ours)
+                return -ENOMEM;
         return registry_write_key(registry, key_of(registry, "lease", "engine-leader", NULL),
-                                  (StoreRequest){.verb = STORE_DELETE, .prev_index = index}, done, userdata);
+                                  (StoreRequest){.verb = STORE_DELETE, .prev_value = ours}, done, userdata);
 }

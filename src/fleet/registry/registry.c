@@ -174,3 +174,19 @@ int registry_machine_metadata(const RegistryMachine *machine, MetadataPair **ret
         *ret_count = count;
         return 0;
 }
+
+void registry_machine_note_keys(RegistryMachine *machine, bool has_key, bool has_pulse) {
+        machine->has_key = has_key;
+        machine->has_pulse = has_pulse;
+        machine->present = has_key && (has_pulse || !machine_record_has_pulse(&machine->record));
+}
+
+int registry_mirror_pulse(Registry *registry, const char *id, bool quiet) {
+        RegistryMachine *machine = mirror_list_machine(registry, id);
+
+        if (!machine)
+                return -ENOMEM;
+        registry_machine_note_keys(machine, machine->has_key, true);
+        mirror_tell(registry, quiet, REGISTRY_MACHINE, id);
+        return 0;
+}

@@ -4,6 +4,7 @@
  * is ever read again once it is mirrored, unless the store says that events were lost.
  *
  *     machines/ID/object           who is there, with a TTL                        written by the machine's agent
+ *     machines/ID/pulse            that it lives, with a shorter TTL               by the agent, with quick failover
  *     machines/ID/metadata/KEY     what people changed of its metadata             by the API
  *     machines/ID/rebooting        that it drains itself, apart from cordon/ID     by its own API, also a worker's
  *     unit/HASH                    the text of a unit file                         by the API
@@ -33,7 +34,8 @@ typedef struct RegistryText RegistryText;
 
 typedef struct RegistryMachine {
         char *id;
-        bool present;
+        bool present;            /* it has its key, and its pulse if its record promises one */
+        bool has_key, has_pulse;
         MachineRecord record;    /* as it said itself */
         MetadataPair *changed;   /* by people; an empty value hides the key */
         size_t n_changed;
@@ -44,6 +46,18 @@ typedef struct RegistryMachine {
         bool listed;             /* the directory machines/ID exists: it belongs to the cluster, even while it is off */
         uint64_t registered;     /* index at which its daemon last made the key "object" */
 } RegistryMachine;
+
+#define FAILOVER_QUICK "quick"
+
+static inline bool machine_record_has_pulse(const MachineRecord *record) {
+        return record->failover && str_equals(record->failover, FAILOVER_QUICK);
+}
+
+/* For the mirror: which of the machine's two keys the store has. */
+void registry_machine_note_keys(RegistryMachine *machine, bool has_key, bool has_pulse);
+
+/* For the mirror: the store has the machine's pulse. -ENOMEM. */
+int registry_mirror_pulse(Registry *registry, const char *id, bool quiet);
 
 typedef struct RegistryState {
         char *unit;
@@ -212,12 +226,19 @@ int registry_create_machine(Registry *registry, const MachineRecord *record, Use
 int registry_put_machine(Registry *registry, const MachineRecord *record, Usec ttl, RegistryDone done, void *userdata);
 int registry_renew_machine(Registry *registry, const char *id, Usec ttl, RegistryDone done, void *userdata);
 int registry_remove_machine(Registry *registry, const char *id, RegistryDone done, void *userdata);
+/* Sets the machine's pulse. If it `stands` it is only renewed, which wakes no watcher, and fails when it is gone. */
+int registry_pulse(Registry *registry, const char *id, bool stands, Usec ttl, RegistryDone done, void *userdata);
+/* How long writes of the machine's key and pulse wait for their answers. The default is a sixth of their TTL. */
+void registry_set_patience(Registry *registry, Usec patience);
 int registry_set_metadata(Registry *registry, const char *id, const char *key, const char *value, RegistryDone done, void *userdata);
 
-/* The engine's lease; its value is that of fleet 1.0, {"MachineID":…,"Version":…}. `index` 0 takes it when it is free, otherwise
- * renews the one that was taken at that index. The reply's node has the index to renew it by. The mirrors see a lease that is
- * taken, and a renewal only if it is `shown`. */
-int registry_lease(Registry *registry, const char *machine, uint64_t index, bool shown, Usec ttl, RegistryDone done, void *userdata);
+/* The engine's lease; its value is that of fleet 1.0, {"MachineID":…,"Version":…}. This takes it when it is free, or
+ * `renews` it if it still has this daemon's value. So a renewal works whether or not the one before it was taken. The mirrors see a
+ * lease that is taken, and a renewal only if it is `shown`. */
+int registry_lease(Registry *registry, const char *machine, bool renews, bool shown, Usec ttl, RegistryDone done, void *userdata);
 /* Takes the lease from the machine that has it. The reply's prev_node tells for how long that one may still believe to lead. */
 int registry_seize_lease(Registry *registry, const char *machine, const char *from, Usec ttl, RegistryDone done, void *userdata);
-int registry_release_lease(Registry *registry, uint64_t index, RegistryDone done, void *userdata);
+int registry_release_lease(Registry *registry, const char *machine, RegistryDone done, void *userdata);
+/* A random number that the lease's value has as "Life" from now on. It tells this daemon from an earlier one on its machine, and from
+ * one on a copy of the machine. */
+void registry_set_life(Registry *registry, uint64_t life);

@@ -62,6 +62,7 @@ struct PictureMachine {
         uint64_t memory, cpu;           /* for units: bytes, thousandths of a CPU; 0: not told */
         uint64_t memory_used, cpu_used; /* what its occupants take */
         bool present; /* false: units are placed there, but the machine is gone */
+        bool silent;  /* it is not present, but still registered: see silence.h */
         size_t slot;  /* its index in the patterns' counters */
         size_t rank;  /* its place by ID, of the index */
         bool touched; /* it is in picture->touched_machines */

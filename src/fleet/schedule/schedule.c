@@ -4,6 +4,7 @@
 
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/picture-touch.h"
+#include "fleet/schedule/silence.h"
 
 typedef enum Question {
         MAY_COME,
@@ -137,7 +138,7 @@ bool schedule_is_able(const Picture *picture, const PictureUnit *unit, const Pic
 
 bool schedule_may_stay(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine,
                        ObstacleKind *ret_kind) {
-        ObstacleKind kind = first_obstacle(picture, unit, machine, MAY_STAY);
+        ObstacleKind kind = silence_holds(picture, unit, machine) ? OBSTACLE_KINDS : first_obstacle(picture, unit, machine, MAY_STAY);
 
         if (ret_kind && kind != OBSTACLE_KINDS)
                 *ret_kind = kind;

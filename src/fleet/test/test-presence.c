@@ -63,7 +63,7 @@ static void test_partition_is_over_when_the_mirror_has_caught_up(void **state) {
         assert_true(presence_is_partitioned(presence, 171 * USEC_PER_SEC)); /* what it knows may be old */
         bench_fire_timer(&bench);
         assert_false(presence_is_partitioned(presence, 171 * USEC_PER_SEC));
-        assert_int_equal(wakes, 1);
+        assert_int_equal(wakes, 2); /* at its arrival, and now */
         bench_deinit(&bench);
         presence_free(presence);
 }
