@@ -29,7 +29,6 @@ coreos:
   fleet:
     public-ip: $private_ipv4
     metadata: ip=$private_ipv4
-    agent-ttl: 6s
   units:
     - name: etcd2.service
       command: start
@@ -47,3 +46,7 @@ coreos:
           content: |
             [Service]
             Environment=FLEET_SERVE_LOGS=http://$private_ipv4:49154
+        - name: 10-failover.conf
+          content: |
+            [Service]
+            Environment=FLEET_FAILOVER=quick

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "cluster/rules/keys.h"
+#include "cluster/rules/machine.h"
 #include "cluster/rules/renewal.h"
 #include "cluster/rules/self.h"
 #include "net/worker.h"
@@ -81,28 +82,54 @@ static int check_against(const Machine *machine, const JoinRequest *request, Mac
         return 0;
 }
 
-/* Two machines with one ID would overwrite each other's state. Members of version 0.2.0 have no record, but fleet knows them. */
-static int check_fleets(System *system, const JoinRequest *request, Error *error) {
+/* What the machine's fleet has registered, below any prefix. *ret is NULL if it is not registered, or with nothing that is JSON. */
+static int read_registration(System *system, const char *id, json_t **ret, Error *error) {
         _cleanup_string_list_ StringList prefixes = {0};
         int r = keys_fleet_prefixes(system, STORE_HERE, READ_QUORUM, &prefixes, error);
 
         if (r < 0)
                 return r;
-        for (size_t i = 0; i < prefixes.length; i++) {
-                _cleanup_free_ char *key = str_printf("%s/machines/%s/object", prefixes.items[i], request->machine);
+        *ret = NULL;
+        for (size_t i = 0; !*ret && i < prefixes.length; i++) {
+                _cleanup_free_ char *key = str_printf("%s/machines/%s/object", prefixes.items[i], id);
                 _cleanup_keys_ Keys presence = {0};
-                json_auto_t *machine = NULL;
 
                 r = key ? system_get(system, STORE_HERE, key, READ_QUORUM, &presence, error) : -ENOMEM;
                 if (r < 0)
                         return r;
-                if (presence.values.length == 0)
-                        continue;
-                machine = json_loads(presence.values.items[0], 0, NULL);
-                if (!str_equals(json_text(machine, "PublicIP"), request->address))
-                        return refuse_copy("", json_text(machine, "PublicIP"), error);
+                if (presence.values.length > 0)
+                        *ret = json_loads(presence.values.items[0], 0, NULL);
         }
         return 0;
+}
+
+/* The newcomer gets the timing that this machine's fleet runs with, wherever that was set. While it does not run, its file counts. */
+static int find_failover(System *system, char **ret, Error *error) {
+        json_auto_t *machine = NULL;
+        char id[MACHINE_ID_MAX];
+        int r = self_read_id(system, id, error);
+
+        if (r < 0)
+                return r;
+        r = read_registration(system, id, &machine, error);
+        if (r < 0)
+                return r;
+        if (!machine)
+                return settings_read_failover(system, ret, error);
+        if (!*json_text(machine, "Failover"))
+                return 0;
+        *ret = strdup(json_text(machine, "Failover"));
+        return *ret ? 0 : -ENOMEM;
+}
+
+/* Two machines with one ID would overwrite each other's state. Members of version 0.2.0 have no record, but fleet knows them. */
+static int check_fleets(System *system, const JoinRequest *request, Error *error) {
+        json_auto_t *machine = NULL;
+        int r = read_registration(system, request->machine, &machine, error);
+
+        if (r < 0 || !machine || str_equals(json_text(machine, "PublicIP"), request->address))
+                return r;
+        return refuse_copy("", json_text(machine, "PublicIP"), error);
 }
 
 /* A member that the others cannot dial never gets the log. Without its other ports a machine works, but lacks something. */
@@ -268,6 +295,9 @@ int admit(System *system, const Authority *authority, const JoinRequest *request
         if (r < 0)
                 return r;
         r = check(system, &roster, request, &answer, error);
+        if (r < 0)
+                return r;
+        r = find_failover(system, &answer.failover, error);
         if (r < 0)
                 return r;
         r = add(system, &roster, request, &answer, error);

@@ -109,6 +109,7 @@ void join_answer_deinit(JoinAnswer *answer) {
         free(answer->certificate);
         free(answer->authority_key);
         free(answer->members);
+        free(answer->failover);
         free(answer->warning);
         roster_deinit(&answer->roster);
         *answer = (JoinAnswer){0};
@@ -126,6 +127,8 @@ int join_answer_format(const JoinAnswer *answer, Buffer *to) {
         json_write_raw(&json, slice_from(machines));
         if (answer->warning)
                 json_field_string(&json, "warning", answer->warning);
+        if (answer->failover)
+                json_field_string(&json, "failover", answer->failover);
         json_field_string(&json, "role", machine_role_name(answer->role));
         json_field_string(&json, "certificate", answer->certificate);
         json_field_string(&json, "members", answer->members);
@@ -147,6 +150,7 @@ int join_answer_parse(Slice text, JoinAnswer *ret, Error *error) {
         answer.certificate = take_text(object, "certificate", false);
         answer.authority_key = take_text(object, "authorityKey", false);
         answer.members = take_text(object, "members", true);
+        answer.failover = take_text(object, "failover", true);
         answer.warning = take_text(object, "warning", false);
         (void)roster_from_json(json_object_get(object, "roster"), &answer.roster, NULL); /* or the keeper gets it */
         answer.id = strtoull(id, &end, 16);

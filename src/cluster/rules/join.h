@@ -39,6 +39,7 @@ typedef struct JoinAnswer {
         char *members;       /* "m1=https://10.0.0.1:2380,…", a new voter among them */
         uint64_t id;         /* of the new member; 0: a worker */
         Roster roster;       /* with the newcomer; empty from version 0.2.0 */
+        char *failover;      /* the cluster's FLEET_FAILOVER; NULL: the default */
         char *warning;       /* for the user; NULL: none */
 } JoinAnswer;
 

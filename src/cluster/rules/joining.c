@@ -148,6 +148,7 @@ static int set_up(Joining *joining, Error *error) {
                                     .certificate = answer->certificate,
                                     .key = text_of(&joining->key),
                                     .members = answer->members,
+                                    .failover = answer->failover,
                                     .roster = answer->roster.count > 0 ? &answer->roster : NULL,
                                     .joins = true};
         Error after = ERROR_NONE;

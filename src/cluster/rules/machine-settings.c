@@ -60,10 +60,14 @@ static int write_store(System *system, const MachineSetup *setup, const Identity
         return write_text(system, MACHINE_STORE_SETTINGS, &text, error);
 }
 
-static int write_fleet(System *system, const Identity *identity, Error *error) {
+/* It sets no agent_ttl, which would override the user's own in a cloud-config or in fleet.conf. */
+static int write_fleet(System *system, const MachineSetup *setup, const Identity *identity, Error *error) {
+        const char *failover = setup->joins ? setup->failover : "quick";
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         (void)buffer_printf(&text, HEAD "FLEET_PUBLIC_IP=%s\n" FLEET_CERTIFICATES, identity->address);
+        if (failover)
+                (void)buffer_printf(&text, "FLEET_FAILOVER=%s\n", failover);
         if (system_has_address(system, identity->address)) /* a worker behind NAT does not */
                 (void)buffer_printf(&text, "FLEET_SERVE_LOGS=%s\n", address_url(identity->address, FLEET_PORT).text);
         if (identity->role == MACHINE_WORKER) /* it may not write what the engine does */
@@ -97,7 +101,7 @@ int settings_write(System *system, const MachineSetup *setup, const Identity *id
 
         if (r < 0)
                 return r;
-        r = write_fleet(system, identity, error);
+        r = write_fleet(system, setup, identity, error);
         if (r < 0)
                 return r;
         r = write_join(system, identity, error);
@@ -180,6 +184,18 @@ static Slice find_variable(Buffer *text, const char *name) {
         if (value.length >= 2 && strchr("\"'", value.data[0]))
                 value = (Slice){value.data + 1, value.length - 2};
         return value;
+}
+
+int settings_read_failover(System *system, char **ret, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Slice value;
+        int r = read_text(system, MACHINE_FLEET_SETTINGS, &text, error);
+
+        if (r < 0)
+                return r;
+        value = find_variable(&text, "FLEET_FAILOVER");
+        *ret = value.length > 0 ? slice_dup(value) : NULL;
+        return value.length > 0 && !*ret ? -ENOMEM : 0;
 }
 
 /* Loopback, "any address", names, and further addresses that the machine still has are the user's choice, and stay. */

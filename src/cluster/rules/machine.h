@@ -10,6 +10,7 @@ typedef struct MachineSetup {
         const char *trusted, *authority_key; /* the key is "" for workers */
         const char *certificate, *key;
         const char *members;  /* JoinAnswer.members */
+        const char *failover; /* JoinAnswer.failover, if it joins. A new cluster has quick failover */
         const Roster *roster; /* may be NULL */
         bool joins;           /* the cluster is there already */
 } MachineSetup;
@@ -46,6 +47,9 @@ int machine_refresh_engine(System *system, Error *error);
 /* ---- machine-settings.c ---- */
 
 int settings_write(System *system, const MachineSetup *setup, const Identity *identity, Error *error);
+
+/* FLEET_FAILOVER of this machine's file; *ret is NULL if it has none. */
+int settings_read_failover(System *system, char **ret, Error *error);
 
 /* For a store that was set up without certificates: adds them to its settings and fleet's, or takes them out again. */
 int settings_add_certificates(System *system, const Identity *identity, Error *error);

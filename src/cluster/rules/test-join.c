@@ -30,6 +30,7 @@ static void test_request_and_answer_read_as_they_were_written(void **state) {
         assert_int_equal(join_answer_parse(buffer_slice(&answer_text), &answer_read, NULL), 0);
         assert_string_equal(answer_read.certificate, pem);
         assert_string_equal(answer_read.members, members);
+        assert_null(answer_read.failover); /* as from version 0.2.0 */
         assert_int_equal(answer_read.id, answer.id);
 }
 
