@@ -3,6 +3,8 @@
 if with_tests
   shared_library('forget-disk', 'forget-disk.c', c_args: ['-U_FORTIFY_SOURCE', '-U_FILE_OFFSET_BITS'], link_args: '-ldl')
   shared_library('fail-disk', 'fail-disk.c', c_args: ['-U_FORTIFY_SOURCE', '-U_FILE_OFFSET_BITS'], link_args: '-ldl')
+  # A disk that is slow (test_hosts_failover.py).
+  shared_library('slow-disk', 'slow-disk.c', link_args: '-ldl')
 endif
 
 executable('buildkit-client', 'buildkit-client.c', include_directories: source_root, dependencies: [buildkit_dep])
