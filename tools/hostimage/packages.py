@@ -29,11 +29,11 @@ def find_sources(suite: str = SUITE) -> str:
 class Apt:
     """apt with this machine's proxies and credentials, but with lists of its own and nothing installed."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, suite: str = SUITE) -> None:
         for name in ("lists/partial", "archives/partial", "empty"):
             (folder / name).mkdir(parents=True)
         put(folder / "status", "")
-        put(folder / "sources.list", find_sources())
+        put(folder / "sources.list", find_sources(suite))
         self.settings = folder / "apt.conf"
         put(self.settings, f"""
 #clear APT::Update;
