@@ -8,6 +8,7 @@ base_sources = files(
   'json-count.c',
   'json-write.c',
   'log.c',
+  'machine-names.c',
   'map.c',
   'metrics-text.c',
   'options.c',
@@ -32,6 +33,6 @@ libbase = static_library('base', base_sources, include_directories: source_root,
 base_dep = declare_dependency(link_with: libbase, include_directories: source_root)
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
-  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-count', 'json-write', 'map', 'options', 'pass-files', 'protobuf',
+  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
   'random', 'str', 'suggest', 'wire', 'words',
 ]}]
