@@ -90,7 +90,7 @@ void fleet_relay(FleetApi *api, HttpRequest *request, const RegistryMachine *mac
                         machine->present ? "%s on machine %s, which does not serve it to other machines: set "
                                            "--serve-logs (FLEET_SERVE_LOGS) or certificates there, or run this "
                                            "command on that machine"
-                                         : "%s on machine %s, which has left the cluster",
+                                         : "%s on machine %s, which is away",
                         asked->what, machine->id);
                 fleet_fail(request, 502, refusal ?: "");
                 return;

@@ -150,7 +150,7 @@ static int explain_machine(const PictureUnit *unit, MachineVerdict *verdict) {
         int r;
 
         if (!machine->present) {
-                r = add(verdict, OBSTACLE_GONE, "", strdup("it has left the cluster"),
+                r = add(verdict, OBSTACLE_GONE, "", strdup("it is away"),
                         strdup("bring the machine back"));
                 if (r < 0)
                         return r;

@@ -113,7 +113,7 @@ static int leave_source_if_gone(Planner *planner, PictureUnit *unit) {
 
         if (!unit->source || unit->source->present)
                 return 0;
-        r = plan_add_step(planner->plan, PLAN_UNSCHEDULE, unit, unit->source, str_printf("machine %s has left the cluster", unit->source->id));
+        r = plan_add_step(planner->plan, PLAN_UNSCHEDULE, unit, unit->source, str_printf("machine %s is away", unit->source->id));
         return r < 0 ? r : picture_set_target(planner->picture, picture_unit_name(unit), unit->target->id);
 }
 

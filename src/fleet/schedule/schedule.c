@@ -306,7 +306,7 @@ static void describe_wishes(const Decision *decision, Buffer *to) {
 
 const char *obstacle_phrase(ObstacleKind kind) {
         static const char *const words[OBSTACLE_KINDS] = {
-                [OBSTACLE_GONE] = "has left the cluster",
+                [OBSTACLE_GONE] = "is away",
                 [OBSTACLE_MACHINE] = "does not match its MachineID",
                 [OBSTACLE_METADATA] = "no longer has the metadata it needs",
                 [OBSTACLE_VOLUME] = "is not the home of its volumes",
@@ -333,12 +333,12 @@ static int describe_volumes(const Decision *decision, Buffer *to) {
                 return buffer_printf(to, "its volumes %s and %s are on different machines; copy one over, and then use "
                                          "\"faering volume adopt\"", decision->volume, decision->stray);
         return buffer_printf(to, "it waits for volume %s on machine %s, which %s", decision->volume, decision->home,
-                             decision->at_home == OBSTACLE_GONE ? "is away" : obstacle_phrase(decision->at_home));
+                             obstacle_phrase(decision->at_home));
 }
 
 int schedule_describe(const Decision *decision, Buffer *to) {
         static const char *const words[OBSTACLE_KINDS] = {
-                [OBSTACLE_GONE] = "left the cluster",
+                [OBSTACLE_GONE] = "away",
                 [OBSTACLE_MACHINE] = "excluded by MachineID",
                 [OBSTACLE_METADATA] = "excluded by MachineMetadata",
                 [OBSTACLE_VOLUME] = "without its volumes",
