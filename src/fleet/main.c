@@ -8,6 +8,8 @@
 
 #include "base/log.h"
 #include "base/version.h"
+#include "cluster/rules/authority.h"
+#include "cluster/rules/paths.h"
 #include "daemon/service-manager.h"
 #include "daemon/stop-signals.h"
 #include "fleet/agent/agent.h"
@@ -22,6 +24,7 @@
 enum { EXIT_OK = 0, EXIT_FAILED = 1, EXIT_USAGE = 2 };
 
 enum { BUFFERS_APART = 64 << 10 }; /* bytes; larger ones are the kernel's */
+enum { CERTIFICATE_MAX = 64 << 10 };
 
 typedef struct Program {
         int argc;
@@ -209,6 +212,26 @@ static void warn_of(const char *text) {
         log_warning("%s", text);
 }
 
+/* A machine of "faering cluster" is called what its certificate says, which need not be its host name. */
+static void take_name_in_cluster(FleetSettings *settings) {
+        _cleanup_buffer_ Buffer certificate = BUFFER_INIT;
+        Identity identity;
+        char *name;
+
+        if (!str_equals(settings->api_tls.cert_file ?: "", MACHINE_CERTIFICATE) ||
+            file_read(MACHINE_CERTIFICATE, CERTIFICATE_MAX, &certificate, NULL) < 0 ||
+            identity_read(buffer_slice(&certificate), &identity, NULL) < 0)
+                return; /* the server says what is wrong with the certificate */
+        if (strncmp(settings->machine.hostname, identity.name, strlen(identity.name)) == 0 &&
+            settings->machine.hostname[strlen(identity.name)] == '.')
+                return; /* the same name, with its domain */
+        name = strdup(identity.name);
+        if (!name)
+                return;
+        free(settings->machine.hostname);
+        settings->machine.hostname = name;
+}
+
 static int print_help(void) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
@@ -238,6 +261,7 @@ int main(int argc, char **argv) {
         if (settings.verbosity > 0)
                 log_set_level(LOG_LEVEL_DEBUG);
         fleet_settings_tell_ignored(&settings, warn_of);
+        take_name_in_cluster(&settings);
         (void)signal(SIGPIPE, SIG_IGN);
         (void)signal(SIGHUP, SIG_IGN); /* until it is listened to */
         (void)signal(SIGUSR1, SIG_IGN);

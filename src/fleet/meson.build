@@ -29,5 +29,5 @@ fleet_dep = declare_dependency(link_with: libfleet, dependencies: fleet_dependen
 subdir('test')
 unit_tests += [{'folder': 'fleet', 'dependencies': [fleet_dep], 'names': ['timing']}]
 
-faering_fleet = executable('faering-fleet', 'main.c', include_directories: source_root, dependencies: [fleet_dep, supervisor_fake_dep], install: true,
+faering_fleet = executable('faering-fleet', 'main.c', include_directories: source_root, dependencies: [fleet_dep, supervisor_fake_dep, cluster_dep], install: true,
            install_dir: get_option('sbindir'))

@@ -17,6 +17,7 @@
 #include "fleet/guarded-prefix.h"
 #include "fleet/listeners.h"
 #include "fleet/presence.h"
+#include "fleet/registry/names.h"
 #include "storeclient/http-storeclient.h"
 
 enum {
@@ -118,8 +119,13 @@ static const RegistryEvents registry_events = {.changed = on_changed, .reachable
 /* ---- notes and wakes ---- */
 
 static void on_note(void *userdata, const char *text) {
-        (void)userdata;
-        log_info("%s", text);
+        const FleetServer *server = userdata;
+        _cleanup_machine_names_ MachineNames names = {0};
+        _cleanup_free_ char *named = NULL;
+
+        if (server->registry && registry_add_names(server->registry, &names) >= 0)
+                named = machine_names_apply(&names, text);
+        log_info("%s", named ?: text);
 }
 
 static void on_wake(void *userdata) {

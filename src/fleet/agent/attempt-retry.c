@@ -98,14 +98,11 @@ void agent_disable_healing(Agent *agent) {
 static bool went_down_with(const AgentUnit *unit, const StringList *names) {
         _cleanup_unitfile_ UnitFile file = {0};
         const char *text = agent_unit_text(unit);
-        const UnitOption *type;
 
         if (!unit->start_asked || unit->in_flight != TASK_NONE || !is_at_rest(unit) || !text ||
             unitfile_parse(&file, slice_from(text), NULL, NULL) < 0)
                 return false;
-        type = unitfile_next(&file, "Service", "Type", NULL);
-        if (type && str_equals(type->value, "oneshot") && unit->has_begun &&
-            !unitfile_next(&file, "Service", "RemainAfterExit", NULL))
+        if (unit_is_oneshot(&file) && unit->has_begun && !unitfile_next(&file, "Service", "RemainAfterExit", NULL))
                 return false; /* it has had its turn */
         for (size_t i = 0; i < names->length; i++)
                 if (unit_depends_on(&file, unit->name, names->items[i]))

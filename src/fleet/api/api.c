@@ -238,6 +238,8 @@ static const Route routes[] = {
         {"/faering/v1", "explain", fleet_explain_handle, false, false},
         {"/faering/v1", "machines", fleet_own_machines_handle, false, false},
         {"/faering/v1", "moves", fleet_moves_handle, false, false},
+        {"/faering/v1", "names", fleet_names_handle, false, false},
+        {"/faering/v1", "overview", fleet_overview_handle, false, false},
         {"/faering/v1", "plan", fleet_plan_handle, false, false},
         {"/faering/v1", "programs", fleet_programs_handle, true, false},
         {"/faering/v1", "rebalance", fleet_rebalance_handle, false, false},
@@ -284,6 +286,13 @@ static bool changes_nothing(const Route *route, const HttpRequest *request) {
                (method == HTTP_METHOD_POST && (route->judges || route->handle == fleet_plan_handle));
 }
 
+/* What watches over the cluster is answered also while the store is away. */
+static bool needs_store(const char *path) {
+        static const char others[] = "/metrics /faering/v1/names /faering/v1/overview /faering/v1/usage";
+
+        return slice_find_word(slice_from(others), ' ', slice_from(path)) < 0;
+}
+
 void fleet_api_handle(void *userdata, HttpRequest *request) {
         FleetApi *api = userdata;
         _cleanup_buffer_ Buffer decoded = BUFFER_INIT;
@@ -294,9 +303,7 @@ void fleet_api_handle(void *userdata, HttpRequest *request) {
                 fleet_fail(request, 400, "invalid percent-encoding in the path");
                 return;
         }
-        /* what watches over the daemon is answered also while the store is away */
-        if (!str_equals(path, "/metrics") &&
-            (!registry_is_readable(api->registry) || !api->registered(api->userdata))) {
+        if (needs_store(path) && (!registry_is_readable(api->registry) || !api->registered(api->userdata))) {
                 fleet_fail(request, 503, "fleet server unable to communicate with etcd");
                 return;
         }

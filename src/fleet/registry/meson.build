@@ -7,6 +7,7 @@ fleet_registry_sources = files(
   'mirror-text.c',
   'mirror-volumes.c',
   'mirror.c',
+  'names.c',
   'records.c',
   'registry-write.c',
   'registry.c',

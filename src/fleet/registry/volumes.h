@@ -56,5 +56,5 @@ int registry_put_census(Registry *registry, const Census *census, RegistryDone d
 int registry_put_report(Registry *registry, const char *machine, const char *name, const VolumeReport *report,
                         RegistryDone done, void *userdata);
 
-/* Removes machines/ID with all below it, as "faering cluster remove" does. */
+/* Removes machines/ID with all below it, as "faering machine remove" does. */
 int registry_forget_machine(Registry *registry, const char *id, RegistryDone done, void *userdata);

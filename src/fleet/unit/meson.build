@@ -1,4 +1,3 @@
-libcrypto = dependency('libcrypto', version: '>=3.0')
 fleet_unit_sources = files(
   'container-use.c',
   'docker-call.c',

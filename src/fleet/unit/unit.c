@@ -96,3 +96,12 @@ const char *unit_description(const UnitFile *file) {
 
         return option ? option->value : "";
 }
+
+bool unit_is_oneshot(const UnitFile *file) {
+        const UnitOption *type = NULL;
+        bool oneshot = false;
+
+        while ((type = unitfile_next(file, "Service", "Type", type)))
+                oneshot = str_equals(type->value, "oneshot");
+        return oneshot;
+}

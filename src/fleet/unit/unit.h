@@ -45,3 +45,6 @@ int unit_name_mangle(const char *argument, char **ret, Error *error);
 
 /* The first Description= of [Unit] or "". */
 const char *unit_description(const UnitFile *file);
+
+/* Whether its last Type= is oneshot. */
+bool unit_is_oneshot(const UnitFile *file);

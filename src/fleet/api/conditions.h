@@ -1,0 +1,36 @@
+#pragma once
+/* How a unit does, in one word: what is wanted of it, held against where it is and what its machines report. */
+#include "fleet/api/handlers.h"
+
+/* In rising order of trouble. From CONDITION_WAITING on, somebody should look. */
+typedef enum Condition {
+        CONDITION_STOPPED,  /* nobody wants it to run */
+        CONDITION_FINISHED, /* a oneshot that has done its work */
+        CONDITION_RUNNING,
+        CONDITION_STARTING,
+        CONDITION_WAITING,   /* for a volume */
+        CONDITION_UNPLACED,  /* no machine may run it */
+        CONDITION_UNHEALTHY, /* its HealthCheck= fails */
+        CONDITION_ENDED,     /* it has ended without an error, though it is to run */
+        CONDITION_FAILED,    /* also between two attempts */
+        CONDITIONS,
+} Condition;
+
+const char *condition_name(Condition condition);
+
+/* Of a unit that is to run, on one machine. */
+Condition condition_of_state(const StateRecord *state, bool is_oneshot);
+
+typedef struct UnitCondition {
+        Condition condition; /* of a global unit: the worst of its machines */
+        const char *machine; /* where it has that condition; borrowed from the picture. NULL: nowhere */
+        size_t machines;     /* how many have it */
+        char *why;           /* NULL or "": there is nothing to add */
+} UnitCondition;
+
+static inline void unit_condition_deinit(UnitCondition *condition) {
+        free(condition->why);
+}
+
+/* -ENOMEM. */
+int unit_condition_find(const Registry *registry, const Picture *picture, const RegistryUnit *unit, UnitCondition *ret);

@@ -1,0 +1,156 @@
+/*
+ * overview: all that "faering status" needs of the mirror, in one answer. names: what the machines are called.
+ *
+ * Both are also answered while the store is away, from what the mirror had last. "current" then is false.
+ */
+#include <errno.h>
+
+#include "fleet/api/conditions.h"
+#include "fleet/registry/disks.h"
+#include "fleet/registry/names.h"
+#include "fleet/registry/roll.h"
+
+static int write_machine(JsonWriter *json, const Registry *registry, const RegistryMachine *machine) {
+        const char *disk_full = registry_disk_full(registry, machine->id);
+        MetadataPair *metadata;
+        size_t count;
+
+        if (registry_machine_metadata(machine, &metadata, &count) < 0)
+                return -ENOMEM;
+        json_begin_object(json);
+        json_field_string(json, "id", machine->id);
+        json_field_string(json, "hostname", machine->record.hostname ?: "");
+        json_field_string(json, "ip", machine->record.address ?: "");
+        json_field_string(json, "version", machine->record.version ?: "");
+        json_field_bool(json, "present", machine->present);
+        json_field_string(json, "state", cordon_to_string(machine->cordon));
+        json_field_bool(json, "rebooting", machine->rebooting);
+        json_field_u64(json, "units", machine->present ? machine->states.length : 0);
+        if (disk_full)
+                json_field_string(json, "diskFull", disk_full);
+        json_key(json, "metadata");
+        json_begin_object(json);
+        for (size_t i = 0; i < count; i++)
+                json_field_string(json, metadata[i].key, metadata[i].value);
+        json_end_object(json);
+        json_end_object(json);
+        metadata_pairs_free(metadata, count);
+        return 0;
+}
+
+static int write_machines(JsonWriter *json, const Registry *registry) {
+        size_t count = 0;
+        _cleanup_free_ const RegistryMachine **machines = fleet_sorted_machines(registry, &count);
+
+        if (!machines)
+                return -ENOMEM;
+        json_key(json, "machines");
+        json_begin_array(json);
+        for (size_t i = 0; i < count; i++)
+                if ((machines[i]->present || machines[i]->listed) && write_machine(json, registry, machines[i]) < 0)
+                        return -ENOMEM;
+        json_end_array(json);
+        return 0;
+}
+
+static void write_trouble(JsonWriter *json, const char *unit, const UnitCondition *found) {
+        json_begin_object(json);
+        json_field_string(json, "unit", unit);
+        json_field_string(json, "condition", condition_name(found->condition));
+        json_field_string(json, "machine", found->machine ?: "");
+        json_field_u64(json, "machines", found->machines);
+        json_field_string(json, "why", found->why ?: "");
+        json_end_object(json);
+}
+
+/* Templates are not counted, since they never run. */
+static int write_units(JsonWriter *json, const Registry *registry, const Picture *picture) {
+        uint64_t counts[CONDITIONS] = {0};
+        size_t count = 0;
+        _cleanup_free_ const RegistryUnit **units = fleet_sorted_units(registry, &count);
+
+        if (!units)
+                return -ENOMEM;
+        json_key(json, "troubles");
+        json_begin_array(json);
+        for (size_t i = 0; i < count; i++) {
+                _cleanup_(unit_condition_deinit) UnitCondition found = {0};
+
+                if (unit_name_split(slice_from(units[i]->name)).kind == UNIT_NAME_TEMPLATE)
+                        continue;
+                if (unit_condition_find(registry, picture, units[i], &found) < 0)
+                        return -ENOMEM;
+                counts[found.condition]++;
+                if (found.condition >= CONDITION_WAITING)
+                        write_trouble(json, units[i]->name, &found);
+        }
+        json_end_array(json);
+
+        json_key(json, "units");
+        json_begin_object(json);
+        for (Condition condition = 0; condition < CONDITIONS; condition++)
+                json_field_u64(json, condition_name(condition), counts[condition]);
+        json_end_object(json);
+
+        json_key(json, "updating");
+        json_begin_array(json);
+        for (size_t i = 0; i < count; i++) {
+                const RegistryRoll *roll = registry_roll(registry, units[i]->name);
+
+                if (roll && !roll->record.done && registry_roll_holds(roll, units[i]))
+                        json_write_string(json, slice_from(units[i]->name));
+        }
+        json_end_array(json);
+        return 0;
+}
+
+/* False after it was answered. */
+static bool check_request(HttpRequest *request, const char *path) {
+        if (*path)
+                fleet_fail(request, 404, "");
+        else if (http_request_method(request) != HTTP_METHOD_GET)
+                fleet_fail(request, 405, "only GET supported against this resource");
+        return !*path && http_request_method(request) == HTTP_METHOD_GET;
+}
+
+void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const bool is_readable = registry_is_readable(api->registry);
+        const Picture *picture = is_readable ? api->picture(api->userdata) : NULL;
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        JsonWriter json = json_writer(&body);
+
+        if (!check_request(request, path))
+                return;
+        json_begin_object(&json);
+        json_field_string(&json, "machine", api->machine);
+        json_field_bool(&json, "current", is_readable && api->registered(api->userdata));
+        json_field_string(&json, "engine", is_readable ? registry_leader(api->registry) ?: "" : "");
+        if (is_readable &&
+            (!picture || write_machines(&json, api->registry) < 0 || write_units(&json, api->registry, picture) < 0)) {
+                fleet_fail(request, 500, "out of memory");
+                return;
+        }
+        json_end_object(&json);
+        fleet_respond_json(request, &body);
+}
+
+void fleet_names_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        _cleanup_machine_names_ MachineNames names = {0};
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        JsonWriter json = json_writer(&body);
+
+        if (!check_request(request, path))
+                return;
+        if (registry_add_names(api->registry, &names) < 0) {
+                fleet_fail(request, 500, "out of memory");
+                return;
+        }
+        json_begin_object(&json);
+        json_key(&json, "names");
+        json_begin_object(&json);
+        for (size_t i = 0; i < names.ids.length; i++)
+                json_field_string(&json, names.ids.items[i], names.names.items[i]);
+        json_end_object(&json);
+        json_end_object(&json);
+        fleet_respond_json(request, &body);
+}
