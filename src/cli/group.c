@@ -1,8 +1,6 @@
 /* Helpers of groups with plain tables of verbs. */
 #include "cli/group.h"
 
-#include <errno.h>
-
 const Verb *cli_find_verb(const Verb *verbs, const char *program, const char *about, int argc, char **argv,
                           int *ret_exit) {
         const Verb *verb;
@@ -32,15 +30,6 @@ int cli_parse_exactly(const Verb *verb, const char *program, const Option *optio
                      verb->name);
         *ret_exit = CLI_USAGE;
         return -1;
-}
-
-int cli_set_form(void *target, const char *value, Error *error) {
-        bool *json = target;
-
-        *json = str_equals(value, "json");
-        if (*json || str_equals(value, "text") || str_equals(value, "table"))
-                return 0;
-        return error_set(error, -EINVAL, "unknown output format \"%s\": use text or json", value);
 }
 
 int cli_print_json(json_t *json) {

@@ -12,9 +12,5 @@ const Verb *cli_find_verb(const Verb *verbs, const char *program, const char *ab
 int cli_parse_exactly(const Verb *verb, const char *program, const Option *options, int argc, char **argv,
                       StringList *ret_arguments, size_t count, int *ret_exit);
 
-/* -o text|json, into a bool. */
-int cli_set_form(void *target, const char *value, Error *error);
-#define CLI_FORM_OPTION(json) {"output", 'o', OPTION_CALL, "FORM", NULL, "text or json", &(json), cli_set_form}
-
 /* Takes `json`, which is NULL without memory, and prints it on one line. Returns the exit code. */
 int cli_print_json(json_t *json);

@@ -10,11 +10,26 @@
 
 enum { VERBS_MAX = 64, OPTIONS_WITH_HELP_MAX = 128 };
 
+static VerbFinder *find_elsewhere;
+
+const char *verb_spell_out(const char *name) {
+        return str_equals(name, "ls") ? "list" : str_equals(name, "rm") ? "remove" : name;
+}
+
+bool verb_has_moved(const char *program, const char *name) {
+        if (str_equals(program, "faering fleet"))
+                return slice_find_word(slice_from("cordon drain list-machines uncordon"), ' ', slice_from(name)) >= 0;
+        return str_equals(program, "faering cluster") && str_equals(name, "remove");
+}
+
 const Verb *verb_find(const Verb *verbs, const char *name, bool allow_prefix) {
         const Verb *found = NULL;
 
-        for (const Verb *verb = verbs; verb->name; verb++) {
+        for (const Verb *verb = verbs; verb->name; verb++)
                 if (str_equals(verb->name, name))
+                        return verb;
+        for (const Verb *verb = verbs; verb->name; verb++) {
+                if (str_equals(verb->name, verb_spell_out(name)))
                         return verb;
                 if (allow_prefix && str_starts_with(verb->name, name)) {
                         if (found)
@@ -36,10 +51,27 @@ void cli_complain(const char *program, const char *format, ...) {
         (void)fputc('\n', stderr);
 }
 
+void verb_set_finder(VerbFinder *finder) {
+        find_elsewhere = finder;
+}
+
+bool verb_complain_elsewhere(const char *program, const char *name) {
+        _cleanup_buffer_ Buffer commands = BUFFER_INIT;
+
+        if (find_elsewhere)
+                find_elsewhere(name, &commands);
+        if (buffer_length(&commands) == 0 || !buffer_string(&commands))
+                return false;
+        cli_complain(program, "unknown command \"%s\"; did you mean %s?", name, buffer_string(&commands));
+        return true;
+}
+
 void verb_complain(const Verb *verbs, const char *program, const char *name) {
         const char *names[VERBS_MAX], *nearest;
         size_t count = 0;
 
+        if (verb_complain_elsewhere(program, name))
+                return;
         for (const Verb *verb = verbs; verb->name && count < VERBS_MAX; verb++)
                 names[count++] = verb->name;
         nearest = suggest_nearest(name, names, count);
@@ -104,8 +136,9 @@ void verb_print_group_help(const Verb *verbs, const char *program, const char *w
         for (const Verb *verb = verbs; verb->name; verb++)
                 width = max_of(width, str_width(verb->name) + str_width(verb->arguments));
         for (const Verb *verb = verbs; verb->name; verb++)
-                printf("  %s %s%*s  %s\n", verb->name, verb->arguments,
-                       (int)(width - str_width(verb->name) - str_width(verb->arguments)), "", verb->summary);
+                if (!verb_has_moved(program, verb->name))
+                        printf("  %s %s%*s  %s\n", verb->name, verb->arguments,
+                               (int)(width - str_width(verb->name) - str_width(verb->arguments)), "", verb->summary);
         if (options) {
                 printf("\nOptions:\n");
                 print_options(options);
@@ -113,18 +146,47 @@ void verb_print_group_help(const Verb *verbs, const char *program, const char *w
         printf("\n\"%s COMMAND --help\" describes a command.\n", program);
 }
 
+int verb_set_form(void *target, const char *value, Error *error) {
+        bool *json = target;
+
+        *json = str_equals(value, "json");
+        return *json || str_equals(value, "text") || str_equals(value, "table")
+                       ? 0
+                       : error_set(error, -EINVAL, "unknown output format \"%s\": use text or json", value);
+}
+
+static const Option *find_option(const Option *options, const char *name) {
+        for (const Option *option = options; option && option->name; option++)
+                if (str_equals(option->name, name))
+                        return option;
+        return NULL;
+}
+
+/* The option that takes the value "json". The --output of "docker save" names a file. */
+static const Option *find_form_option(const Option *options) {
+        const Option *option = find_option(options, "output") ?: find_option(options, "format");
+
+        return option && option->help && strstr(option->help, "json") ? option : NULL;
+}
+
 int verb_parse(const Verb *verb, const char *program, const Option *options, OptionsFlags flags, int argc, char **argv,
                StringList *ret_arguments, int *ret_exit) {
+        const Option *form = find_form_option(options), *json = find_option(options, "json");
         Option table[OPTIONS_WITH_HELP_MAX];
         Error error = ERROR_NONE;
-        bool help = false;
+        bool help = false, as_json = false;
         size_t count = 0;
 
-        for (const Option *option = options; option && option->name && count + 2 < ARRAY_SIZE(table); option++)
+        for (const Option *option = options; option && option->name && count + 4 < ARRAY_SIZE(table); option++)
                 table[count++] = *option;
+        if ((form || json) && !find_option(options, "output"))
+                table[count++] = (Option)VERB_FORM_OPTION(*(json ? (bool *)json->target : &as_json));
+        if (form && !json)
+                table[count++] = (Option){"json", 0, OPTION_SWITCH, NULL, NULL, "short for --output json", &as_json, NULL};
         table[count++] = (Option){"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &help, NULL};
         table[count] = (Option){0};
-        if (options_parse(table, flags, argc, argv, ret_arguments, &error) < 0) {
+        if (options_parse(table, flags, argc, argv, ret_arguments, &error) < 0 ||
+            (as_json && form && options_set(table, form->name, "json", &error) < 0)) {
                 cli_complain(program, "%s: %s", verb->name, error.text[0] ? error.text : "out of memory");
                 *ret_exit = CLI_USAGE;
                 return -1;

@@ -23,8 +23,22 @@ typedef struct Verb {
         const char *example; /* what follows the program's name */
 } Verb;
 
-/* A row with NULL name ends the table. NULL when there is none; ambiguous prefixes give NULL too. */
+/* A row with NULL name ends the table. NULL when there is none; ambiguous prefixes give NULL too. "ls" and "rm" also find
+ * "list" and "remove". */
 const Verb *verb_find(const Verb *verbs, const char *name, bool allow_prefix);
+
+/* "list" for "ls", "remove" for "rm", and else `name`. */
+const char *verb_spell_out(const char *name);
+
+/* Whether the verb now belongs to another group. It goes on working here, but help and hints leave it out. */
+bool verb_has_moved(const char *program, const char *name);
+
+/* Appends the commands of all groups that have a verb of this name, each in quotes. Only main() knows all groups. */
+typedef void VerbFinder(const char *name, Buffer *commands);
+void verb_set_finder(VerbFinder *finder);
+
+/* If another group has the verb, says so and returns true. */
+bool verb_complain_elsewhere(const char *program, const char *name);
 
 /* "unknown verb …; did you mean …?" */
 void verb_complain(const Verb *verbs, const char *program, const char *name);
@@ -32,7 +46,12 @@ void verb_complain(const Verb *verbs, const char *program, const char *name);
 /* The group's help: usage line, verbs, options. */
 void verb_print_group_help(const Verb *verbs, const char *program, const char *what, const Option *options);
 
-/* Parses a verb's options. 0, or -1 after an error or --help were printed, with *ret_exit the exit code to end with. */
+/* OPTION_CALL of -o for verbs whose text is for people: `target` is a bool, true for json. */
+int verb_set_form(void *target, const char *value, Error *error);
+#define VERB_FORM_OPTION(json) {"output", 'o', OPTION_CALL, "FORM", NULL, "text or json", &(json), verb_set_form}
+
+/* Parses a verb's options. 0, or -1 after an error or --help were printed, with *ret_exit the exit code to end with. A verb that
+ * can print JSON takes both "--output json" and "--json", whatever its own option is called. */
 int verb_parse(const Verb *verb, const char *program, const Option *options, OptionsFlags flags, int argc, char **argv,
                StringList *ret_arguments, int *ret_exit);
 

@@ -54,7 +54,7 @@ static int verb_list(void *userdata, int argc, char **argv) {
         _cleanup_clients_ Clients clients = {0};
         _cleanup_self_ Self self = {0};
         bool as_json = false, has_leader;
-        const Option options[] = {CLI_FORM_OPTION(as_json), {0}};
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         Error error = ERROR_NONE;
         int code;
 
@@ -156,7 +156,7 @@ static int verb_revoke(void *userdata, int argc, char **argv) {
 
 /* ---- the group ---- */
 
-static const Verb cert_verbs[] = {
+const Verb cert_verbs[] = {
         {"create", "NAME", "make a client certificate and its key in the new folder NAME", cluster_verb_client_cert,
          "create prometheus --read-only"},
         {"list", "", "list the client certificates", verb_list, "list -o json"},

@@ -16,6 +16,7 @@ typedef struct ClusterGroup {
 } ClusterGroup;
 
 extern const Verb cluster_verbs[];
+extern const Verb cert_verbs[];
 
 int cluster_group_main(const char *program, int argc, char **argv);
 

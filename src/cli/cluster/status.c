@@ -59,7 +59,7 @@ int cluster_verb_status(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
         bool as_json = false;
-        const Option options[] = {CLI_FORM_OPTION(as_json), {0}};
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         Error error = ERROR_NONE;
         int code;
 

@@ -267,6 +267,8 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
                 return CLI_OK;
         }
         name = arguments.length > 0 ? arguments.items[0] : "";
+        if (!str_equals(group->program, "docker"))
+                name = find_short("container", name);
         if (arguments.length > 1 && (str_equals(name, "container") || str_equals(name, "image") ||
                                      str_equals(name, "system") || str_equals(name, "builder"))) {
                 skip = 1;

@@ -7,6 +7,7 @@
 #include <jansson.h>
 
 #include "cli/request.h"
+#include "cli/verb.h"
 #include "cluster/system.h"
 
 #define CONTEXT_DEFAULT "default" /* this machine */
@@ -42,6 +43,9 @@ bool context_asks_for_help(int argc, char *const *argv);
  * is no majority, or if no voter answers. -EKEYREVOKED, and errors of the context's own files, with `error`. */
 int context_system(Context *context, System **ret, Error *error);
 
+/* The same for the selected context, or else a System for this machine. */
+int context_selected_system(System **ret, Error *error);
+
 typedef enum ContextService {
         CONTEXT_STORE,
         CONTEXT_FLEET, /* a voter whose fleet only answers 503 is taken if there is no better one */
@@ -69,5 +73,7 @@ int context_run(Context *context, const char *const *words, const char *except, 
 int context_ask(Context *context, const char *const *words, Slice input, json_t **ret, Error *error);
 
 /* ---- "faering context" (verbs.c) ---- */
+
+extern const Verb context_verbs[];
 
 int context_group_main(const char *program, int argc, char **argv);

@@ -158,3 +158,15 @@ int context_point(ContextService service, bool has_endpoint, CliTls *tls, char *
         *ret_url = strdup(address_url(context->voter, service == CONTEXT_FLEET ? FLEET_PORT : CLIENT_PORT).text);
         return *ret_url ? 1 : -ENOMEM;
 }
+
+int context_selected_system(System **ret, Error *error) {
+        Context *context;
+        int r = context_selected(&context, error);
+
+        if (r < 0)
+                return r;
+        if (context)
+                return context_system(context, ret, error);
+        *ret = system_new(&(SystemConfig){0});
+        return *ret ? 0 : -ENOMEM;
+}

@@ -21,7 +21,7 @@ static int fail(const ContextGroup *group, const Error *error) {
 
 /* ---- add ---- */
 
-/* "alice-laptop", from whatever of the user's and the computer's names a certificate can have. */
+/* "USER-COMPUTER", from whatever of the user's and the computer's names a certificate can have. */
 static void name_client(char ret[static MACHINE_NAME_MAX + 1]) {
         const struct passwd *user = getpwuid(getuid());
         char host[HOST_TEXT_MAX] = "", both[2 * HOST_TEXT_MAX];
@@ -211,7 +211,7 @@ static int verb_list(void *userdata, int argc, char **argv) {
         const ContextGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, names = {0};
         bool as_json = false;
-        const Option options[] = {CLI_FORM_OPTION(as_json), {0}};
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *contexts = json_array();
         char current[CONTEXT_NAME_MAX];
         Error error = ERROR_NONE;
@@ -287,7 +287,7 @@ static int verb_remove(void *userdata, int argc, char **argv) {
 
 /* ---- the group ---- */
 
-static const Verb context_verbs[] = {
+const Verb context_verbs[] = {
         {"add", "NAME [USER@]HOST", "fetch a certificate from a voter over ssh, and remember its cluster", verb_add,
          "add prod root@m1"},
         {"list", "", "list the contexts", verb_list, "list -o json"},
