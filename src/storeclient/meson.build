@@ -3,6 +3,7 @@ storeclient_sources = files(
   'http-storeclient.c',
   'http-stream.c',
   'node-walk.c',
+  'plain-words.c',
   'reply.c',
   'store-link.c',
   'storeclient.c',

@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <jansson.h>
 
+#include "storeclient/plain-words.h"
+
 static int copy_string(json_t *object, const char *key, char **ret) {
         json_t *value = json_object_get(object, key);
 
@@ -114,8 +116,11 @@ static int parse_error(json_t *object, StoreReply *reply) {
         reply->code = (int)json_integer_value(code);
         if (json_is_integer(json_object_get(object, "index")))
                 reply->index = (uint64_t)json_integer_value(json_object_get(object, "index"));
-        reply->r = error_set(&reply->error, -EREMOTEIO, "%d: %s (%s) [%llu]", reply->code, reply->message ?: "",
-                             reply->cause ?: "", (unsigned long long)reply->index);
+        if (reply->status >= 500) /* etcdctl, which prints the other form, takes these for a member without a leader */
+                reply->r = error_set(&reply->error, -EREMOTEIO, "%s", store_plain_words(reply->message, reply->cause));
+        else
+                reply->r = error_set(&reply->error, -EREMOTEIO, "%d: %s (%s) [%llu]", reply->code, reply->message ?: "",
+                                     reply->cause ?: "", (unsigned long long)reply->index);
         return 0;
 }
 

@@ -10,6 +10,7 @@
 #include "net/http-wait.h"
 #include "net/member-list.h"
 #include "storeclient/http-internal.h"
+#include "storeclient/plain-words.h"
 
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 #define ANSWER_TIMEOUT (10 * USEC_PER_SEC)      /* a change may have to wait for an election */
@@ -56,8 +57,8 @@ void store_link_close(StoreLink *link) {
         (void)uv_loop_close(&link->loop);
 }
 
-static int refused(const char *message, Error *error) {
-        return error_set(error, -EREMOTEIO, "%s", message && *message ? message : "refused without a reason");
+static int refused(const char *message, const char *cause, Error *error) {
+        return error_set(error, -EREMOTEIO, "%s", store_plain_words(message, cause));
 }
 
 /* ---- keys ---- */
@@ -75,7 +76,7 @@ static int explain(const StoreReply *reply, Error *error) {
         if (reply->r >= 0)
                 return 0;
         if (reply->status > HTTP_SUCCESS_LAST)
-                return refused(reply->message, error);
+                return refused(reply->message, reply->cause, error);
         return error_set(error, reply->r, "%s", reply->error.text);
 }
 
@@ -122,7 +123,7 @@ static int ask_route(StoreLink *link, HttpCallSpec spec, json_t **ret, Error *er
                 return r;
         json = json_loadb(answer.body, answer.length, 0, NULL);
         if (answer.status < HTTP_OK || answer.status > HTTP_SUCCESS_LAST)
-                return refused(json_string_value(json_object_get(json, "message")), error);
+                return refused(json_string_value(json_object_get(json, "message")), NULL, error);
         if (ret)
                 *ret = take_ptr(json);
         return 0;

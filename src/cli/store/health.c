@@ -200,8 +200,9 @@ static void print_verdict(json_t *members, const Finding *findings, size_t healt
                 printf("The cluster is down: %zu of %zu members are healthy, but it needs %zu. Writes fail; reads "
                        "without --quorum can be outdated.\n",
                        healthy, total, needed);
-        printf("Check the other machines with \"systemctl status faering-store\" and \"journalctl -u faering-store\". "
-               "Replace a lost member with \"member remove\" and \"member add\".\n");
+        printf("Check the other machines with \"systemctl status faering-store\" and \"journalctl -u faering-store\". %s\n",
+               healthy >= needed ? "Replace a lost member with \"member remove\" and \"member add\"."
+                                 : "\"faering status\" says what to do.");
 }
 
 static int print_ours(StoreGroup *group, json_t *members, const Finding *findings, size_t healthy) {

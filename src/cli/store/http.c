@@ -7,6 +7,7 @@
 #include "base/encode.h"
 #include "cli/store/flags.h"
 #include "net/member-list.h"
+#include "storeclient/plain-words.h"
 
 /* Bytes of one answer. */
 #define ANSWER_MAX ((size_t)256 << 20)
@@ -241,7 +242,8 @@ static const char *status_text(unsigned status) {
 static void note_status(StoreFailure *failure, const Endpoint *endpoint, const StoreAnswer *answer) {
         bool leaderless = answer->status == 500 || answer->status == 503;
         json_t *json = json_loads(answer->body ?: "", 0, NULL);
-        const char *message = json_string_value(json_object_get(json, "message"));
+        const char *message = store_plain_words(json_string_value(json_object_get(json, "message")),
+                                                json_string_value(json_object_get(json, "cause")));
 
         failure->connection = false;
         failure->unhealthy = true;
@@ -250,7 +252,7 @@ static void note_status(StoreFailure *failure, const Endpoint *endpoint, const S
                                           : str_printf("client: etcd member %s returns server error [%s]",
                                                        endpoint->name, status_text(answer->status)));
         (void)string_list_take(&failure->reasons, str_printf("%s: %s (HTTP %u)", endpoint->name,
-                                                             message ?: "no reason given", answer->status));
+                                                             message, answer->status));
         json_decref(json);
 }
 

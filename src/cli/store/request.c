@@ -3,6 +3,7 @@
 
 #include "cli/store/store.h"
 #include "cli/store/target.h"
+#include "storeclient/plain-words.h"
 #include "storeclient/reply.h"
 
 /* ---- complaints ---- */
@@ -51,7 +52,10 @@ int store_complain_failure(const StoreGroup *group, int code, const StoreFailure
         for (size_t i = 0; i < failure->reasons.length; i++)
                 (void)fprintf(stderr, "  %s\n", failure->reasons.items[i]);
         (void)fprintf(stderr, "%s\"%s health\" checks each member; --endpoints selects others.\n",
-                      failure->unhealthy ? "" : "Is a store running there? ", group->program);
+                      failure->timed_out   ? "Without a majority the store takes no writes: see \"faering status\". "
+                      : failure->unhealthy ? ""
+                                           : "Is a store running there? ",
+                      group->program);
         return code;
 }
 
@@ -222,7 +226,7 @@ int store_complain_answer(const StoreGroup *group, const char *before, const Sto
 
         (void)fflush(stdout);
         if (!group->old)
-                cli_complain(group->program, "%s%s (HTTP %u)%s", before, message ?: "invalid response",
+                cli_complain(group->program, "%s%s (HTTP %u)%s", before, message ? store_plain_words(message, NULL) : "invalid response",
                              answer->status,
                              answer->status == 401 ? "; use --username NAME[:PASSWORD]" : "");
         else if (told)

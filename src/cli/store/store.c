@@ -44,6 +44,7 @@ const StoreFlag store_global_flags[] = {
         {"total-timeout", NULL, STORE_FLAG_TIME, AT(total_timeout), "TIME",
          "time limit for the whole command, except watches (default: 5s)",
          "timeout for the command execution (except watch)", NULL, "5s"},
+        {"json", NULL, STORE_FLAG_SWITCH, AT(json), NULL, "short for --output json", NULL, NULL, NULL},
         {"no-legend", NULL, STORE_FLAG_SWITCH, AT(no_legend), NULL, "omit the header line of tables", NULL, NULL,
          NULL},
         {0},
@@ -95,6 +96,8 @@ enum { OPTIONS_MAX = 64 };
 static int complain_verb(const StoreGroup *group, const char *below, const char *word) {
         const char *nearest = store_verb_suggest(below, word), *space = below ? " " : "";
 
+        if (!below && verb_complain_elsewhere(group->program, word))
+                return CLI_USAGE;
         if (nearest)
                 cli_complain(group->program, "unknown command \"%s%s%s\"; did you mean \"%s%s%s\"?", below ?: "", space,
                              word, below ?: "", space, nearest);
@@ -109,7 +112,7 @@ static int choose_output(StoreGroup *group) {
         static const char *const names[] = {"simple", "extended", "json"};
 
         for (size_t i = 0; i < ARRAY_SIZE(names); i++)
-                if (str_equals(group->output_name ?: "simple", names[i])) {
+                if (str_equals(group->json ? "json" : group->output_name ?: "simple", names[i])) {
                         group->output = (StoreOutput)i;
                         return 0;
                 }

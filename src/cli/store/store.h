@@ -41,7 +41,7 @@ struct StoreGroup {
         char *username;
         CliTls tls;
         Usec timeout, total_timeout;
-        bool no_sync, debug, insecure_discovery, no_legend, version, help;
+        bool no_sync, debug, insecure_discovery, no_legend, json, version, help;
 };
 
 extern const StoreFlag store_global_flags[];

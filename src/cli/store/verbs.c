@@ -56,7 +56,8 @@ const StoreCommand *store_verb_find(const char *group, const char *name, bool wi
 
                 if (!same_group(verb, group) || (!with_alias && !verb->old_summary))
                         continue;
-                if (str_equals(verb->name, name) || (with_alias && verb->alias && str_equals(verb->alias, name)))
+                if (str_equals(verb->name, name) || (with_alias && verb->alias && str_equals(verb->alias, name)) ||
+                    (with_alias && str_equals(verb_spell_out(verb->name), verb_spell_out(name))))
                         return verb;
         }
         return NULL;

@@ -1,0 +1,5 @@
+#pragma once
+/* The store's API keeps etcd's messages, such as "Raft Internal Error". This says what they mean. */
+
+/* `message` and `cause` are those of the answer, and may be NULL. The result is static, or a part of `message`. */
+const char *store_plain_words(const char *message, const char *cause);
