@@ -34,7 +34,7 @@ def test_one_command_for_many_units(tmp_path):
         assert set(one.units().values()) == {(machine.id, "active") for machine in fleet.machines}
 
         refused = one.fleet("stop", *names, "none.service")
-        assert refused.returncode == 1 and "Units not found in registry: none.service" in refused.stderr
+        assert refused.returncode == 1 and "does not have these units: none.service" in refused.stderr
         assert {active for _, active in one.units().values()} == {"inactive"}
         assert one.ok("start", *names).splitlines() == [line for line in lines[60:]]
         assert one.ok("destroy", *names).splitlines() == [f"Destroyed {name}" for name in names]

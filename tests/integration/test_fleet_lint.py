@@ -74,7 +74,7 @@ def test_what_the_cluster_has_is_not_judged_by_a_file_beside(one, tmp_path):
     one.ok("start", path)
     write(tmp_path, "known.service", "[Service]\n")
     done = one.fleet("start", path)
-    assert done.returncode == 0 and "differs from local unit file" in done.stderr
+    assert done.returncode == 0 and "which differs from the file" in done.stderr
     assert one.fleet("start", "--replace", path).returncode == 1
     assert "ExecStart" in one.ok("cat", "known")
 

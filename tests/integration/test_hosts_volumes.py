@@ -41,11 +41,11 @@ def test_a_power_cut_does_not_cost_the_data(hosts: Hosts) -> None:
     boss.write("/root/redis.service", COUNTER.format(mount="-v records:/data", volume="records"))
     boss.ok("faering", "fleet", "start", "/root/redis.service")
     wait_until("it runs on the data", lambda: log_of(home, "redis") == ["before", "start"])
-    assert re.fullmatch(rf"records +{home.id[:8]}\.\.\./h2 +13B +ready +redis.service\n", spare.ok("faering", "volume", "list", "--no-legend"))
+    assert re.fullmatch(r"records +h2 +13B +ready +redis.service\n", spare.ok("faering", "volume", "list", "--no-legend"))
 
     home.pull_plug()
     wait_until("it waits", lambda: "waiting-for-volume" in boss.ok("faering", "fleet", "list-units"), step=0.5)
-    assert f"waiting: volume records is on h2 ({home.id[:8]}), which is away" in boss.run("faering", "fleet", "status", "redis").stdout
+    assert "waiting: volume records is on h2, which is away" in boss.run("faering", "fleet", "status", "redis").stdout
     assert [host.ok("docker", "volume", "ls", "-q") for host in (boss, spare)] == ["", ""]
     home.power_on()
     wait_until("it runs on the data again", lambda: log_of(home, "redis") == ["before", "start", "start"])

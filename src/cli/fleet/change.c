@@ -48,7 +48,8 @@ static int known_units(FleetLook *look, const StringList *arguments, StringList 
         }
         if (buffer_length(&unknown) == 0)
                 return 0;
-        fleet_complain(look->group, "Units not found in registry:%s", buffer_string(&unknown) ?: "");
+        fleet_complain_either(look->group, "Units not found in registry:%s", "the cluster does not have these units:%s",
+                              buffer_string(&unknown) ?: "");
         *ret_missing = CLI_FAILED;
         return names->length > 0 ? 0 : CLI_FAILED;
 }
@@ -207,7 +208,8 @@ static int check_stoppable(FleetGroup *group, const char *verb, json_t *units) {
 
         json_array_foreach (units, i, unit)
                 if (str_equals(cli_text(unit, "desiredState"), "inactive")) {
-                        fleet_complain(group, "Unable to %s unit %s in state inactive", verb, cli_text(unit, "name"));
+                        fleet_complain_either(group, "Unable to %s unit %s in state inactive", "cannot %s %s: it is on no machine", verb,
+                                              cli_text(unit, "name"));
                         return CLI_FAILED;
                 }
         return 0;
@@ -232,7 +234,7 @@ static int run_known(FleetGroup *group, const ChangeVerb *change, int argc, char
                         code = CLI_FAILED;
         if (code == 0)
                 code = change_units(&look, change, &asked, &waiting);
-        if (code == 0)
+        if (code == 0 && group->old)
                 print_done(change->done, &names, units, &asked);
         json_decref(units);
         return code < 0 ? CLI_OK : code ?: missing;

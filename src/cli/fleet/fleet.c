@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "cli/fleet/context.h"
+#include "cli/fleet/names.h"
 
 const Verb fleet_verbs[] = {
         {"list-machines", "", "list the machines of the cluster", fleet_verb_list_machines,
@@ -91,24 +92,49 @@ static const Verb *find_verb(const Verb *verbs, const char *name) {
         return exact ?: found ?: verb_find(verbs, name, true);
 }
 
+/* What users of docker and kubectl type first. */
+static const char *spell_out(const FleetGroup *group, const char *name) {
+        if (group->old || group->verbs != fleet_verbs)
+                return name;
+        return str_equals(verb_spell_out(name), "list") ? "list-units" : str_equals(verb_spell_out(name), "remove") ? "destroy" : name;
+}
+
 void fleet_complain(const FleetGroup *group, const char *format, ...) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_free_ char *named = NULL;
         va_list args;
 
-        (void)fflush(stdout);
-        if (!group->old)
-                (void)fprintf(stderr, "%s: ", group->program);
         va_start(args, format);
-        (void)vfprintf(stderr, format, args);
+        (void)buffer_vprintf(&text, format, args);
         va_end(args);
-        (void)fputc('\n', stderr);
+        named = buffer_string(&text) ? machine_names_apply(fleet_names(), buffer_string(&text)) : NULL;
+        (void)fflush(stdout);
+        (void)fprintf(stderr, "%s%s%s\n", group->old ? "" : group->program, group->old ? "" : ": ", named ?: "out of memory");
 }
 
 /* ---- requests ---- */
 
-/* fleetctl's words for it. */
+/* The API keeps the sentences of fleet 1.0, and only fleetctl passes them on. */
+static void complain_in_own_words(const FleetGroup *group, const char *message, const CliAnswer *answer) {
+        if (str_equals(message, "fleet server unable to communicate with etcd"))
+                fleet_complain(group, "fleet is not in touch with the store: the cluster has no majority, or this machine has just "
+                                      "started or is cut off. \"faering status\" says which");
+        else if (str_starts_with(message, "cannot write to the store") && strstr(message, "timed out"))
+                fleet_complain(group, "%s. Without a majority the store takes no writes: see \"faering status\"", message);
+        else if (*message)
+                fleet_complain(group, "%s", message);
+        else
+                fleet_complain(group, "faering-fleet answers with HTTP status %u%s%s", answer->status,
+                               answer->json || !*(answer->body ?: "") ? "" : ": ", answer->json ? "" : answer->body ?: "");
+}
+
 int fleet_complain_answer(const FleetGroup *group, const char *what, const CliAnswer *answer) {
         const char *message = cli_text(json_object_get(answer->json, "error"), "message");
 
+        if (!group->old) {
+                complain_in_own_words(group, message, answer);
+                return CLI_FAILED;
+        }
         fleet_complain(group, "%s%sgoogleapi: Error %u: %s", what ?: "", what ? ": " : "", answer->status,
                        *message ? message : answer->body ?: "");
         return CLI_FAILED;
@@ -146,8 +172,11 @@ int fleet_request_any(FleetGroup *group, const char *method, const char *target,
 
         if (r < 0)
                 return fleet_complain_unanswered(group, r, &error);
-        if (!fleet_answer_is_foreign(ret_answer))
+        if (!fleet_answer_is_foreign(ret_answer)) {
+                fleet_names_load(group, NULL);
+                fleet_names_apply(ret_answer->json);
                 return 0;
+        }
         r = fleet_complain_foreign(group, ret_answer);
         cli_answer_deinit(ret_answer);
         return r;
@@ -203,6 +232,12 @@ int fleet_list(FleetGroup *group, const char *resource, const char *key, json_t 
                 if (*next && url_encode(&token, URL_SEGMENT, slice_from(next)) >= 0 && buffer_string(&token))
                         target = str_printf("/fleet/v1/%s?alt=json" LONG_PAGES "&nextPageToken=%s", resource, buffer_string(&token));
         }
+        if (str_equals(key, "machines") && json_array_size(all) == 0) { /* a fleet that answers is registered itself */
+                json_decref(all);
+                return fleet_complain_foreign(group, &(CliAnswer){.status = 200, .body = (char[]){"{}"}});
+        }
+        if (str_equals(key, "machines"))
+                fleet_names_load(group, all);
         *ret_array = all;
         return 0;
 }
@@ -235,15 +270,6 @@ int fleet_get_of(FleetGroup *group, const char *resource, const char *name, json
 
 int fleet_get_unit(FleetGroup *group, const char *name, json_t **ret_unit) {
         return fleet_get_of(group, "/fleet/v1/units", name, ret_unit);
-}
-
-int fleet_set_form(void *target, const char *value, Error *error) {
-        bool *json = target;
-
-        *json = str_equals(value, "json");
-        return *json || str_equals(value, "text") || str_equals(value, "table")
-                       ? 0
-                       : error_set(error, -EINVAL, "unknown output format \"%s\": use text or json", value);
 }
 
 void fleet_print_answer(const CliAnswer *answer) {
@@ -290,7 +316,7 @@ void fleet_format_machine(json_t *machines, const char *id, bool full, Buffer *t
         json_t *machine;
         size_t i;
 
-        (void)buffer_printf(text, full ? "%s" : "%.8s...", id);
+        (void)buffer_append_string(text, full ? id : fleet_machine_label(id).text);
         json_array_foreach(machines, i, machine)
                 if (str_equals(cli_text(machine, "id"), id) && *cli_text(machine, "primaryIP"))
                         (void)buffer_printf(text, "/%s", cli_text(machine, "primaryIP"));
@@ -326,6 +352,18 @@ static int parse_endpoint(FleetGroup *group, Error *error) {
         return first ? url_parse(first, 80, &group->endpoint, error) : -ENOMEM;
 }
 
+int fleet_group_connect(FleetGroup *group, Error *error) {
+        int r = parse_endpoint(group, error);
+
+        if (r < 0)
+                return r;
+        r = cli_tls_open(&group->tls, error);
+        if (r < 0)
+                return r;
+        http_client_set_tls(group->http, group->tls.context);
+        return 0;
+}
+
 static bool is_local(const Verb *verb) {
         for (size_t i = 0; i < ARRAY_SIZE(local_verbs); i++)
                 if (str_equals(verb->name, local_verbs[i]))
@@ -348,11 +386,10 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
         code = fleet_follow_context(group, verb, argc, argv);
         if (code != 0)
                 return code;
-        if (parse_endpoint(group, &error) < 0 || cli_tls_open(&group->tls, &error) < 0) {
+        if (fleet_group_connect(group, &error) < 0) {
                 fleet_complain(group, "%s", error.text[0] ? error.text : "out of memory");
                 return CLI_USAGE;
         }
-        http_client_set_tls(group->http, group->tls.context);
         code = fleet_tunnel_open(group);
         if (code == 0)
                 code = verb->run(group, argc, argv);
@@ -362,7 +399,7 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
 
 /* help VERB. */
 static int help_verb(FleetGroup *group, char *name) {
-        const Verb *verb = find_verb(group->verbs, name);
+        const Verb *verb = find_verb(group->verbs, spell_out(group, name));
 
         if (verb)
                 return verb->run(group, 2, (char *[]){name, (char[]){"--help"}, NULL});
@@ -499,7 +536,8 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
                 return CLI_USAGE;
         }
         if (unused && !str_equals(unused, "API")) {
-                fleet_complain(group, "Unable to initialize client: unrecognized driver \"%s\"", unused);
+                fleet_complain_either(group, "Unable to initialize client: unrecognized driver \"%s\"", "there is no driver \"%s\"; drop --driver",
+                                      unused);
                 free(unused);
                 return CLI_FAILED;
         }
@@ -517,7 +555,7 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
                 printf("\n%s version %s\n", group->program, FAERING_VERSION);
                 return CLI_OK;
         }
-        verb = find_verb(group->verbs, words.verb[0]);
+        verb = find_verb(group->verbs, spell_out(group, words.verb[0]));
         if (!verb) {
                 verb_complain(group->verbs, group->program, words.verb[0]);
                 return CLI_USAGE;
@@ -529,24 +567,38 @@ int fleet_group_main(const char *program, int argc, char **argv) {
         return fleet_group_main_of(fleet_verbs, "Manages systemd units across the machines of a cluster.", program, argc, argv);
 }
 
-int fleet_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv) {
-        FleetGroup group = {.program = program, .old = str_equals(program, "fleetctl"), .request_timeout = REQUEST_TIMEOUT_SEC * USEC_PER_SEC,
-                            .verbs = verbs, .about = about, .ssh = {.strict = true}};
-        int code;
-
-        if (uv_loop_init(&group.loop) < 0)
+int fleet_group_init(FleetGroup *group, const char *program) {
+        *group = (FleetGroup){.program = program, .old = str_equals(program, "fleetctl"),
+                              .request_timeout = REQUEST_TIMEOUT_SEC * USEC_PER_SEC, .ssh = {.strict = true}};
+        if (uv_loop_init(&group->loop) < 0)
                 return CLI_FAILED;
-        group.http = http_client_new(&group.loop, &(HttpClientConfig){.idle_connections = FLEET_CONNECTIONS});
-        code = group.http ? group_run(&group, argc, argv) : CLI_FAILED;
-        if (group.http)
-                http_client_close(group.http);
-        (void)uv_run(&group.loop, UV_RUN_DEFAULT);
-        (void)uv_loop_close(&group.loop);
-        cli_tls_deinit(&group.tls);
-        free(group.endpoint_text);
-        free(group.ssh.tunnel);
-        free(group.ssh.user);
-        free(group.ssh.known_hosts);
-        free(group.ssh.timeout);
-        return code;
+        group->http = http_client_new(&group->loop, &(HttpClientConfig){.idle_connections = FLEET_CONNECTIONS});
+        if (group->http)
+                return 0;
+        (void)uv_loop_close(&group->loop);
+        return CLI_FAILED;
+}
+
+void fleet_group_deinit(FleetGroup *group) {
+        if (!group->http)
+                return;
+        http_client_close(group->http);
+        (void)uv_run(&group->loop, UV_RUN_DEFAULT);
+        (void)uv_loop_close(&group->loop);
+        cli_tls_deinit(&group->tls);
+        fleet_names_forget();
+        free(group->endpoint_text);
+        free(group->ssh.tunnel);
+        free(group->ssh.user);
+        free(group->ssh.known_hosts);
+        free(group->ssh.timeout);
+}
+
+int fleet_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv) {
+        _cleanup_(fleet_group_deinit) FleetGroup group = {0};
+        int code = fleet_group_init(&group, program);
+
+        group.verbs = verbs;
+        group.about = about;
+        return code ?: group_run(&group, argc, argv);
 }

@@ -43,8 +43,22 @@ int fleet_group_main(const char *program, int argc, char **argv);
 /* For another group that talks to fleet's API. Its verbs get the FleetGroup, too. */
 int fleet_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv);
 
+/* For a command that asks fleet among others, and has none of its options. 0 or the exit code. */
+int fleet_group_init(FleetGroup *group, const char *program);
+void fleet_group_deinit(FleetGroup *group);
+
+/* Chooses the endpoint and loads the certificates. Errors with `error`. */
+int fleet_group_connect(FleetGroup *group, Error *error);
+
 /* The text on stderr: as fleetctl without the program's name. */
 void fleet_complain(const FleetGroup *group, const char *format, ...) _printf_(2, 3);
+
+/* The same for a fault that fleetctl has a recorded text for. Only that name prints it: "faering" has its own words. */
+#define fleet_complain_either(group, old_text, own_text, ...) \
+        ((group)->old ? fleet_complain(group, old_text, ##__VA_ARGS__) : fleet_complain(group, own_text, ##__VA_ARGS__))
+
+/* The same if only the beginning is fleetctl's own, such as "Error creating units: ". */
+#define fleet_complain_after(group, old_beginning, text, ...) fleet_complain_either(group, old_beginning text, text, ##__VA_ARGS__)
 
 /* 0 with any status that is not an error of the server (404 among them), or the exit code after saying why, behind `what`
  * ("Error starting units") if that is not NULL. */
@@ -102,9 +116,7 @@ int fleet_get_unit(FleetGroup *group, const char *name, json_t **ret_unit);
 int fleet_set_desired(FleetGroup *group, const char *what, const char *name, const char *desired);
 char *fleet_desired_body(const char *desired);
 
-/* OPTION_CALL of -o for verbs whose text is for people: `target` is a bool, true for json. */
-int fleet_set_form(void *target, const char *value, Error *error);
-#define FLEET_FORM_OPTION(json) {"output", 'o', OPTION_CALL, "FORM", NULL, "text or json", &(json), fleet_set_form}
+#define FLEET_FORM_OPTION(json) VERB_FORM_OPTION(json)
 
 /* An answer as it came, on a line of its own. */
 void fleet_print_answer(const CliAnswer *answer);
@@ -113,7 +125,7 @@ void fleet_print_answer(const CliAnswer *answer);
 int fleet_read_options(json_t *unit, UnitFile *file);
 bool fleet_unit_is_global(json_t *unit);
 
-/* Machine as "12345678.../1.2.3.4", or whole with `full`. `machines`: of fleet_list(). */
+/* Machine as "m1/1.2.3.4" or "12345678.../1.2.3.4", or its whole ID with `full`. `machines`: of fleet_list(). */
 void fleet_format_machine(json_t *machines, const char *id, bool full, Buffer *text);
 
 typedef struct FleetLook FleetLook; /* look.h */

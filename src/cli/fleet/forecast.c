@@ -1,12 +1,11 @@
 /* plan and whatif: what would be. */
 #include <errno.h>
 
+#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 
-static void add_short_id(Table *table, const char *id) {
-        _cleanup_free_ char *text = *id ? str_printf("%.8s...", id) : strdup("-");
-
-        (void)table_add(table, text ?: "-");
+static void add_machine(Table *table, const char *id) {
+        (void)table_add(table, *id ? fleet_machine_label(id).text : "-");
 }
 
 /* 0, or 1 when any finds no home. */
@@ -26,11 +25,11 @@ static int print_units(const FleetGroup *group, json_t *answer, const char *noth
         (void)table_add(&table, "WHY");
         json_array_foreach(units, i, unit) {
                 (void)table_add(&table, cli_text(unit, "unit"));
-                add_short_id(&table, cli_text(unit, "from"));
+                add_machine(&table, cli_text(unit, "from"));
                 if (json_is_true(json_object_get(unit, "homeless")))
                         (void)table_add(&table, "no machine");
                 else
-                        add_short_id(&table, cli_text(unit, "to"));
+                        add_machine(&table, cli_text(unit, "to"));
                 (void)table_add(&table, cli_text(unit, "why"));
         }
         table_print(&table, group->old ? TABLE_TABS : TABLE_SPACES, true);
@@ -57,7 +56,7 @@ static void print_losses(const FleetGroup *group, json_t *losses) {
         json_array_foreach(losses, i, loss) {
                 printf("%sWithout", i ? "\n" : "");
                 json_array_foreach(json_object_get(loss, "machines"), j, id)
-                        printf(" %.8s...", json_string_value(id));
+                        printf(" %s", fleet_machine_label(json_string_value(id) ?: "").text);
                 printf(":\n");
                 (void)print_units(group, loss, "no unit moves");
         }

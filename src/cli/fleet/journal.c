@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "cli/fleet/fleet.h"
+#include "cli/fleet/names.h"
 
 enum {
         LINES_DEFAULT = 10,
@@ -114,7 +115,7 @@ static void print_line(JournalForm form, const JournalLine *line) {
                 (void)strftime(at, sizeof(at), form == JOURNAL_ISO ? "%Y-%m-%dT%H:%M:%S%z" : "%b %d %H:%M:%S", &parts);
         printf("%s %s", at, line->stream->unit);
         if (line->stream->machine)
-                printf(" on %.8s...", line->stream->machine);
+                printf(" on %s", fleet_machine_label(line->stream->machine).text);
         if (pid > 0) /* otherwise it is the supervisor that says it */
                 printf("[%" JSON_INTEGER_FORMAT "]", pid);
         printf(": %s\n", cli_text(line->json, "text"));

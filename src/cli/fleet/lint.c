@@ -220,7 +220,7 @@ static int refuse(FleetGroup *group, const LintReport *report, const char *sourc
 
         if (!group->old || !error->refusal)
                 print_findings(report, LINT_ERROR, source, text, stderr);
-        fleet_complain(group, "Error creating units: %s", error->text);
+        fleet_complain_after(group, "Error creating units: ", "%s", error->text);
         if (!error->refusal && !group->old)
                 fleet_complain(group, "nothing was changed; --no-lint skips this check");
         return CLI_FAILED;

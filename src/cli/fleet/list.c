@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/fleet/live.h"
+#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/unit.h"
 
@@ -29,7 +30,7 @@ static int choose_fields(FleetGroup *group, const Field *known, const ListOption
         size_t count = 0;
 
         if (!*options->fields) {
-                fleet_complain(group, "Must define output format");
+                fleet_complain_either(group, "Must define output format", "--fields needs at least one column");
                 return CLI_FAILED;
         }
         while (slice_split(&rest, ',', &name) && count < FIELDS_MAX) {
@@ -38,7 +39,15 @@ static int choose_fields(FleetGroup *group, const Field *known, const ListOption
                 while (field->name && !slice_equals(name, slice_from(field->name)))
                         field++;
                 if (!field->name) {
-                        fleet_complain(group, "Invalid key in output format: \"%.*s\"", (int)name.length, name.data);
+                        _cleanup_buffer_ Buffer all = BUFFER_INIT;
+
+                        for (field = known; field->name; field++)
+                                (void)buffer_printf(&all, "%s%s", field == known ? "" : ",", field->name);
+                        if (group->old)
+                                fleet_complain(group, "Invalid key in output format: \"%.*s\"", (int)name.length, name.data);
+                        else
+                                fleet_complain(group, "--fields: there is no column \"%.*s\"; these exist: %s", (int)name.length, name.data,
+                                               buffer_string(&all) ?: "");
                         return CLI_FAILED;
                 }
                 if (str_equals(field->name, "tmachine"))
@@ -49,6 +58,19 @@ static int choose_fields(FleetGroup *group, const Field *known, const ListOption
         return 0;
 }
 
+static void add_names(json_t *entries) {
+        json_t *entry;
+        size_t i;
+
+        json_array_foreach(entries, i, entry) {
+                const char *own = machine_names_find(fleet_names(), cli_text(entry, "id"));
+                const char *of_machine = machine_names_find(fleet_names(), cli_text(entry, "machineID"));
+
+                if (own || of_machine)
+                        (void)json_object_set_new(entry, own ? "name" : "machineName", json_string(own ?: of_machine));
+        }
+}
+
 static int print_fields(FleetGroup *group, const Field *known, const ListOptions *options, json_t *entries, json_t *machines) {
         const Field *chosen[FIELDS_MAX];
         _cleanup_table_ Table table = {0};
@@ -57,6 +79,7 @@ static int print_fields(FleetGroup *group, const Field *known, const ListOptions
         int code;
 
         if (options->output && str_equals(options->output, "json")) {
+                add_names(entries);
                 (void)json_dumpf(entries, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
                 printf("\n");
                 return CLI_OK;
@@ -114,7 +137,7 @@ static int parse_list(FleetGroup *group, const char *name, ListOptions *list, in
 
 static void machine_id(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
-        (void)buffer_printf(text, full ? "%s" : "%.8s...", cli_text(entry, "id"));
+        (void)buffer_append_string(text, full ? cli_text(entry, "id") : fleet_machine_label(cli_text(entry, "id")).text);
 }
 
 static void machine_ip(json_t *entry, json_t *machines, bool full, Buffer *text) {
@@ -309,7 +332,8 @@ static int list_changes(FleetGroup *group, const ListOptions *options, json_t **
         if (code == 0)
                 code = choose_fields(group, unit_fields, options, chosen, &count);
         json_array_foreach(states, i, state) {
-                _cleanup_free_ char *name = str_printf("%s on %.8s...", cli_text(state, "name"), cli_text(state, "machineID"));
+                _cleanup_free_ char *name = str_printf("%s on %s", cli_text(state, "name"),
+                                                       fleet_machine_label(cli_text(state, "machineID")).text);
                 _cleanup_buffer_ Buffer line = BUFFER_INIT;
 
                 write_row(chosen, count, state, machines, options->full, &line);

@@ -11,6 +11,7 @@ cli_sources += files(
   'live.c',
   'log-tail.c',
   'look.c',
+  'names.c',
   'orders.c',
   'programs.c',
   'revive.c',

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 
 enum { LOOK_MSEC = 100 };
@@ -11,9 +12,12 @@ enum { LOOK_MSEC = 100 };
 bool fleet_machine_is(const json_t *machine, const char *wanted) {
         const char *name = cli_text(machine, "hostname");
         size_t length = strlen(wanted);
+        const char *named = machine_names_find_id(fleet_names(), wanted);
 
         if (length == 0)
                 return false;
+        if (named) /* a name such as "db" may also be the beginning of another machine's ID */
+                return str_equals(cli_text(machine, "id"), named);
         return str_starts_with(cli_text(machine, "id"), wanted) ||
                (strncmp(name, wanted, length) == 0 && (name[length] == '\0' || name[length] == '.'));
 }
@@ -32,12 +36,16 @@ int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringLi
                                 found = cli_text(machine, "id");
                                 matches++;
                         }
+                if (matches == 0 && machine_names_find_id(fleet_names(), wanted)) {
+                        fleet_complain(group, "%s is off, or fleet does not run there; see \"faering status\"", wanted);
+                        return CLI_FAILED;
+                }
                 if (matches != 1) {
                         fleet_complain(group, matches ? "\"%s\" matches several machines: give more characters of the "
                                                         "ID"
                                                       : "no machine with ID, name or address \"%s\"; see "
-                                                        "\"list-machines\"",
-                                       wanted);
+                                                        "\"%s\"",
+                                       wanted, group->old ? "list-machines" : "faering machine list");
                         return CLI_FAILED;
                 }
                 if (string_list_add(ids, found) < 0)
@@ -76,7 +84,7 @@ static int mark_machines(FleetGroup *group, const char *verb, const char *state,
         for (size_t i = 0; code == 0 && i < ids.length; i++) {
                 code = set_state(group, ids.items[i], state);
                 if (code == 0)
-                        printf("Machine %.8s... %s\n", ids.items[i], done);
+                        printf("Machine %s %s\n", fleet_machine_label(ids.items[i]).text, done);
         }
         return code < 0 ? CLI_OK : code;
 }
@@ -109,9 +117,11 @@ static void print_progress(const char *id, json_t *before, json_t *now) {
                 if (has_unit(now, cli_text(unit, "unit")))
                         continue;
                 else if (json_is_true(json_object_get(unit, "tied")))
-                        printf("Unit %s is stopped: its data stays on %.8s..., and uncordon starts it again\n", cli_text(unit, "unit"), id);
+                        printf("Unit %s is stopped: its data stays on %s, and uncordon starts it again\n", cli_text(unit, "unit"),
+                               fleet_machine_label(id).text);
                 else
-                        printf("Unit %s moved away from %.8s..., %zu to go\n", cli_text(unit, "unit"), id, json_array_size(now));
+                        printf("Unit %s moved away from %s, %zu to go\n", cli_text(unit, "unit"), fleet_machine_label(id).text,
+                               json_array_size(now));
         (void)fflush(stdout);
 }
 
@@ -132,7 +142,7 @@ static int complain_homeless(FleetGroup *group, const char *id, json_t *left) {
         json_array_foreach(left, i, unit)
                 fleet_complain(group, "Unit %s stays on %.8s...: %s; \"%s explain %s\" shows what to "
                                       "change", cli_text(unit, "unit"), id,
-                               cli_text(unit, "why"), group->program, cli_text(unit, "unit"));
+                               cli_text(unit, "why"), group->old ? group->program : "faering fleet", cli_text(unit, "unit"));
         return CLI_FAILED;
 }
 
@@ -141,7 +151,7 @@ static int get_machine(FleetGroup *group, const char *id, CliAnswer *ret) {
         int code = target ? fleet_request(group, "GET", target, NULL, ret) : CLI_FAILED;
 
         if (code == 0 && ret->status == 404) {
-                fleet_complain(group, "machine %s has left the cluster", id);
+                fleet_complain(group, "machine %s is away", id);
                 code = CLI_FAILED;
         }
         return code;
@@ -176,7 +186,7 @@ static int wait_drained(FleetGroup *group, const char *id, json_t *units) {
         }
         json_decref(before);
         if (code == 0)
-                printf("Machine %.8s... is drained\n", id);
+                printf("Machine %s is drained\n", fleet_machine_label(id).text);
         return code;
 }
 
@@ -215,7 +225,8 @@ static void print_moves(json_t *moves) {
         size_t i;
 
         json_array_foreach(moves, i, move)
-                printf("Moving unit %s from %.8s... to %.8s...\n", cli_text(move, "unit"), cli_text(move, "from"), cli_text(move, "to"));
+                printf("Moving unit %s from %s to %s\n", cli_text(move, "unit"), fleet_machine_label(cli_text(move, "from")).text,
+                       fleet_machine_label(cli_text(move, "to")).text);
         if (json_array_size(moves) == 0)
                 printf("Units are already balanced\n");
         (void)fflush(stdout);

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "cli/fleet/log-tail.h"
+#include "cli/fleet/names.h"
 #include "fleet/unit/resources.h"
 #include "fleet/unit/unit.h"
 
@@ -68,8 +69,8 @@ static void print_machine(json_t *machine, bool waits) {
         json_t *obstacle;
         size_t i;
 
-        printf("\n%.8s... %s, %" JSON_INTEGER_FORMAT " unit%s: %s\n", cli_text(machine, "machine"), cli_text(machine, "ip"), units,
-               units == 1 ? "" : "s", here ? (waits ? "waits here" : "runs here") : eligible ? "can run here" : "cannot run here");
+        printf("\n%s %s, %" JSON_INTEGER_FORMAT " unit%s: %s\n", fleet_machine_label(cli_text(machine, "machine")).text,
+               cli_text(machine, "ip"), units, units == 1 ? "" : "s", here ? (waits ? "waits here" : "runs here") : eligible ? "can run here" : "cannot run here");
         json_array_foreach(json_object_get(machine, "obstacles"), i, obstacle)
                 printf("  - %s\n    to change that: %s\n", cli_text(obstacle, "why"), cli_text(obstacle, "remedy"));
 }
@@ -183,7 +184,8 @@ static void print_logs(FleetGroup *group, const char *name, json_t *states) {
 static void print_place(json_t *state) {
         const char *health = cli_text(state, "health"), *why = cli_text(state, "healthText");
 
-        printf("     runs: %s/%s%s\n   active: %s (%s), load %s\n", cli_text(state, "machine"), cli_text(state, "ip"),
+        printf("     runs: %s/%s%s\n   active: %s (%s), load %s\n",
+               machine_names_find(fleet_names(), cli_text(state, "machine")) ?: cli_text(state, "machine"), cli_text(state, "ip"),
                json_is_true(json_object_get(state, "present")) ? "" : ", which is gone", cli_text(state, "active"), cli_text(state, "sub"),
                cli_text(state, "load"));
         if (*cli_text(state, "text"))

@@ -210,10 +210,10 @@ static int complain_machines(FleetGroup *group, const char *prefix, size_t count
         if (count == 0 && group->old)
                 fleet_complain(group, "Unable to proceed: machine does not exist");
         else if (count == 0)
-                fleet_complain(group, "Unable to proceed: could not find a machine whose ID begins with %s", prefix);
+                fleet_complain(group, "no machine that runs has the name or ID %s; see \"faering machine list\"", prefix);
         else
-                fleet_complain(group, "Unable to proceed: %zu machines have IDs that begin with %s: give more of it",
-                               count, prefix);
+                fleet_complain(group, "%s%zu machines have IDs that begin with %s: give more of it",
+                               group->old ? "Unable to proceed: " : "", count, prefix);
         return CLI_FAILED;
 }
 
@@ -231,7 +231,7 @@ static int find_unit(FleetGroup *group, json_t *machines, const char *argument, 
         }
         code = fleet_get_unit(group, name, &unit);
         if (code == 0 && !unit && of_unit) {
-                fleet_complain(group, "Unable to proceed: unit does not exist");
+                fleet_complain_either(group, "Unable to proceed: unit does not exist", "there is no such unit; see \"faering fleet ls\"");
                 code = CLI_FAILED;
         }
         if (code == 0 && unit && *cli_text(unit, "machineID"))
@@ -251,14 +251,15 @@ static int find_either(FleetGroup *group, json_t *machines, const char *argument
                 return complain_machines(group, argument, count);
         if (count == 1 && *of_unit) {
                 fleet_complain(group,
-                               "Unable to proceed: %s is a machine and a unit: say which with --machine or --unit",
-                               argument);
+                               "%s%s is a machine and a unit: say which with --machine or --unit",
+                               group->old ? "Unable to proceed: " : "", argument);
                 return CLI_FAILED;
         }
         *ret_address = count == 1 ? of_machine : of_unit;
         if (**ret_address)
                 return 0;
-        fleet_complain(group, "Unable to proceed: could not find matching unit or machine");
+        fleet_complain_either(group, "Unable to proceed: could not find matching unit or machine",
+                              "no machine and no unit that runs has this name; see \"faering machine list\" and \"faering fleet ls\"");
         return CLI_FAILED;
 }
 
@@ -275,7 +276,8 @@ static int find_address(FleetGroup *group, json_t *machines, const SshArguments 
 
         *ret_used = 0;
         if (ssh->machine && ssh->unit) {
-                fleet_complain(group, "Both machine and unit flags provided, please specify only one.");
+                fleet_complain_either(group, "Both machine and unit flags provided, please specify only one.",
+                                      "give either --machine or --unit");
                 return CLI_FAILED;
         }
         if (ssh->machine) {
@@ -285,8 +287,8 @@ static int find_address(FleetGroup *group, json_t *machines, const SshArguments 
         if (ssh->unit) {
                 code = find_unit(group, machines, ssh->unit, true, ret_address);
                 if (code == 0 && !**ret_address) {
-                        fleet_complain(group, "Unable to proceed: requested unit %s does not appear to be running",
-                                       ssh->unit);
+                        fleet_complain_either(group, "Unable to proceed: requested unit %s does not appear to be running",
+                                              "unit %s is on no machine", ssh->unit);
                         code = CLI_FAILED;
                 }
                 return code;
@@ -405,7 +407,8 @@ int fleet_verb_fd_forward(void *userdata, int argc, char **argv) {
         }
         fds[1].fd = dial(path);
         if (fds[1].fd < 0) {
-                fleet_complain(group, "Failed dialing remote address: dial unix %s: %s", path, strerror(-fds[1].fd));
+                fleet_complain_either(group, "Failed dialing remote address: dial unix %s: %s", "cannot connect to %s: %s", path,
+                                      strerror(-fds[1].fd));
                 return CLI_FAILED;
         }
         while (poll(fds, ARRAY_SIZE(fds), -1) >= 0 || errno == EINTR) {

@@ -99,7 +99,7 @@ static int parse_text(const Submission *submission, const char *text, const char
 
         if (unitfile_parse(file, slice_from(text), &at, &error) >= 0)
                 return 0;
-        fleet_complain(submission->group, "Error creating units: %s:%u:%u: %s", source, at.line, at.column, error.text);
+        fleet_complain_after(submission->group, "Error creating units: ", "%s:%u:%u: %s", source, at.line, at.column, error.text);
         return CLI_FAILED;
 }
 
@@ -163,7 +163,7 @@ static int read_local(const char *argument, const char *name, const char *templa
 }
 
 static int complain_file(const Submission *submission, const char *argument, int r) {
-        fleet_complain(submission->group, "Error creating units: cannot read %s: %s", argument, strerror(-r));
+        fleet_complain_after(submission->group, "Error creating units: ", "cannot read %s: %s", argument, strerror(-r));
         return CLI_FAILED;
 }
 
@@ -205,7 +205,9 @@ static void warn_of_difference(const Submission *submission, const char *name, c
         _cleanup_free_ char *base = NULL, *path = NULL;
 
         if (unit_name_mangle(argument, &base, NULL) >= 0 && (path = argument_path(argument, base)))
-                fleet_complain(submission->group, "WARNING: Unit %s in registry differs from local %sunit file %s. Add --replace to override.",
+                fleet_complain_either(submission->group,
+                               "WARNING: Unit %s in registry differs from local %sunit file %s. Add --replace to override.",
+                               "the cluster keeps its %s, which differs from the %sfile %s; --replace or \"update\" takes the file",
                                name, template ? "template " : "", path);
 }
 
@@ -213,7 +215,7 @@ static int complain_nothing_to_replace(const Submission *submission, const char 
         if (submission->group->old && !strchr(name, '@'))
                 fleet_complain(submission->group, "Error creating units: error Unit %s does not seem to be a template unit", name);
         else
-                fleet_complain(submission->group, "Error creating units: there is no file %s to put in the place of %s", source, name);
+                fleet_complain_after(submission->group, "Error creating units: ", "there is no file %s to put in the place of %s", source, name);
         return CLI_FAILED;
 }
 
@@ -234,7 +236,7 @@ static int submit_known(const Submission *submission, const char *argument, cons
                 return submission->replace ? code : 0;
         if (same_text(unit, &file)) {
                 if (submission->replace)
-                        printf("Found same Unit(%s) in Registry, nothing to do\n", name);
+                        printf(submission->group->old ? "Found same Unit(%s) in Registry, nothing to do\n" : "%s already has this unit file\n", name);
                 return 0;
         }
         if (!submission->replace) {
@@ -243,8 +245,9 @@ static int submit_known(const Submission *submission, const char *argument, cons
         }
         if (may_replace(submission, unit))
                 return submit_file(submission, name, &file);
-        fleet_complain(submission->group, "Warning: can not replace Unit(%s) in state '%s', use the appropriate command", name,
-                       cli_text(unit, "desiredState"));
+        fleet_complain_either(submission->group, "Warning: can not replace Unit(%s) in state '%s', use the appropriate command",
+                              "%s is %s, so this command cannot replace its file; use \"update\" or \"start --replace\"", name,
+                              cli_text(unit, "desiredState"));
         return CLI_FAILED;
 }
 
@@ -252,7 +255,10 @@ static int complain_missing(const Submission *submission, const char *argument, 
         static const char where[] = "in Registry or on filesystem";
         _cleanup_free_ char *path = argument_path(argument, name);
 
-        if (template)
+        if (!submission->group->old)
+                fleet_complain(submission->group, "the cluster has no unit %s%s%s, and there is no file %s%s", name, template ? " or " : "",
+                               template ?: "", path ?: name, template ? " and none of that template" : "");
+        else if (template)
                 fleet_complain(submission->group,
                                "Error creating units: failed getting Unit(%s) from template: unable to find template Unit(%s) %s",
                                path ?: name, template, where);

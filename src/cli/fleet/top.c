@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cli/fleet/live.h"
+#include "cli/fleet/names.h"
 #include "fleet/unit/resources.h"
 
 enum {
@@ -255,9 +256,9 @@ static int make_rows(Top *top) {
 
 static void add_cells(Table *table, const TopRow *row) {
         _cleanup_buffer_ Buffer memory = BUFFER_INIT;
-        char machine[32], cpu[32] = "-", tasks[32] = "-";
+        char machine[MACHINE_LABEL_MAX], cpu[32] = "-", tasks[32] = "-";
 
-        (void)snprintf(machine, sizeof(machine), "%.8s...", row->machine);
+        (void)snprintf(machine, sizeof(machine), "%s", fleet_machine_label(row->machine).text);
         if (row->cpu >= 0)
                 (void)snprintf(cpu, sizeof(cpu), "%.1f", row->cpu * 100);
         if (row->memory >= 0)

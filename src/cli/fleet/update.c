@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/json-write.h"
+#include "cli/fleet/names.h"
 #include "cli/fleet/update.h"
 #include "cli/fleet/volumes.h"
 
@@ -13,7 +14,7 @@ enum { EXIT_INTERRUPTED = 3, TIMEOUT_SEC = 60, AT_ONCE_MAX = 1000 };
 void update_target_name(const UpdateTarget *target, Buffer *to) {
         (void)buffer_append_string(to, target->unit);
         if (target->machine)
-                (void)buffer_printf(to, " on %.8s...", target->machine);
+                (void)buffer_printf(to, " on %s", fleet_machine_label(target->machine).text);
 }
 
 static void say(const UpdateTarget *target, size_t number, const Update *update, const char *what) {

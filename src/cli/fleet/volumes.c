@@ -5,6 +5,7 @@
 
 #include "cli/confirm.h"
 #include "cli/fleet/look.h"
+#include "cli/fleet/names.h"
 #include "fleet/unit/run-mounts.h"
 
 enum {
@@ -82,7 +83,9 @@ bool fleet_unit_has_volumes(json_t *unit) {
 /* ---- orders ---- */
 
 void fleet_volume_machine(const char *id, const char *hostname, Buffer *to) {
-        if (*hostname)
+        if (machine_names_find(fleet_names(), id))
+                (void)buffer_append_string(to, fleet_machine_label(id).text);
+        else if (*hostname)
                 (void)buffer_printf(to, "%s (%.8s)", hostname, id);
         else
                 (void)buffer_printf(to, "%.8s", id);
@@ -197,7 +200,7 @@ int fleet_wait_volumes(FleetGroup *group, const char *name, const FleetWaiting *
                 }
                 (void)usleep((told ? 10 : 1) * LOOK_MSEC * 1000);
         }
-        fleet_complain(group, "Error waiting for units: timed out waiting for the volumes of unit %s", name);
+        fleet_complain_after(group, "Error waiting for units: ", "timed out waiting for the volumes of unit %s", name);
         return CLI_FAILED;
 }
 

@@ -16,7 +16,7 @@ int fleet_check_knows_volumes(FleetGroup *group, const UnitFile *file);
 
 bool fleet_unit_has_volumes(json_t *unit);
 
-/* Append "m2 (1a2b3c4d)", and the names of a volume's units. */
+/* Append "m2", with its ID if the name is not enough, and the names of a volume's units. */
 void fleet_volume_machine(const char *id, const char *hostname, Buffer *to);
 void fleet_volume_users(const json_t *volume, const char *separator, Buffer *to);
 

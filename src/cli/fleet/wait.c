@@ -98,9 +98,7 @@ static void complain_late(FleetGroup *group, const char *name, const char *desir
         static const char late[] = "timed out waiting for unit";
 
         if (!group->old) {
-                fleet_complain(group, "Error waiting for units: %s %s to report state %s; \"%s explain %s\" shows "
-                                      "why", late, name, desired,
-                               group->program, name);
+                fleet_complain(group, "%s %s to be %s; \"%s explain %s\" shows why", late, name, desired, group->program, name);
                 return;
         }
         fleet_complain(group, "Error waiting for units: %s %s to report state %s", late, name, desired);
@@ -139,7 +137,7 @@ int fleet_wait_state(FleetLook *look, const char *name, const char *desired, con
                 if (code != 0)
                         return code;
                 if (!unit) {
-                        fleet_complain(group, "Error waiting for units: unit %s is gone", name);
+                        fleet_complain_after(group, "Error waiting for units: ", "unit %s is gone", name);
                         return CLI_FAILED;
                 }
                 if (there)
@@ -167,13 +165,8 @@ static void complain_not_active(FleetGroup *group, const char *name, const char 
 
 bool fleet_unit_is_oneshot(json_t *unit) {
         _cleanup_unitfile_ UnitFile file = {0};
-        const UnitOption *type = NULL;
-        bool oneshot = false;
 
-        if (fleet_read_options(unit, &file) >= 0)
-                while ((type = unitfile_next(&file, "Service", "Type", type)))
-                        oneshot = str_equals(type->value, "oneshot");
-        return oneshot;
+        return fleet_read_options(unit, &file) >= 0 && unit_is_oneshot(&file);
 }
 
 /* A oneshot that is over is fine; fleetctl did not think so. */
@@ -256,7 +249,7 @@ int fleet_wait_stopped(FleetGroup *group, const char *name, const FleetWaiting *
                 if (!active)
                         return 0;
         } while (wait_more(&wait));
-        fleet_complain(group, "Error waiting for units: timed out waiting for global unit %s to stop on all machines",
+        fleet_complain_after(group, "Error waiting for units: ", "timed out waiting for global unit %s to stop on all machines",
                        name);
         return CLI_FAILED;
 }
@@ -271,7 +264,7 @@ int fleet_wait_unloaded(FleetLook *look, const char *name, const FleetWaiting *w
                 if (code != 0 || !state)
                         return code;
         } while (wait_more(&wait));
-        fleet_complain(look->group, "Error waiting for units: timed out waiting for unit %s to be unloaded", name);
+        fleet_complain_after(look->group, "Error waiting for units: ", "timed out waiting for unit %s to be unloaded", name);
         return CLI_FAILED;
 }
 
@@ -289,6 +282,6 @@ int fleet_wait_destroyed(FleetLook *look, const char *name, const FleetWaiting *
                 if (!unit && !state)
                         return 0;
         } while (wait_more(&wait));
-        fleet_complain(look->group, "Error waiting for units: timed out waiting for unit %s to be gone", name);
+        fleet_complain_after(look->group, "Error waiting for units: ", "timed out waiting for unit %s to be gone", name);
         return CLI_FAILED;
 }

@@ -60,8 +60,7 @@ static void add_row(Table *table, const json_t *volume) {
 
         (void)table_add(table, cli_text(volume, "name"));
         if (*cli_text(volume, "machine"))
-                (void)buffer_printf(&text, "%.8s...%s%s", cli_text(volume, "machine"),
-                                    *cli_text(volume, "hostname") ? "/" : "", cli_text(volume, "hostname"));
+                (void)buffer_append_string(&text, fleet_machine_label(cli_text(volume, "machine")).text);
         add_cell(table, &text);
         format_size(json_object_get(volume, "size"), &text);
         add_cell(table, &text);

@@ -204,7 +204,7 @@ int volume_verb_forget(void *group, int argc, char **argv) {
                 code = fleet_order_volume(group, "forget", NULL, cli_text(machine, "id"));
                 if (code != 0)
                         return code;
-                printf("Machine %.8s... is forgotten\n", cli_text(machine, "id"));
+                printf("Machine %s is forgotten\n", fleet_machine_label(cli_text(machine, "id")).text);
         }
         return unknown ? fleet_order_volume(group, "forget", NULL, "") : CLI_OK;
 }

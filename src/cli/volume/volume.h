@@ -1,5 +1,6 @@
 #pragma once
 /* `faering volume`: the data that Volume= ties units to. It talks to fleet, and has that group's options. */
+#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 
 extern const Verb volume_verbs[];

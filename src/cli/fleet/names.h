@@ -1,0 +1,21 @@
+#pragma once
+/*
+ * Machines by their names, for all verbs that talk to fleet. The names are asked for once, after the daemon's first answer, and
+ * belong to the process. fleetctl never asks, so it goes on printing IDs.
+ */
+#include "base/machine-names.h"
+#include "cli/fleet/fleet.h"
+
+/* Asks unless that was done. `machines` may be NULL; if this list of the API has a machine that is new, it asks again. */
+void fleet_names_load(FleetGroup *group, const json_t *machines);
+void fleet_names_forget(void);
+
+const MachineNames *fleet_names(void);
+
+/* "m1", or "2c1f9a40..." for a machine without a name of its own. */
+static inline MachineLabel fleet_machine_label(const char *id) {
+        return machine_names_label(fleet_names(), id);
+}
+
+/* Puts the names into the sentences of an answer. Its fields with IDs stay as they are. */
+void fleet_names_apply(json_t *answer);
