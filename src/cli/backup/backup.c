@@ -5,6 +5,7 @@
 #include "backup/contents.h"
 #include "backup/sealed.h"
 #include "cli/backup/backup.h"
+#include "cli/backup/record.h"
 #include "cli/backup/target.h"
 #include "cli/cluster/this-machine.h"
 #include "cli/context/saved.h"
@@ -262,17 +263,34 @@ static int save(Backup *backup, const char *path, const char *passphrase_file, E
         return backup_target_finish(&backup->target, error);
 }
 
+/* `failure` may be NULL. The backup itself is good without the note, so it only warns. */
+static void note_attempt(const Backup *backup, Usec every, const char *failure) {
+        _cleanup_(system_freep) System *system = NULL;
+        char name[HOST_TEXT_MAX] = "", full[HOST_TEXT_MAX];
+        const BackupAttempt attempt = {*backup->head.machine && !backup->context ? backup->head.machine : name,
+                                       clock_wall() / (WallUsec)USEC_PER_SEC, (int64_t)(every / USEC_PER_SEC), failure};
+        Error error = {"out of memory"};
+
+        if (context_selected_system(&system, &error) >= 0)
+                (void)system_host_name(system, name, full);
+        if (!system || backup_record_write(system, &attempt, &error) < 0)
+                cli_complain("faering", "backup: \"faering status\" will not know of this attempt: %s", error.text);
+}
+
 int backup_verb_backup(void *group, int argc, char **argv) {
         _cleanup_(backup_deinit)
                 Backup backup = {.target = BACKUP_TARGET_INIT, .refusal = BUFFER_INIT_LIMIT(REFUSAL_MAX)};
         _cleanup_free_ char *path = NULL, *directory = NULL, *passphrase_file = NULL;
         uint64_t keep = 0;
         bool describes = false;
+        Usec every = 0;
         const Option options[] = {
                 {"directory", 0, OPTION_STRING, "DIR", "FAERING_BACKUP_DIRECTORY",
                  "without FILE: choose a name in DIR that has the time", &directory, NULL},
                 {"keep", 0, OPTION_U64, "N", "FAERING_BACKUP_KEEP",
                  "with --directory: then remove all but the N newest (default: 0, keep all)", &keep, NULL},
+                {"every", 0, OPTION_DURATION, "TIME", "FAERING_BACKUP_EVERY",
+                 "this backup is a regular one: \"faering status\" expects the next within TIME", &every, NULL},
                 {"passphrase-file", 0, OPTION_STRING, "FILE", "FAERING_BACKUP_PASSPHRASE_FILE",
                  "read the passphrase from the first line of FILE instead of the terminal", &passphrase_file, NULL},
                 {"describe", 0, OPTION_SWITCH, NULL, NULL, NULL, &describes, NULL}, /* what a context runs */
@@ -293,12 +311,18 @@ int backup_verb_backup(void *group, int argc, char **argv) {
                 cli_complain("faering", "backup: needs FILE, or --directory; see \"faering backup --help\"");
                 return CLI_USAGE;
         }
+        if (every > 0 && (every < 60 * USEC_PER_SEC || every > 8784 * (3600 * USEC_PER_SEC))) {
+                cli_complain("faering", "backup: --every must be from 1m to 8784h, or 0");
+                return CLI_USAGE;
+        }
         r = context_selected(&backup.context, &error) ?: (backup.context ? describe_voter : describe)(&backup, &error);
         cluster = r >= 0 && *backup.head.cluster ? backup.head.cluster : "store";
         if (r >= 0 && regular)
                 path = backup_regular_name(directory, cluster, clock_wall() / (WallUsec)USEC_PER_SEC);
         if (r >= 0)
                 r = path ? save(&backup, path, passphrase_file, &error) : -ENOMEM;
+        if (every > 0)
+                note_attempt(&backup, every, r >= 0 ? NULL : *error.text ? error.text : "out of memory");
         if (r < 0)
                 return backup_fail(verb, &error);
         print_done(&backup);

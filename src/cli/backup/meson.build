@@ -1,6 +1,7 @@
 cli_sources += files(
   'backup.c',
   'passphrase.c',
+  'record.c',
   'regular.c',
   'restore.c',
   'target.c',
