@@ -1,4 +1,4 @@
-/* faering: finds the group of verbs, by its own name or by the first argument. */
+/* faering: finds the command, by the program's own name or by the first argument. */
 #include <libgen.h>
 #include <signal.h>
 
@@ -11,57 +11,122 @@
 #include "cli/fleet/fleet.h"
 #include "cli/host/host.h"
 #include "cli/machine/machine.h"
+#include "cli/status/status.h"
 #include "cli/store/store.h"
+#include "cli/store/verbs.h"
 #include "cli/volume/volume.h"
 
-typedef struct Group {
+#define PROGRAM "faering"
+
+enum { HINTS_MAX = 3 };
+
+typedef struct TopCommand {
         const char *name;        /* faering NAME … */
-        const char *program;     /* what the group calls itself then */
+        const char *program;     /* what the command calls itself then */
         const char *personality; /* name of the old program that it speaks as, or NULL */
         const char *summary;
         int (*main)(const char *program, int argc, char **argv);
-        bool is_local; /* it is about this machine, and so refuses a context */
-} Group;
+        const Verb *verbs; /* NULL: it has none, or a table of another kind */
+        bool is_local;     /* it is about this machine, and so refuses a context */
+} TopCommand;
 
-static const Group groups[] = {
-        {"cluster", "faering cluster", NULL, "machines of the cluster: create it, add and remove them", cluster_group_main, false},
-        {"store", "faering store", "etcdctl", "keys and members of the replicated store", store_group_main, false},
-        {"fleet", "faering fleet", "fleetctl", "systemd units on all machines", fleet_group_main, false},
-        {"volume", "faering volume", NULL, "data that ties units to a machine", volume_group_main, false},
-        {"context", "faering context", NULL, "clusters that this computer can manage", context_group_main, false},
-        {"cert", "faering cert", NULL, "client certificates: create, list and revoke them", cert_group_main, false},
-        {"containers", "faering containers", "docker", "containers and images on this machine", containers_group_main, true},
-        {"boot", "faering boot", "coreos-cloudinit", "cloud-config of a machine", boot_group_main, true},
-        {"host", "faering host", NULL, "this machine itself: its version, updates and identity", host_group_main, true},
+static int backup_main(const char *program, int argc, char **argv) {
+        (void)program;
+        return backup_verb_main(verb_find(backup_verbs, argv[0], false), argc, argv);
+}
+
+/* What people do most comes first, in the help and in hints. */
+static const TopCommand commands[] = {
+        {"status", PROGRAM, NULL, "show whether everything is all right, and what to do if not",
+         status_main, NULL, false},
+        {"fleet", "faering fleet", "fleetctl", "start, update and stop units, and read their logs",
+         fleet_group_main, fleet_verbs, false},
+        {"machine", "faering machine", NULL, "list, drain and remove the cluster's machines",
+         machine_group_main, machine_group_verbs, false},
+        {"volume", "faering volume", NULL, "manage the data that ties units to a machine",
+         volume_group_main, volume_verbs, false},
+        {"containers", "faering containers", "docker", "manage containers and images on this machine",
+         containers_group_main, containers_verbs, true},
+        {"store", "faering store", "etcdctl", "read and write the keys that all machines share",
+         store_group_main, NULL, false},
+        {"context", "faering context", NULL, "manage a cluster from this computer, such as a laptop",
+         context_group_main, context_verbs, false},
+        {"cluster", "faering cluster", NULL, "create the cluster, join it, leave it and recover it",
+         cluster_group_main, cluster_verbs, false},
+        {"backup", PROGRAM, NULL, "save the cluster's state: its keys and units, but no volumes",
+         backup_main, NULL, false},
+        {"restore", PROGRAM, NULL, "start a cluster on this machine from such a backup",
+         backup_main, NULL, false},
+        {"cert", "faering cert", NULL, "create, list and revoke the certificates of clients",
+         cert_group_main, cert_verbs, false},
+        {"local", "faering local", NULL, "try a cluster of test machines on this computer",
+         local_group_main, machine_verbs, true},
+        {"host", "faering host", NULL, "show and change this machine's version and identity",
+         host_group_main, host_verbs, true},
+        {"boot", "faering boot", "coreos-cloudinit", "check and apply a machine's cloud-config",
+         boot_group_main, boot_verbs, true},
 };
 
 static int print_help(void) {
-        printf("Usage: faering GROUP COMMAND [ARGUMENTS]\n\nRuns a cluster of Linux machines: a replicated store, "
-               "systemd units on all machines, containers.\n\nGroups:\n");
-        for (size_t i = 0; i < ARRAY_SIZE(groups); i++)
-                printf(groups[i].personality ? "  %-12s %s (also as %s)\n" : "  %-12s %s\n", groups[i].name, groups[i].summary,
-                       groups[i].personality);
-        printf("\nCommands:\n");
-        for (const Verb *verb = backup_verbs; verb->name; verb++)
-                printf("  %-12s %s\n", verb->name, verb->summary);
-        printf("\nLocal machines, made of namespaces on this host:\n");
-        for (const Verb *verb = machine_verbs; verb->name; verb++)
-                printf("  %-12s %s\n", verb->name, verb->summary);
-        printf("\n\"faering GROUP --help\" lists the commands of a group; \"faering COMMAND --help\" describes a "
-               "command.\n");
+        printf("Usage: faering [--context NAME] COMMAND [ARGUMENTS]\n\n"
+               "Runs systemd units and containers on a cluster of Linux machines.\n\nCommands:\n");
+        for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+                printf("  %-11s %s\n", commands[i].name, commands[i].summary);
+        printf("\n\"faering COMMAND --help\" says more. fleet, containers, store and boot also\n"
+               "run as fleetctl, docker, etcdctl and coreos-cloudinit.\n");
         return CLI_OK;
 }
 
+static const char *find_verb_in(const TopCommand *command, const char *name) {
+        const Verb *verb = command->verbs ? verb_find(command->verbs, name, false) : NULL;
+
+        if (command->main == store_group_main)
+                return store_verb_find(NULL, name, true) || store_verb_group_find(name) ? name : NULL;
+        if (command->main == fleet_group_main && !verb && str_equals(verb_spell_out(name), "list"))
+                return "ls";
+        return verb && !verb_has_moved(command->program, verb->name) ? verb->name : NULL;
+}
+
+static void find_elsewhere(const char *name, Buffer *found) {
+        size_t count = 0;
+
+        if (str_equals(name, "list-machines") || str_equals(name, "machines") || str_equals(name, "nodes")) {
+                (void)buffer_append_string(found, "\"faering machine list\"");
+                return;
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+                if (str_equals(commands[i].name, name)) {
+                        (void)buffer_printf(found, "\"faering %s\"", name);
+                        return;
+                }
+        for (size_t i = 0; i < ARRAY_SIZE(commands) && count < HINTS_MAX; i++) {
+                const char *verb = find_verb_in(&commands[i], name);
+
+                if (verb)
+                        (void)buffer_printf(found, "%s\"faering %s %s\"", count++ > 0 ? " or " : "", commands[i].name, verb);
+        }
+}
+
+static int complain_unknown(const char *name) {
+        Verb verbs[ARRAY_SIZE(commands) + 1] = {{0}};
+
+        for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+                verbs[i].name = commands[i].name;
+        verb_complain(verbs, PROGRAM, name);
+        return CLI_USAGE;
+}
+
 static int run(int argc, char **argv) {
-        const char *name = argc > 0 ? basename(argv[0]) : "faering";
+        const char *name = argc > 0 ? basename(argv[0]) : PROGRAM;
         Error error = ERROR_NONE;
         const Verb *verb;
 
-        for (size_t i = 0; i < ARRAY_SIZE(groups); i++)
-                if (groups[i].personality && str_equals(name, groups[i].personality))
-                        return groups[i].main(groups[i].personality, argc, argv);
+        for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+                if (commands[i].personality && str_equals(name, commands[i].personality))
+                        return commands[i].main(commands[i].personality, argc, argv);
+        verb_set_finder(find_elsewhere);
         if (context_take_option(&argc, argv, &error) < 0) {
-                cli_complain("faering", "%s", error.text);
+                cli_complain(PROGRAM, "%s", error.text);
                 return CLI_USAGE;
         }
         if (argc < 2 || str_equals(argv[1], "--help") || str_equals(argv[1], "-h") || str_equals(argv[1], "help"))
@@ -70,18 +135,14 @@ static int run(int argc, char **argv) {
                 printf("faering " VERSION_FORMAT "\n", version_commit);
                 return CLI_OK;
         }
-        for (size_t i = 0; i < ARRAY_SIZE(groups); i++)
-                if (str_equals(argv[1], groups[i].name))
-                        return (groups[i].is_local && argc > 2 ? context_refuse(groups[i].program, argc - 1, argv + 1) : CLI_OK)
-                                       ?: groups[i].main(groups[i].program, argc - 1, argv + 1);
-        verb = verb_find(backup_verbs, argv[1], false);
-        if (verb)
-                return backup_verb_main(verb, argc - 1, argv + 1);
-        verb = machine_verb_find(argv[1]);
-        if (verb)
-                return context_refuse("faering", argc - 1, argv + 1) ?: machine_verb_main(verb, argc - 1, argv + 1);
-        cli_complain("faering", "unknown command \"%s\"; see \"faering --help\"", argv[1]);
-        return CLI_USAGE;
+        for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
+                if (str_equals(argv[1], commands[i].name))
+                        return (commands[i].is_local && argc > 2 ? context_refuse(commands[i].program, argc - 1, argv + 1) : CLI_OK)
+                                       ?: commands[i].main(commands[i].program, argc - 1, argv + 1);
+        verb = machine_verb_find(argv[1]); /* up, down and exec were released without "local" */
+        if (!verb)
+                return complain_unknown(argv[1]);
+        return context_refuse(PROGRAM, argc - 1, argv + 1) ?: machine_verb_main(PROGRAM, verb, argc - 1, argv + 1);
 }
 
 int main(int argc, char **argv) {

@@ -13,6 +13,7 @@ subdir('context')
 subdir('fleet')
 subdir('host')
 subdir('machine')
+subdir('status')
 subdir('store')
 subdir('volume')
 cli_dependencies = [dockerfile_dep, store_import_dep, store_cluster_dep, storeclient_dep, store_replica_dep, fleet_unit_dep, boot_dep, machine_dep, cluster_dep, backup_dep, update_dep, dependency('libarchive')]
@@ -29,3 +30,4 @@ unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': 
 unit_tests += [{'folder': 'cli/context', 'dependencies': [cli_dep], 'names': ['context']}]
 fuzzers += [{'name': 'login', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/store', 'dependencies': [cli_dep], 'names': ['flags', 'target']}]
+unit_tests += [{'folder': 'cli/status', 'dependencies': [cli_dep], 'names': ['report']}]

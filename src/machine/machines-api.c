@@ -232,7 +232,7 @@ static void handle_machine(Machines *machines, HttpRequest *request, Slice rest)
         if (http_request_method(request) == HTTP_METHOD_POST && !rest.data)
                 handle_create(machines, request, number);
         else if (!machine)
-                answer_error(request, 404, "no such machine; create it with \"faering up NAME\"");
+                answer_error(request, 404, "no such machine; create it with \"faering local up NAME\"");
         else
                 handle_existing(machines, request, machine, rest);
 }

@@ -25,7 +25,7 @@ void machines_down(Machines *machines, bool keep_disks);
 /* After the loop has ended. */
 Machines *machines_free(Machines *machines);
 
-/* For `faering down` when no daemon runs: removes what one that was killed left. 1: there was something. */
+/* For `faering local down` when no daemon runs: removes what one that was killed left. 1: there was something. */
 int machines_clear(const char *directory, bool keep_disks, Error *error);
 
 /* ---- for machines-api.c ---- */

@@ -5,7 +5,7 @@ import pytest
 from hosts import Hosts, wait_until
 from stores import BUILD
 from test_hosts_cluster import roles
-from test_hosts_docs_laptop import HOME, alice, as_alice, needs_ssh, open_ports, prepare_ssh, states, wait_healthy
+from test_hosts_docs_laptop import HOME, keyholder, as_keyholder, needs_ssh, open_ports, prepare_ssh, states, wait_healthy
 from test_hosts_fall_back import boot, released_fixture  # pylint: disable=unused-import
 from test_hosts_safety import invitation
 
@@ -27,13 +27,13 @@ def test_release_refuses_read_only_and_is_named_when_it_misses_a_revocation(rele
             laptop.write(f"{HOME}/early/{name}.pem", old.read(f"/root/early/{name}.pem"))
         laptop.write(f"{HOME}/.ssh/config", f"Host m2\nHostName {new.address}\nHostKeyAlias m2\nUser core\n")
 
-        assert "upgrade it" in alice(laptop, "context", "add", "prod", f"root@{old.address}", code=1)
-        alice(laptop, "context", "add", "prod", "m2")
-        wait_until("fleet has both", lambda: laptop.run(*as_alice("faering", "fleet", "list-machines", "--no-legend")).stdout.count("\n") == 2)
-        alice(laptop, "cert", "create", "metrics", "--read-only")
+        assert "upgrade it" in keyholder(laptop, "context", "add", "prod", f"root@{old.address}", code=1)
+        keyholder(laptop, "context", "add", "prod", "m2")
+        wait_until("fleet has both", lambda: laptop.run(*as_keyholder("faering", "fleet", "list-machines", "--no-legend")).stdout.count("\n") == 2)
+        keyholder(laptop, "cert", "create", "metrics", "--read-only")
         assert (open_ports(laptop, f"{HOME}/metrics", old), open_ports(laptop, f"{HOME}/metrics", new)) == ([], ALL_PORTS)
         assert "early" not in states(laptop)
-        assert "still accept it: h1" in alice(laptop, "cert", "revoke", "--file", "early/cert.pem", code=1)
+        assert "still accept it: h1" in keyholder(laptop, "cert", "revoke", "--file", "early/cert.pem", code=1)
         wait_until("the new one refuses it", lambda: not open_ports(laptop, f"{HOME}/early", new))
         assert open_ports(laptop, f"{HOME}/early", old) == ALL_PORTS
 

@@ -14,7 +14,7 @@ from test_hosts_cluster import roles
 
 needs_ssh = [needs_hosts, pytest.mark.skipif(not (shutil.which("sshd") and shutil.which("sudo")), reason="openssh-server or sudo is not installed")]
 pytestmark = [*needs_ssh, pytest.mark.in_order]
-HOME = "/home/alice"
+HOME = "/home/keyholder"
 PROD = f"{HOME}/.config/faering/contexts/prod"
 REVOKED = "/etc/faering/cluster/ca.pem.revoked"
 SSHD = "[Service]\nRuntimeDirectory=sshd\nExecStart=/usr/sbin/sshd -D\nType=notify\n[Install]\nWantedBy=multi-user.target\n"
@@ -22,8 +22,8 @@ TALKER = "[Service]\nExecStart=/bin/sh -c 'while echo hello-from-%H; do sleep 0.
 
 
 def prepare_ssh(machines: list[Host], laptop: Host) -> None:
-    """root and alice of the laptop may log in as root and as core, and know all machines: the second only by its name."""
-    laptop.sh(f"useradd -m alice; mkdir -p -m 700 /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; chmod 755 {HOME}")
+    """root and keyholder of the laptop may log in as root and as core, and know all machines: the second only by its name."""
+    laptop.sh(f"useradd -m keyholder; mkdir -p -m 700 /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; chmod 755 {HOME}")
     known = ""
     for host in machines:
         host.write("/etc/ssh/sshd_config", "HostKey /etc/ssh/host_key\nAuthorizedKeysFile /etc/ssh/keys\nUsePAM no\nStrictModes no\n")
@@ -34,16 +34,16 @@ def prepare_ssh(machines: list[Host], laptop: Host) -> None:
             echo 127.0.1.1 $(cat /etc/hostname) >>/etc/hosts; systemctl enable --quiet --now test-sshd""")
         known += f"{'m2' if host.number == 2 else host.address} {host.read('/etc/ssh/host_key.pub')}"
     laptop.write("/root/.ssh/known_hosts", known)
-    laptop.sh(f"cp -r /root/.ssh {HOME}; chown -R alice {HOME}")
+    laptop.sh(f"cp -r /root/.ssh {HOME}; chown -R keyholder {HOME}")
 
 
-def as_alice(*command: str) -> list[str]:
-    return ["setpriv", "--reuid=alice", "--regid=alice", "--clear-groups", "env", f"--chdir={HOME}", f"HOME={HOME}", *command]
+def as_keyholder(*command: str) -> list[str]:
+    return ["setpriv", "--reuid=keyholder", "--regid=keyholder", "--clear-groups", "env", f"--chdir={HOME}", f"HOME={HOME}", *command]
 
 
-def alice(laptop: Host, *words: str, code: int = 0) -> str:
+def keyholder(laptop: Host, *words: str, code: int = 0) -> str:
     """All that `faering` prints."""
-    done = laptop.run(*as_alice("faering", *words), stdin=subprocess.DEVNULL)
+    done = laptop.run(*as_keyholder("faering", *words), stdin=subprocess.DEVNULL)
     assert done.returncode == code, (words, done.stdout, done.stderr)
     return done.stdout + done.stderr
 
@@ -63,34 +63,34 @@ def open_ports(laptop: Host, folder: str, host: Host) -> list[int]:
 
 
 def voters(laptop: Host) -> list[str]:
-    prod = next(one for one in json.loads(alice(laptop, "context", "list", "-o", "json"))["contexts"] if one["name"] == "prod")
+    prod = next(one for one in json.loads(keyholder(laptop, "context", "list", "-o", "json"))["contexts"] if one["name"] == "prod")
     return sorted(voter["name"] for voter in prod["voters"])
 
 
 def states(laptop: Host) -> dict[str, str]:
-    return {one["name"]: one["state"] for one in json.loads(alice(laptop, "cert", "list", "-o", "json"))["certificates"]}
+    return {one["name"]: one["state"] for one in json.loads(keyholder(laptop, "cert", "list", "-o", "json"))["certificates"]}
 
 
 def wait_healthy(laptop: Host) -> None:
-    wait_until("all is well", lambda: laptop.run(*as_alice("faering", "cluster", "status")).returncode == 0)
+    wait_until("all is well", lambda: laptop.run(*as_keyholder("faering", "cluster", "status")).returncode == 0)
 
 
 @pytest.fixture(scope="module", name="reader")
 def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsReader]:
-    """Three voters, a worker and the laptop. alice's context is made while the cluster has one machine."""
+    """Three voters, a worker and the laptop. keyholder's context is made while the cluster has one machine."""
     with Hosts(tmp_path_factory.mktemp("laptop"), 5) as hosts:
         reader = HostsReader(hosts)
         hosts.power_on()
         one, two, three, worker, laptop = hosts
         prepare_ssh([one, two, three, worker], laptop)
         one.ok("faering", "cluster", "init")
-        alice(laptop, "context", "add", "prod", f"core@{one.address}")
+        keyholder(laptop, "context", "add", "prod", f"core@{one.address}")
         for host, options in ((two, ()), (three, ()), (worker, ("--worker",))):
-            host.sh(re.findall(r"faering cluster join .*", alice(laptop, "cluster", "token", *options))[0])
+            host.sh(re.findall(r"faering cluster join .*", keyholder(laptop, "cluster", "token", *options))[0])
         wait_until("three vote", lambda: roles(one) == ["leader", "voter", "voter", "worker"])
         wait_until("fleet has all four", lambda: one.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 4)
         laptop.write(f"{HOME}/talk.service", TALKER.format(worker.id))
-        alice(laptop, "fleet", "start", "talk.service")
+        keyholder(laptop, "fleet", "start", "talk.service")
         yield reader
 
 
@@ -107,22 +107,27 @@ def test_commands_about_the_cluster_work(hosts: Hosts) -> None:
     one, *_, laptop = hosts
     assert voters(laptop) == ["m1", "m2", "m3"]
     assert laptop.path(f"{PROD}/key.pem").stat().st_mode & 0o077 == 0
-    wait_until("the worker's log arrives", lambda: "hello-from-m4" in laptop.run(*as_alice("faering", "fleet", "journal", "talk")).stdout)
-    assert "talk.service" in laptop.ok(*as_alice("fleetctl", "list-units"))
-    assert "talk.service" in alice(laptop, "fleet", "top")
-    assert alice(laptop, "fleet", "ssh", "talk", "echo", "$USER", "--context", "x") == "core --context x\n"
+    wait_until("the worker's log arrives", lambda: "hello-from-m4" in laptop.run(*as_keyholder("faering", "fleet", "journal", "talk")).stdout)
+    assert "talk.service" in laptop.ok(*as_keyholder("fleetctl", "list-units"))
+    assert "talk.service" in keyholder(laptop, "fleet", "top")
+    assert keyholder(laptop, "fleet", "ssh", "talk", "echo", "$USER", "--context", "x") == "core --context x\n"
     laptop.write(f"{HOME}/talk.service", TALKER.format(hosts[3].id).replace("0.5", "0.25") + f"[X-Notes]\nLarge={'x' * 100_000}\n")
-    alice(laptop, "fleet", "plan", "talk.service")  # other machines may not send so much to that port
+    keyholder(laptop, "fleet", "plan", "talk.service")  # other machines may not send so much to that port
     laptop.write(f"{HOME}/talk.service", TALKER.format(hosts[3].id).replace("0.5", "0.25"))
-    assert "not checked" not in alice(laptop, "fleet", "lint", "talk.service")
-    alice(laptop, "fleet", "update", "talk", "--file", "talk.service")
-    alice(laptop, "volume", "list")
-    alice(laptop, "store", "set", "/greeting", "hello", "--context", "prod")
-    assert one.ok("etcdctl", "get", "--quorum", "/greeting") == laptop.ok(*as_alice("etcdctl", "get", "--quorum", "/greeting")) == "hello\n"
-    seen = json.loads(alice(laptop, "cluster", "status", "-o", "json"))
+    assert "not checked" not in keyholder(laptop, "fleet", "lint", "talk.service")
+    keyholder(laptop, "fleet", "update", "talk", "--file", "talk.service")
+    keyholder(laptop, "volume", "list")
+    keyholder(laptop, "store", "set", "/greeting", "hello", "--context", "prod")
+    assert one.ok("etcdctl", "get", "--quorum", "/greeting") == laptop.ok(*as_keyholder("etcdctl", "get", "--quorum", "/greeting")) == "hello\n"
+    seen = json.loads(keyholder(laptop, "cluster", "status", "-o", "json"))
     assert seen == json.loads(one.ok("faering", "cluster", "status", "-o", "json"))
     assert (seen["hasMajority"], seen["voters"], seen["votersAnswering"]) == (True, 3, 3)
     assert {machine["id"] for machine in seen["machines"]} == {host.id for host in hosts.hosts[:4]}
+    screen = keyholder(laptop, "status", "--check")
+    assert len(re.findall(r"^m\d +\S+ +\w+ +up +\S+ +\d +[\d.]+ +[\d.]+[MGT]$", screen, re.M)) == 4 and "Units: 1 running." in screen
+    assert re.search(r"talk.service +m4/", keyholder(laptop, "fleet", "ls"))
+    assert "m2 is cordoned" in keyholder(laptop, "machine", "cordon", "m2") and "cordoned" in keyholder(laptop, "machine", "ls", "--context", "prod")
+    keyholder(laptop, "machine", "uncordon", "m2")
     one.sh("useradd -G faering operator1")
     assert seen == json.loads(one.ok("runuser", "-u", "operator1", "--", "faering", "cluster", "status", "-o", "json"))
     assert "group faering" in one.run("runuser", "-u", "guest", "--", "faering", "cluster", "status").stderr
@@ -131,25 +136,25 @@ def test_commands_about_the_cluster_work(hosts: Hosts) -> None:
 def test_commands_about_this_machine_refuse(hosts: Hosts) -> None:
     laptop = hosts[4]
     for words in ("cluster init", "cluster join a b", "cluster leave", "cluster readdress", "cluster recover", "cluster restart",
-                  "cluster secure", "cluster assemble", "restore x", "host status", "boot status", "containers ps", "up", "down"):
-        assert "--context default" in alice(laptop, *words.split(), code=1), words
-        assert "Usage" in alice(laptop, *words.split()[:2 if words[0] != "r" else 1], "--help"), words
-    assert "belongs to no cluster" in alice(laptop, "--context", "default", "cluster", "status", code=1)
+                  "cluster secure", "cluster assemble", "restore x", "host status", "boot status", "containers ps", "up", "local down"):
+        assert "--context default" in keyholder(laptop, *words.split(), code=1), words
+        assert "Usage" in keyholder(laptop, *words.split()[:2 if words[0] != "r" else 1], "--help"), words
+    assert "belongs to no cluster" in keyholder(laptop, "--context", "default", "cluster", "status", code=1)
 
 
 def test_bad_input_changes_nothing(hosts: Hosts) -> None:
     one, _, _, worker, laptop = hosts
-    before = alice(laptop, "context", "list")
+    before = keyholder(laptop, "context", "list")
     for name, login, code, text in (("../x", "root@m1", 2, "not a name"), ("default", "root@m1", 2, "this machine"),
                                     ("x", "root@m1;id", 2, "not a login"), ("prod", "root@m1", 1, "exists already"),
                                     ("x", f"root@{worker.address}", 1, "is a worker"), ("x", f"guest@{one.address}", 1, "sudo without a password"),
                                     ("x", f"root@{one.address}:23", 1, "Connection refused")):
-        assert text in alice(laptop, "context", "add", name, login, code=code)
-    assert "no context" in alice(laptop, "context", "use", "x", code=1)
-    assert "no context" in alice(laptop, "fleet", "list-units", "--context=x", code=1)
-    assert "cannot be combined" in alice(laptop, "--context=prod", "fleet", "--endpoint=unix:///x", "list-units", code=2)
-    assert "it's $(not) here" in alice(laptop, "cluster", "remove", "it's $(not) here", code=1)
-    assert alice(laptop, "context", "list") == before and laptop.sh(f"ls -A {PROD}/..") == "prod\n"
+        assert text in keyholder(laptop, "context", "add", name, login, code=code)
+    assert "no context" in keyholder(laptop, "context", "use", "x", code=1)
+    assert "no context" in keyholder(laptop, "fleet", "list-units", "--context=x", code=1)
+    assert "cannot be combined" in keyholder(laptop, "--context=prod", "fleet", "--endpoint=unix:///x", "list-units", code=2)
+    assert "it's $(not) here" in keyholder(laptop, "machine", "remove", "it's $(not) here", code=1)
+    assert keyholder(laptop, "context", "list") == before and laptop.sh(f"ls -A {PROD}/..") == "prod\n"
 
 
 def test_units_ignore_the_context_of_root(hosts: Hosts) -> None:
@@ -158,7 +163,7 @@ def test_units_ignore_the_context_of_root(hosts: Hosts) -> None:
     assert "no context" in one.run("etcdctl", "get", "/greeting").stderr
     assert one.ok("systemd-run", "-qP", "-pUser=root", "sh", "-ec", "etcdctl get /greeting; faering containers ps -q") == "hello\n"
     one.ok("docker", "ps")
-    alice(hosts[4], "cluster", "token")
+    keyholder(hosts[4], "cluster", "token")
     one.ok("faering", "context", "use", "default")
 
 
@@ -176,17 +181,17 @@ def test_only_clients_get_the_api_and_only_from_voters(hosts: Hosts) -> None:
 
 def test_read_only_certificate_looks_and_changes_nothing(hosts: Hosts) -> None:
     one, *_, laptop = hosts
-    alice(laptop, "cluster", "client-cert", "lost")
-    alice(laptop, "context", "add", "viewer", f"root@{one.address}", "--read-only")
+    keyholder(laptop, "cluster", "client-cert", "lost")
+    keyholder(laptop, "context", "add", "viewer", f"root@{one.address}", "--read-only")
     for words in ("cluster status", "fleet status talk", "fleet journal talk", "fleet top", "fleet plan talk.service", "fleet lint talk.service",
                   "fleet whatif node-loss any-1", "volume list", "store ls -r /", "store health", "store member list", "cert list"):
-        full, limited = (laptop.run(*as_alice("faering", f"--context={name}", *words.split())) for name in ("prod", "viewer"))
+        full, limited = (laptop.run(*as_keyholder("faering", f"--context={name}", *words.split())) for name in ("prod", "viewer"))
         assert (limited.returncode, limited.stderr, bool(limited.stdout)) == (full.returncode, full.stderr, bool(full.stdout)), words
-    assert "hello-from-m4" in alice(laptop, "--context=viewer", "fleet", "journal", "talk")
+    assert "hello-from-m4" in keyholder(laptop, "--context=viewer", "fleet", "journal", "talk")
     for words, code in (("fleet stop talk", 1), ("fleet destroy talk", 1), ("fleet cordon m2", 1), ("store set /a b", 3), ("store rm /greeting", 3),
                         ("cluster token", 1), ("cert create x", 1), ("cert revoke lost", 1), ("backup x", 1)):
-        assert "read-only" in alice(laptop, "--context=viewer", *words.split(), code=code), words
-    alice(laptop, "cert", "create", "metrics", "--read-only")
+        assert "read-only" in keyholder(laptop, "--context=viewer", *words.split(), code=code), words
+    keyholder(laptop, "cert", "create", "metrics", "--read-only")
     folder = f"{HOME}/metrics"
     assert open_ports(laptop, folder, one) == [2374, 2379, 49154]
     one.sh("etcdctl set /_faering/renewal/keys/x sealed")
@@ -213,7 +218,7 @@ def test_revocation_ends_open_connections_on_all_machines(hosts: Hosts) -> None:
     folder = f"{HOME}/lost"
     with stream(laptop, curl(folder, worker, "49154/faering/v1/logs/talk.service?follow=true")) as log, \
             stream(laptop, curl(folder, two, "2379/v2/keys/news?wait=true&stream=true")) as watch:
-        alice(laptop, "cert", "revoke", "lost")
+        keyholder(laptop, "cert", "revoke", "lost")
         one.ok("etcdctl", "--no-sync", "set", "/news", "secret")
         assert status(laptop, folder, one, "49154/fleet/v1/units/talk.service", "-XDELETE") in (0, 403)
         assert "secret" not in watch.communicate(timeout=60)[0]
@@ -227,17 +232,17 @@ def test_context_renews_itself_unless_it_was_revoked(hosts: Hosts) -> None:
     one, *_, laptop = hosts
     one.write("/root/cert.pem", laptop.read(f"{PROD}/cert.pem"))
     laptop.write(f"{PROD}/cert.pem", one.sh("""cd /etc/faering/cluster; openssl x509 -in /root/cert.pem -pubkey -noout >/root/public.pem
-        openssl x509 -new -force_pubkey /root/public.pem -subj /O=Faering/OU=client/CN=alice -CA ca.pem -CAkey ca-key.pem -days -1"""))
-    assert "renewed the certificate" in alice(laptop, "store", "get", "/greeting")
-    alice(laptop, "context", "add", "stolen", f"root@{one.address}")
-    alice(laptop, "cert", "revoke", "--file", f"{PROD}/../stolen/cert.pem")
-    wait_until("it is refused", lambda: "was revoked" in laptop.run(*as_alice("faering", "--context=stolen", "store", "ls")).stderr)
-    alice(laptop, "cluster", "renew")
+        openssl x509 -new -force_pubkey /root/public.pem -subj /O=Faering/OU=client/CN=keyholder -CA ca.pem -CAkey ca-key.pem -days -1"""))
+    assert "renewed the certificate" in keyholder(laptop, "store", "get", "/greeting")
+    keyholder(laptop, "context", "add", "stolen", f"root@{one.address}")
+    keyholder(laptop, "cert", "revoke", "--file", f"{PROD}/../stolen/cert.pem")
+    wait_until("it is refused", lambda: "was revoked" in laptop.run(*as_keyholder("faering", "--context=stolen", "store", "ls")).stderr)
+    keyholder(laptop, "cluster", "renew")
     wait_until("the old CA is gone", lambda: not any(open_ports(laptop, PROD, host) for host in hosts.hosts[:3]))
-    assert "renewed the certificate" in alice(laptop, "fleet", "list-units")
-    assert "renewed" not in alice(laptop, "fleet", "list-units")
-    assert "was revoked" in alice(laptop, "--context=stolen", "fleet", "list-units", code=1)
-    assert "read-only" in alice(laptop, "--context=viewer", "store", "set", "/a", "b", code=3)
+    assert "renewed the certificate" in keyholder(laptop, "fleet", "list-units")
+    assert "renewed" not in keyholder(laptop, "fleet", "list-units")
+    assert "was revoked" in keyholder(laptop, "--context=stolen", "fleet", "list-units", code=1)
+    assert "read-only" in keyholder(laptop, "--context=viewer", "store", "set", "/a", "b", code=3)
     assert states(laptop)["metrics"] == "replaced"
 
 
@@ -249,8 +254,8 @@ def test_context_finishes_the_renewal_that_has_locked_it_out(hosts: Hosts) -> No
     one.ok("etcdctl", "set", "/_faering/unfinished/renew", "renew")
     for host in hosts.hosts[:3]:
         host.replace("/etc/faering/cluster/ca.pem", host.read("/etc/faering/cluster/ca.pem") * 2)  # as a renewal that has failed leaves it
-    assert "has not finished" in alice(laptop, "fleet", "list-units", code=1)
-    alice(laptop, "cluster", "renew")
+    assert "has not finished" in keyholder(laptop, "fleet", "list-units", code=1)
+    keyholder(laptop, "cluster", "renew")
     wait_healthy(laptop)
 
 
@@ -270,16 +275,17 @@ def test_idle_cluster_reads_no_key(hosts: Hosts) -> None:
 
 def test_commands_work_while_the_first_voter_is_silent(hosts: Hosts) -> None:
     one, *_, laptop = hosts
-    alice(laptop, "cert", "create", "late")
+    keyholder(laptop, "cert", "create", "late")
     one.pull_plug()
     one.deaf_to(*hosts.hosts[1:])
-    wait_until("there is a leader", lambda: laptop.run(*as_alice("faering", "store", "set", "/without", "m1")).returncode == 0)
-    assert "talk.service" in alice(laptop, "fleet", "list-units")
-    assert re.search(r"m1 +\S+ +voter +does not answer", alice(laptop, "cluster", "status", code=1))
-    assert "cluster join" in alice(laptop, "cluster", "token")
-    assert "m1" in alice(laptop, "cert", "revoke", "late")
+    wait_until("there is a leader", lambda: laptop.run(*as_keyholder("faering", "store", "set", "/without", "m1")).returncode == 0)
+    assert "talk.service" in keyholder(laptop, "fleet", "list-units")
+    assert re.search(r"m1 +\S+ +voter +does not answer", keyholder(laptop, "cluster", "status", code=1))
+    assert re.search(r"^! m1 .* is down", keyholder(laptop, "status", "--check", code=1), re.M)
+    assert "cluster join" in keyholder(laptop, "cluster", "token")
+    assert "m1" in keyholder(laptop, "cert", "revoke", "late")
     laptop.write(f"{HOME}/passphrase", "correct horse\n")
-    assert "lacks" not in alice(laptop, "backup", "saved", "--passphrase-file", "passphrase")
+    assert "lacks" not in keyholder(laptop, "backup", "saved", "--passphrase-file", "passphrase")
 
 
 @pytest.mark.full
@@ -291,15 +297,17 @@ def test_revocation_outlasts_absence_and_the_majority(hosts: Hosts) -> None:
     wait_until("it has heard of it", lambda: one.read(REVOKED) == two.read(REVOKED))
     for host in (one, two, three):
         host.pull_plug()
-    nothing = json.loads(alice(laptop, "cluster", "status", "-o", "json", code=1))
+    nothing = json.loads(keyholder(laptop, "cluster", "status", "-o", "json", code=1))
     assert (len(nothing["machines"]), nothing["votersAnswering"], nothing["hasMajority"]) == (4, 0, False)
-    assert "no voter" in alice(laptop, "fleet", "list-units", code=1)
-    assert "without the cluster" in alice(laptop, "fleet", "lint", "talk.service")
+    assert re.findall(r"^m[123] +\S+ +\w+ +(\w+)", keyholder(laptop, "status", "--check", code=1), re.M) == ["down"] * 3
+    assert "no voter" in keyholder(laptop, "fleet", "list-units", code=1)
+    assert "without the cluster" in keyholder(laptop, "fleet", "lint", "talk.service")
     one.power_on(wait=False)
     wait_until("it serves", lambda: open_ports(laptop, PROD, one) == [2374, 2379, 49154])
     assert not open_ports(laptop, f"{HOME}/late", one)
-    assert "no majority: 1 of its 3 voters" in alice(laptop, "cluster", "status", code=1)
-    assert "UNIT" not in alice(laptop, "fleet", "list-units", code=1)
+    assert "no majority: 1 of its 3 voters" in keyholder(laptop, "cluster", "status", code=1)
+    assert re.search(r"no majority.*^m1 +\S+ +\w+ +up", keyholder(laptop, "status"), re.M | re.S)
+    assert "UNIT" not in keyholder(laptop, "fleet", "list-units", code=1)
     hosts.power_on()
     wait_healthy(laptop)
 
@@ -307,10 +315,10 @@ def test_revocation_outlasts_absence_and_the_majority(hosts: Hosts) -> None:
 @pytest.mark.full
 def test_context_outlives_its_first_voter(hosts: Hosts) -> None:
     laptop = hosts[4]
-    alice(laptop, "cluster", "remove", "m1", "--yes")
-    wait_until("it is renewed", lambda: "renewed" in laptop.run(*as_alice("faering", "fleet", "list-units")).stderr)
+    keyholder(laptop, "cluster", "remove", "m1", "--yes")
+    wait_until("it is renewed", lambda: "renewed" in laptop.run(*as_keyholder("faering", "fleet", "list-units")).stderr)
     assert voters(laptop) == ["m2", "m3"]
-    assert "cluster join" in alice(laptop, "cluster", "token")
+    assert "cluster join" in keyholder(laptop, "cluster", "token")
 
 
 @pytest.mark.full

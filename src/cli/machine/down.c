@@ -81,7 +81,7 @@ static int down_named(MachineGroup *group, const StringList *names, bool plug) {
                 if (calls[i].r < 0) {
                         cli_complain(group->program, "down: %s: %s", names->items[i],
                                      machine_is_nobody_there(calls[i].r)
-                                             ? "there are no local machines; \"faering up\" creates them"
+                                             ? "there are no local machines; \"faering local up\" creates them"
                                              : calls[i].error.text);
                         code = CLI_FAILED;
                 }

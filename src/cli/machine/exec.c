@@ -192,7 +192,7 @@ static int enter(Exec *exec, const json_t *machine) {
         int r;
 
         if (pid <= 0) {
-                cli_complain(exec->group->program, "exec: %s is %s; \"faering up %s\" powers it on", exec->machine,
+                cli_complain(exec->group->program, "exec: %s is %s; \"faering local up %s\" powers it on", exec->machine,
                              cli_text(machine, "power"), exec->machine);
                 return CLI_FAILED;
         }
@@ -218,7 +218,7 @@ static int find_and_enter(MachineGroup *group, Exec *exec) {
         if (r >= 0)
                 return enter(exec, call.json);
         cli_complain(group->program, "exec: %s",
-                     machine_is_nobody_there(r) ? "there are no local machines; \"faering up\" creates them"
+                     machine_is_nobody_there(r) ? "there are no local machines; \"faering local up\" creates them"
                                                 : call.error.text);
         return CLI_FAILED;
 }
@@ -239,7 +239,7 @@ int machine_verb_exec(void *userdata, int argc, char **argv) {
         if (machine_parse(group, options, argc, argv, &arguments, &code) < 0)
                 return code;
         if (arguments.length < 2) {
-                cli_complain(group->program, "exec needs a machine and a command, for example: faering exec m1 -- ps "
+                cli_complain(group->program, "exec needs a machine and a command, for example: faering local exec m1 -- ps "
                                              "ax");
                 return CLI_USAGE;
         }

@@ -3,15 +3,17 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "cli/group.h"
+
 const Verb machine_verbs[] = {
         {"up", "[N | MACHINE…]", "create N local machines (default: 3), or power on the named ones", machine_verb_up,
          "up 3"},
         {"down", "[MACHINE…]", "remove all local machines, or power off the named ones", machine_verb_down,
          "down m2"},
-        {"status", "", "show the state of the local machines, or of this host if there are none", machine_verb_status,
+        {"status", "", "show the state of the local machines", machine_verb_status,
          "status"},
         {"exec", "MACHINE -- COMMAND…", "run a command in a local machine", machine_verb_exec,
-         "exec m1 -- fleetctl list-machines"},
+         "exec m1 -- faering status"},
         {0},
 };
 
@@ -26,19 +28,30 @@ const Verb *machine_verb_find(const char *name) {
         return verb_find(machine_verbs, name, false);
 }
 
-int machine_verb_main(const Verb *verb, int argc, char **argv) {
-        MachineGroup group = {.program = "faering", .verb = verb};
+int local_group_main(const char *program, int argc, char **argv) {
+        int code;
+        const Verb *verb = cli_find_verb(machine_verbs, program, "Test machines on this computer, made of namespaces.", argc, argv, &code);
+
+        return verb ? machine_verb_main(program, verb, argc - 1, argv + 1) : code;
+}
+
+int machine_verb_main(const char *program, const Verb *verb, int argc, char **argv) {
+        MachineGroup group = {.program = program, .verb = verb};
         int code;
 
         if (uv_loop_init(&group.loop) < 0)
                 return CLI_FAILED;
         code = verb->run(&group, argc, argv);
-        if (group.http)
-                http_client_close(group.http);
-        (void)uv_run(&group.loop, UV_RUN_DEFAULT);
-        (void)uv_loop_close(&group.loop);
-        free(group.directory);
+        machine_group_deinit(&group);
         return code;
+}
+
+void machine_group_deinit(MachineGroup *group) {
+        if (group->http)
+                http_client_close(group->http);
+        (void)uv_run(&group->loop, UV_RUN_DEFAULT);
+        (void)uv_loop_close(&group->loop);
+        free(group->directory);
 }
 
 int machine_parse(const MachineGroup *group, const Option *options, int argc, char **argv, StringList *ret_arguments,

@@ -18,8 +18,11 @@ extern const Verb machine_verbs[];
 /* NULL: no verb of local machines. */
 const Verb *machine_verb_find(const char *name);
 
+/* "faering local". */
+int local_group_main(const char *program, int argc, char **argv);
+
 /* Runs the verb argv[0]. */
-int machine_verb_main(const Verb *verb, int argc, char **argv);
+int machine_verb_main(const char *program, const Verb *verb, int argc, char **argv);
 
 typedef struct MachineGroup {
         const char *program;
@@ -30,6 +33,9 @@ typedef struct MachineGroup {
         Url control;
         bool interrupted; /* ends machine_await() */
 } MachineGroup;
+
+/* Of a group whose loop was initialized. */
+void machine_group_deinit(MachineGroup *group);
 
 #define MACHINE_DIRECTORY_OPTION(group)                                                                                \
         {                                                                                                              \

@@ -1,5 +1,6 @@
 cli_sources += files(
   'daemon.c',
+  'daemons.c',
   'down.c',
   'exec-terminal.c',
   'exec.c',

@@ -3,19 +3,13 @@
 #include <fcntl.h>
 #include <sched.h>
 
-#include "cli/machine/machine.h"
-
-#define PROBE_TIMEOUT (2 * USEC_PER_SEC)
-
-/* It answers also where the store serves others only by TLS. One that was started by hand may have none. */
-#define STORE_SOCKET "/run/faering/store/client.sock"
-
-enum { STORE_PORT = 2379 };
+#include "cli/machine/daemons.h"
 
 typedef struct Status {
         MachineGroup *group;
         bool no_legend;
         bool json;
+        bool check;
 } Status;
 
 /* What is asked of one machine. */
@@ -186,6 +180,7 @@ static int print_machines(Status *status, const json_t *answer) {
         json_t *machines = json_object_get(answer, "machines"), *machine;
         MachineGroup *group = status->group;
         Probe *probes = calloc(json_array_size(machines) + 1, sizeof(*probes));
+        bool all_work = true;
         size_t i;
 
         if (!probes)
@@ -202,67 +197,35 @@ static int print_machines(Status *status, const json_t *answer) {
         else
                 print_table(machines, probes, !status->no_legend);
         for (i = 0; i < json_array_size(machines); i++) {
+                all_work = all_work && str_equals(store_word(&probes[i].store), "healthy") && fleet_units(&probes[i]) >= 0;
                 machine_call_deinit(&probes[i].store);
                 machine_call_deinit(&probes[i].fleet);
         }
         free(probes);
-        return CLI_OK;
+        return status->check && !all_work ? CLI_FAILED : CLI_OK;
 }
 
-/* ---- this host ---- */
-
-static const struct {
-        const char *name;
-        Url url;
-        const char *target;
-        const char *socket; /* better, if this user may use it; or NULL */
-} daemons[] = {
-        {"store", {.scheme = URL_HTTP, .host = "127.0.0.1", .port = STORE_PORT}, "/health", STORE_SOCKET},
-        {"fleet", {.scheme = URL_UNIX, .host = "/run/faering/fleet.sock"}, "/fleet/v1/machines", NULL},
-        {"containers", {.scheme = URL_UNIX, .host = "/run/faering/containers.sock"}, "/_ping", NULL},
-};
-
-static void print_host_json(const MachineCall *calls) {
-        json_t *all = json_object();
-
-        for (size_t i = 0; i < ARRAY_SIZE(daemons); i++)
-                (void)json_object_set_new(all, daemons[i].name,
-                                          json_pack("{s:b, s:s}", "up", calls[i].r >= 0, "why",
-                                                    calls[i].r < 0 ? calls[i].error.text : ""));
-        print_object(json_pack("{s:[], s:o}", "machines", "host", all));
-}
-
-static int print_host(Status *status) {
-        MachineCall calls[ARRAY_SIZE(daemons)] = {{0}};
+static int print_host(const Status *status) {
+        json_auto_t *daemons = daemons_look(status->group);
         _cleanup_table_ Table table;
+        const char *name;
+        json_t *daemon;
 
-        for (size_t i = 0; i < ARRAY_SIZE(daemons); i++) {
-                bool by_socket = daemons[i].socket && access(daemons[i].socket, W_OK) == 0;
-                Url url = daemons[i].url;
-
-                if (by_socket) {
-                        url = (Url){.scheme = URL_UNIX};
-                        (void)snprintf(url.host, sizeof(url.host), "%s", daemons[i].socket);
-                }
-                machine_call_url(status->group, &url, daemons[i].target, PROBE_TIMEOUT, &calls[i]);
-        }
-        machine_await(status->group, calls, ARRAY_SIZE(calls));
+        daemons_trim(daemons);
         table_init(&table, 3);
         (void)(table_add(&table, "DAEMON") < 0 || table_add(&table, "STATE") < 0 || table_add(&table, "WHY") < 0);
-        for (size_t i = 0; i < ARRAY_SIZE(daemons); i++)
-                (void)(table_add(&table, daemons[i].name) < 0 ||
-                       table_add(&table, calls[i].r < 0 ? "down" : "up") < 0 ||
-                       table_add(&table, calls[i].r < 0 ? calls[i].error.text : "") < 0);
+        json_object_foreach(daemons, name, daemon)
+                (void)(table_add(&table, name) < 0 ||
+                       table_add(&table, json_is_true(json_object_get(daemon, "up")) ? "up" : "down") < 0 ||
+                       table_add(&table, cli_text(daemon, "why")) < 0);
         if (status->json)
-                print_host_json(calls);
+                print_object(json_pack("{s:[], s:O}", "machines", "host", daemons));
         else
                 table_print(&table, TABLE_SPACES, !status->no_legend);
         if (!status->json && !status->no_legend)
-                printf("\nNo local machines; this is the state of this host's services. \"faering up\" creates local "
+                printf("\nNo local machines; this is the state of this host's services. \"faering local up\" creates local "
                        "machines.\n");
-        for (size_t i = 0; i < ARRAY_SIZE(calls); i++)
-                machine_call_deinit(&calls[i]);
-        return CLI_OK;
+        return status->check ? CLI_FAILED : CLI_OK;
 }
 
 int machine_verb_status(void *userdata, int argc, char **argv) {
@@ -271,9 +234,12 @@ int machine_verb_status(void *userdata, int argc, char **argv) {
         _cleanup_free_ char *output = NULL;
         _cleanup_machine_call_ MachineCall machines = {0};
         Status status = {.group = group};
+        bool all = false;
         const Option options[] = {
                 MACHINE_DIRECTORY_OPTION(group),
-                {"output", 'o', OPTION_STRING, "table|json", NULL, "output format (default: table)", &output, NULL},
+                {"output", 'o', OPTION_STRING, "table|json", NULL, "output format: table or json", &output, NULL},
+                {"check", 0, OPTION_SWITCH, NULL, NULL, "exit with 1 unless all machines are on and work", &status.check, NULL},
+                {"all", 'a', OPTION_SWITCH, NULL, NULL, NULL, &all, NULL}, /* of "faering status": nothing is left out here */
                 {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &status.no_legend, NULL},
                 {0},
         };

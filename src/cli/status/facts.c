@@ -1,0 +1,195 @@
+/* Asks the cluster's machines, fleet's daemon, and through that daemon all machines for their load and disks. */
+#include "cli/status/facts.h"
+
+#include <errno.h>
+
+#include "cli/backup/record.h"
+#include "cli/context/context.h"
+#include "cli/fleet/fleet.h"
+#include "cluster/rules/commands.h"
+#include "cluster/rules/roster.h"
+
+#define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
+#define USAGE_TIMEOUT (3 * USEC_PER_SEC) /* a little more than the daemon waits for a connection to another machine */
+
+/* ---- the cluster ---- */
+
+static json_t *describe_status(const ClusterStatus *status) {
+        json_auto_t *machines = json_array(), *notes = json_array();
+
+        for (size_t i = 0; i < status->machine_count; i++) {
+                const StatusMachine *machine = &status->machines[i];
+
+                if (json_array_append_new(machines,
+                                          json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "name", machine->name, "id",
+                                                    machine->id, "address", machine->address, "role", machine->role,
+                                                    "state", machine->state, "answers", machine->answers, "votes",
+                                                    machine->votes)) < 0)
+                        return NULL;
+        }
+        for (size_t i = 0; i < status->notes.length; i++)
+                if (json_array_append_new(notes, json_string(status->notes.items[i])) < 0)
+                        return NULL;
+        return json_pack("{s:s, s:b, s:b, s:O, s:O}", "name", status->cluster, "certificates", true, "majority",
+                         status->has_majority, "machines", machines, "notes", notes);
+}
+
+/* For a cluster without certificates. A member counts as answering if its port for members is open. */
+static json_t *describe_members(System *system) {
+        const uint64_t leader = system_leader(system, STORE_HERE);
+        _cleanup_roster_ Roster roster = {0}, current = {0};
+        _cleanup_free_ Knock *knocks = NULL;
+        json_auto_t *machines = json_array();
+        bool has_majority;
+
+        if (roster_read(system, STORE_HERE, READ_LOCAL, &roster, NULL) < 0)
+                return NULL;
+        has_majority = leader != 0 && roster_read(system, STORE_HERE, READ_QUORUM, &current, NULL) >= 0;
+        knocks = calloc(roster.count + 1, sizeof(*knocks));
+        if (!knocks)
+                return NULL;
+        for (size_t i = 0; i < roster.count; i++)
+                knocks[i] = (Knock){.address = roster.items[i].address,
+                                    .port = roster.items[i].member ? roster.items[i].peer_port : FLEET_PORT};
+        system_knock(system, NULL, knocks, roster.count);
+        for (size_t i = 0; i < roster.count; i++) {
+                const Machine *machine = &roster.items[i];
+                const char *role = !machine->member                            ? "worker"
+                                   : has_majority && machine->member == leader ? "leader"
+                                                                               : "voter";
+
+                if (json_array_append_new(machines,
+                                          json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "name", machine->name, "id",
+                                                    machine->id, "address", machine->address, "role", role, "state",
+                                                    "does not answer", "answers", knocks[i].is_open, "votes",
+                                                    machine->member != 0)) < 0)
+                        return NULL;
+        }
+        return json_pack("{s:b, s:b, s:O}", "certificates", false, "majority", has_majority, "machines", machines);
+}
+
+static void add_backup(System *system, json_t *facts) {
+        Error error = ERROR_NONE;
+        json_t *record = NULL;
+        int r = backup_record_read(system, &record, &error);
+
+        if (record)
+                (void)json_object_set_new(facts, "backup", record);
+        else if (r == -EBADMSG || r == -ENOTSUP) /* a store that does not answer has been reported */
+                (void)json_object_set_new(facts, "backupTrouble", json_string(error.text));
+}
+
+/* ---- fleet ---- */
+
+typedef struct UsageCall {
+        const char *id;
+        json_t *answers;
+        size_t *pending;
+} UsageCall;
+
+static void on_usage(HttpCall *call, int r, const Error *error) {
+        const UsageCall *asked = http_call_userdata(call);
+        const Slice body = http_call_body(call);
+
+        (void)error; /* the machine then has no answer, which says enough */
+        (*asked->pending)--;
+        if (r >= 0 && http_call_status(call) == 200)
+                (void)json_object_set_new(asked->answers, asked->id, json_loadb(body.data ?: "", body.length, 0, NULL));
+}
+
+/* All at once, so that the machines which are off cost one time limit together. */
+static json_t *ask_usage(FleetGroup *group, const json_t *machines) {
+        static const HttpCallOps ops = {.done = on_usage};
+        _cleanup_free_ UsageCall *calls = calloc(json_array_size(machines) + 1, sizeof(*calls));
+        json_t *answers = json_object();
+        const json_t *machine;
+        size_t pending = 0, i;
+
+        json_array_foreach (machines, i, machine) {
+                _cleanup_buffer_ Buffer target = BUFFER_INIT;
+                HttpCallSpec spec = {
+                        .url = &group->endpoint, .head_timeout = USAGE_TIMEOUT, .idle_timeout = USAGE_TIMEOUT};
+                HttpCall *call;
+
+                (void)buffer_append_string(&target, "/faering/v1/usage?machine=");
+                (void)url_encode(&target, URL_SEGMENT, slice_from(cli_text(machine, "id")));
+                spec.target = buffer_string(&target);
+                if (!calls || !spec.target || !json_is_true(json_object_get(machine, "present")))
+                        continue;
+                calls[i] = (UsageCall){cli_text(machine, "id"), answers, &pending};
+                pending += http_client_call(group->http, &spec, &ops, &calls[i], &call) >= 0;
+        }
+        while (pending > 0)
+                (void)uv_run(&group->loop, UV_RUN_ONCE);
+        return answers;
+}
+
+static int connect_to_fleet(FleetGroup *group, Error *error) {
+        int r = fleet_group_init(group, "faering") == 0 ? 0 : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        r = context_point(CONTEXT_FLEET, false, &group->tls, &group->endpoint_text, error);
+        if (r < 0)
+                return r;
+        if (r > 0)
+                http_client_set_server_name(group->http, AUTHORITY_VOTER_HOST);
+        return fleet_group_connect(group, error);
+}
+
+static int add_fleet(json_t *facts, Error *error) {
+        _cleanup_(fleet_group_deinit) FleetGroup group = {0};
+        const HttpCallSpec spec = {
+                .url = &group.endpoint, .target = "/faering/v1/overview", .head_timeout = OVERVIEW_TIMEOUT};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const char *message;
+        int r = connect_to_fleet(&group, error);
+
+        if (r < 0)
+                return r;
+        r = cli_request(&group.loop, group.http, &spec, &answer, error);
+        if (r < 0)
+                return r;
+        message = cli_text(json_object_get(answer.json, "error"), "message");
+        if (answer.status == 404 || answer.status == 503)
+                return error_set(error, -ENOTSUP, "faering-fleet is of an earlier release; upgrade or restart it");
+        if (answer.status != 200 || !json_is_boolean(json_object_get(answer.json, "current")))
+                return error_set(error, -EBADMSG, "faering-fleet answers with HTTP status %u%s%s", answer.status,
+                                 *message ? ": " : "", message);
+        (void)json_object_set(facts, "fleet", answer.json);
+        return json_object_set_new(facts, "usage", ask_usage(&group, json_object_get(answer.json, "machines"))) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
+/* ---- all ---- */
+
+static bool has_daemon(const json_t *host, const char *name, const char *property) {
+        return json_is_true(json_object_get(json_object_get(host, name), property));
+}
+
+int facts_gather(json_t *host, json_t **ret, Error *error) {
+        const json_int_t now = clock_wall() / (WallUsec)USEC_PER_SEC;
+        json_auto_t *facts = json_pack("{s:I, s:O*}", "now", now, "host", host);
+        _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
+        _cleanup_(system_freep) System *system = NULL;
+        Error trouble = {"out of memory"};
+        int r = facts ? context_selected_system(&system, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        r = command_status(system, &status, error);
+        if (r < 0 && !host)
+                return r;
+        if (json_object_set_new(facts, "cluster", r < 0 ? describe_members(system) : describe_status(&status)) < 0 &&
+            (r >= 0 || !has_daemon(host, "fleet", "wanted")))
+                return r < 0 ? -ENOENT : -ENOMEM;
+        if (host ? has_daemon(host, "fleet", "answers") : status.voters_answering > 0) {
+                if (add_fleet(facts, &trouble) < 0)
+                        (void)json_object_set_new(facts, "fleetTrouble", json_string(trouble.text));
+        }
+        if (host || status.voters_answering > 0)
+                add_backup(system, facts);
+        *ret = take_ptr(facts);
+        return 0;
+}

@@ -1,0 +1,11 @@
+#pragma once
+/* Finds out what report.h needs, from this machine or through a context. It needs no majority and changes nothing. */
+#include <jansson.h>
+
+#include "base/error.h"
+
+/*
+ * `host` is of daemons_look(), or NULL with a context. The result is the caller's. A part that does not answer is a fact, too.
+ * Errors come with `error`. With `host`, -ENOENT says that there is no cluster here, or none that this user may look at.
+ */
+int facts_gather(json_t *host, json_t **ret, Error *error);

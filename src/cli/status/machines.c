@@ -1,0 +1,148 @@
+/*
+ * Joins three views of a machine: the cluster's list, which also has machines that are off; fleet's registration, which outlives
+ * a machine by some seconds, and without a majority for ever; and the machine's own answer, which alone proves that it runs.
+ */
+#include <errno.h>
+
+#include "base/machine-names.h"
+#include "cli/request.h"
+#include "cli/status/report.h"
+
+static bool is_set(const json_t *object, const char *key) {
+        return json_is_true(json_object_get(object, key));
+}
+
+bool report_has_majority(const json_t *facts) {
+        const json_t *cluster = json_object_get(facts, "cluster");
+
+        return cluster ? is_set(cluster, "majority") : is_set(json_object_get(facts, "fleet"), "current");
+}
+
+/* An older cluster has not recorded the IDs of its machines. Of several registrations at one address, the present one counts. */
+static const json_t *find_registration(const json_t *registrations, const json_t *member) {
+        const json_t *registration, *found = NULL;
+        const bool has_id = *cli_text(member, "id");
+        size_t i;
+
+        json_array_foreach (registrations, i, registration)
+                if (str_equals(cli_text(registration, has_id ? "id" : "ip"),
+                               cli_text(member, has_id ? "id" : "address")) &&
+                    (!found || is_set(registration, "present")))
+                        found = registration;
+        return found;
+}
+
+static const char *find_state(const json_t *facts, const json_t *member, const json_t *registration,
+                              const json_t *usage) {
+        const json_t *fleet = json_object_get(facts, "fleet");
+        const bool is_current = is_set(fleet, "current") && report_has_majority(facts);
+        const bool is_registered = is_current && is_set(registration, "present");
+        const bool has_store = member && !str_equals(cli_text(member, "role"), "worker");
+
+        if (has_store && !is_set(member, "answers"))
+                return usage ? "no-store" : "down";
+        /* A worker behind NAT answers nobody, and neither does a machine without --serve-logs. */
+        if (!is_registered && !usage && !is_set(member, "answers"))
+                return member || is_current ? "down" : "unknown";
+        if (is_current && !is_registered)
+                return "no-fleet";
+        if (is_set(registration, "rebooting"))
+                return "rebooting";
+        if (registration && !str_equals(cli_text(registration, "state"), "active"))
+                return cli_text(registration, "state");
+        return "up";
+}
+
+/* A nearly full one, or else the one with the least room. */
+static const json_t *find_fullest_disk(const json_t *usage) {
+        const json_t *disk, *found = NULL;
+        size_t i;
+
+        json_array_foreach (json_object_get(usage, "disks"), i, disk)
+                if (!found || is_set(disk, "nearlyFull") > is_set(found, "nearlyFull") ||
+                    (is_set(disk, "nearlyFull") == is_set(found, "nearlyFull") &&
+                     json_integer_value(json_object_get(disk, "free")) <
+                             json_integer_value(json_object_get(found, "free"))))
+                        found = disk;
+        return found;
+}
+
+/* Either of `member` and `registration` may be NULL. */
+static json_t *make_row(const json_t *facts, const MachineNames *names, const json_t *member,
+                        const json_t *registration) {
+        const char *id = cli_text(registration ?: member, "id");
+        const char *address = member ? cli_text(member, "address") : cli_text(registration, "ip");
+        const json_t *usage = json_object_get(json_object_get(facts, "usage"), id);
+        const char *state = find_state(facts, member, registration, usage);
+        const bool runs = !str_equals(state, "down") && !str_equals(state, "unknown") && !str_equals(state, "no-fleet");
+        const MachineLabel label = machine_names_label(names, id);
+        const char *name = machine_names_find(names, id)
+                                   ?: *cli_text(member, "name") ? cli_text(member, "name")
+                              : *id                             ? label.text
+                                                                : address;
+        const char *role = member ? cli_text(member, "role") : json_object_get(facts, "cluster") ? "worker" : "";
+
+        if (str_equals(state, "down") && str_equals(role, "leader")) /* the others have not noticed it yet */
+                role = "voter";
+        return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?, s:O?, s:O?, s:O?, s:O?, s:s, s:b, s:O?, s:O?}", "name", name,
+                         "id", id, "address", address, "role", role, "state", state, "version",
+                         runs && *cli_text(registration, "version") ? cli_text(registration, "version") : NULL, "units",
+                         runs ? json_object_get(registration, "units") : NULL, "load", json_object_get(usage, "load"),
+                         "cpus", json_object_get(usage, "cpus"), "disk", find_fullest_disk(usage), "why",
+                         member && !is_set(member, "answers") && !str_equals(state, "up") ? cli_text(member, "state")
+                                                                                          : "",
+                         "listed", member != NULL, "metadata", json_object_get(registration, "metadata"), "diskFull",
+                         runs ? json_object_get(registration, "diskFull") : NULL);
+}
+
+static int collect_names(const json_t *facts, MachineNames *names) {
+        const json_t *cluster = json_object_get(facts, "cluster"), *machine;
+        size_t i;
+
+        /* the members of a store that was set up by hand are often named after their IDs or addresses */
+        if (is_set(cluster, "certificates"))
+                json_array_foreach (json_object_get(cluster, "machines"), i, machine)
+                        if (machine_names_add(names, cli_text(machine, "id"), cli_text(machine, "name")) < 0)
+                                return -ENOMEM;
+        json_array_foreach (json_object_get(json_object_get(facts, "fleet"), "machines"), i, machine)
+                if (machine_names_add(names, cli_text(machine, "id"), cli_text(machine, "hostname")) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+/* Takes `row`. m2 comes before m10. */
+static int insert_row(json_t *rows, json_t *row) {
+        size_t at = json_array_size(rows);
+
+        while (at > 0 && strverscmp(cli_text(json_array_get(rows, at - 1), "name"), cli_text(row, "name")) > 0)
+                at--;
+        return json_array_insert_new(rows, at, row);
+}
+
+static bool has_row(const json_t *rows, const char *id) {
+        const json_t *row;
+        size_t i;
+
+        json_array_foreach (rows, i, row)
+                if (str_equals(cli_text(row, "id"), id))
+                        return true;
+        return false;
+}
+
+json_t *report_list_machines(const json_t *facts) {
+        const json_t *registrations = json_object_get(json_object_get(facts, "fleet"), "machines"), *machine;
+        _cleanup_machine_names_ MachineNames names = {0};
+        json_auto_t *rows = json_array();
+        size_t i;
+
+        if (collect_names(facts, &names) < 0)
+                return NULL;
+        json_array_foreach (json_object_get(json_object_get(facts, "cluster"), "machines"), i, machine)
+                if (insert_row(rows, make_row(facts, &names, machine, find_registration(registrations, machine))) < 0)
+                        return NULL;
+        json_array_foreach (registrations, i, machine)
+                if (!has_row(rows, cli_text(machine, "id")) &&
+                    insert_row(rows, make_row(facts, &names, NULL, machine)) < 0)
+                        return NULL;
+        return take_ptr(rows);
+}

@@ -1,0 +1,166 @@
+/* The report as one screen for people. Its texts come from other machines and from units, so control characters are left out. */
+#include <ctype.h>
+#include <stdio.h>
+
+#include "cli/request.h"
+#include "cli/status/amounts.h"
+#include "cli/status/report.h"
+#include "cli/table.h"
+
+enum { SHOWN_OF_A_KIND = 3, NUMBER_MAX = 32, WIDE_COLUMNS = 2 };
+
+static void put_text(const char *text, size_t length) {
+        for (size_t i = 0; i < length; i++)
+                (void)putchar(iscntrl((unsigned char)text[i]) ? ' ' : text[i]);
+}
+
+/* A command in quotes counts as one word, so that it can be copied. */
+static size_t measure_word(const char *text) {
+        const char *end = *text == '"' ? strchr(text + 1, '"') : NULL;
+        const size_t quoted = end ? (size_t)(end - text) : 0;
+
+        return quoted + strcspn(text + quoted, " ");
+}
+
+/* Further lines are indented as far as `lead` is long. */
+static void print_wrapped(const char *lead, const char *text, size_t width) {
+        size_t column = strlen(lead);
+
+        printf("%s", lead);
+        for (const char *at = text; *at; at += strspn(at, " ")) {
+                const size_t length = measure_word(at);
+
+                if (at != text && width > 0 && column + 1 + length > width) {
+                        column = strlen(lead);
+                        printf("\n%*s", (int)column, "");
+                } else if (at != text) {
+                        column++;
+                        (void)putchar(' ');
+                }
+                put_text(at, length);
+                column += length;
+                at += length;
+        }
+        (void)putchar('\n');
+}
+
+/* A hundred failed units must not push the machines off the screen. */
+static void print_problems(const json_t *problems, const ReportStyle *style) {
+        json_auto_t *counts = json_object();
+        _cleanup_buffer_ Buffer others = BUFFER_INIT;
+        const json_t *problem;
+        const char *kind;
+        json_t *count;
+        size_t i;
+
+        json_array_foreach (problems, i, problem) {
+                const json_int_t before = json_integer_value(json_object_get(counts, cli_text(problem, "kind")));
+
+                (void)json_object_set_new(counts, cli_text(problem, "kind"), json_integer(before + 1));
+                if (before >= SHOWN_OF_A_KIND && !style->all)
+                        continue;
+                print_wrapped("! ", cli_text(problem, "text"), style->width);
+                if (*cli_text(problem, "next"))
+                        print_wrapped("  ", cli_text(problem, "next"), style->width);
+        }
+        json_object_foreach (counts, kind, count)
+                if (json_integer_value(count) > SHOWN_OF_A_KIND)
+                        (void)buffer_printf(&others, "%s%lld %s", buffer_length(&others) > 0 ? ", " : "",
+                                            json_integer_value(count) - SHOWN_OF_A_KIND, kind);
+        if (buffer_length(&others) > 0 && !style->all)
+                printf("! There are more: %s. \"faering status --all\" shows them.\n", buffer_string(&others) ?: "");
+}
+
+static void add_cell(Table *table, const char *text) {
+        _cleanup_free_ char *cell = strdup(*text ? text : "-");
+
+        for (char *at = cell; at && *at; at++)
+                if (iscntrl((unsigned char)*at))
+                        *at = ' ';
+        (void)table_add(table, cell ?: "-");
+}
+
+static void add_metadata(Table *table, json_t *metadata) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        const char *key;
+        json_t *value;
+
+        json_object_foreach (metadata, key, value)
+                (void)buffer_printf(&text, "%s%s=%s", buffer_length(&text) > 0 ? "," : "", key,
+                                    json_string_value(value) ?: "");
+        add_cell(table, buffer_string(&text) ?: "");
+}
+
+void report_print_machines(const json_t *machines, bool legend, bool is_wide) {
+        static const char *const headings[] = {"MACHINE", "ADDRESS", "ROLE", "STATE", "VERSION",
+                                               "UNITS",   "LOAD",    "FREE", "ID",    "METADATA"};
+        static const char *const texts[] = {"name", "address", "role", "state", "version"};
+        _cleanup_table_ Table table;
+        const json_t *machine;
+        size_t i;
+
+        table_init(&table, ARRAY_SIZE(headings) - (is_wide ? 0 : WIDE_COLUMNS));
+        for (i = 0; i < table.columns; i++)
+                add_cell(&table, headings[i]);
+        json_array_foreach (machines, i, machine) {
+                const json_t *units = json_object_get(machine, "units"), *load = json_object_get(machine, "load");
+                const json_t *room = json_object_get(json_object_get(machine, "disk"), "free");
+                char text[NUMBER_MAX];
+
+                for (size_t k = 0; k < ARRAY_SIZE(texts); k++)
+                        add_cell(&table, cli_text(machine, texts[k]));
+                (void)snprintf(text, sizeof(text), "%lld", json_integer_value(units));
+                add_cell(&table, json_is_integer(units) ? text : "");
+                (void)snprintf(text, sizeof(text), "%.2f", json_number_value(load));
+                add_cell(&table, json_is_number(load) ? text : "");
+                add_cell(&table, room ? amount_of_bytes((uint64_t)json_integer_value(room)).text : "");
+                if (!is_wide)
+                        continue;
+                (void)snprintf(text, sizeof(text), "%.8s", cli_text(machine, "id"));
+                add_cell(&table, text);
+                add_metadata(&table, json_object_get(machine, "metadata"));
+        }
+        table_print(&table, TABLE_SPACES, legend);
+}
+
+static void print_units(const json_t *report) {
+        static const char *const order[] = {"running",  "starting", "failed",   "ended",  "unhealthy",
+                                            "unplaced", "waiting",  "finished", "stopped"};
+        const json_t *units = json_object_get(report, "units");
+        size_t printed = 0;
+
+        if (!json_is_object(units)) {
+                printf("Units: not known.\n");
+                return;
+        }
+        printf(json_is_true(json_object_get(report, "unitsCurrent")) ? "Units:" : "Units, as last known:");
+        for (size_t i = 0; i < ARRAY_SIZE(order); i++) {
+                const json_int_t count = json_integer_value(json_object_get(units, order[i]));
+
+                if (count > 0)
+                        printf("%s %lld %s", printed++ > 0 ? "," : "", count, order[i]);
+        }
+        printf("%s.\n", printed > 0 ? "" : " none");
+}
+
+void report_print(const json_t *report, const ReportStyle *style) {
+        const char *name = cli_text(json_object_get(report, "cluster"), "name");
+        const json_t *problems = json_object_get(report, "problems"), *note;
+        const size_t count = json_array_size(problems);
+        size_t i;
+
+        printf(*name ? "Cluster \"%s\"" : "The cluster%s", name);
+        if (count == 0)
+                printf(" is all right.\n");
+        else
+                printf(" has %zu problem%s.\n\n", count, count == 1 ? "" : "s");
+        print_problems(problems, style);
+        if (json_array_size(json_object_get(report, "machines")) > 0) {
+                printf("\n");
+                report_print_machines(json_object_get(report, "machines"), style->legend, false);
+        }
+        printf("\n");
+        print_units(report);
+        json_array_foreach (json_object_get(report, "notes"), i, note)
+                print_wrapped("", json_string_value(note), style->width);
+}

@@ -1,0 +1,35 @@
+#pragma once
+/*
+ * Turns what "faering status" has found out into its report. Pure. Both are JSON objects: docs/status.md describes the report, and
+ * the facts have these members, of which each may be missing:
+ *
+ *     now         seconds since 1970
+ *     cluster     name, majority, certificates, notes, and machines with name, id, address, role, state, answers and votes
+ *     host        the daemons of this machine, as daemons_look() gives them; missing with a context
+ *     fleet       the answer of /faering/v1/overview; fleetTrouble says why there is none
+ *     usage       the answers of /faering/v1/usage, by the machine's ID
+ *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
+ */
+#include <jansson.h>
+#include <stdbool.h>
+
+/* Where the store is on other machines, or is etcd, only fleet can tell whether it works. */
+bool report_has_majority(const json_t *facts);
+
+/* The machines of the cluster and of fleet as one list, in the order of their names. NULL without memory. */
+json_t *report_list_machines(const json_t *facts);
+
+/* NULL without memory. */
+json_t *report_make(const json_t *facts);
+
+typedef struct ReportStyle {
+        bool legend;
+        bool all;     /* otherwise only the first few problems of each kind */
+        size_t width; /* where sentences are wrapped; 0: nowhere */
+} ReportStyle;
+
+/* Prints the problems, the machines and the count of units. */
+void report_print(const json_t *report, const ReportStyle *style);
+
+/* Prints a list of report_list_machines() as a table. A wide one also has IDs and metadata. */
+void report_print_machines(const json_t *machines, bool legend, bool is_wide);

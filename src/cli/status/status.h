@@ -1,0 +1,11 @@
+#pragma once
+/* "faering status" and "faering machine": the cluster as a whole, and its machines. */
+#include "cli/verb.h"
+
+extern const Verb machine_group_verbs[];
+
+/* argv[0] is the verb. */
+int status_main(const char *program, int argc, char **argv);
+int status_list_machines(const char *program, const Verb *verb, int argc, char **argv);
+
+int machine_group_main(const char *program, int argc, char **argv);

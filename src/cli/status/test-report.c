@@ -1,0 +1,261 @@
+/* What the report makes of facts: which problems it finds, in which order, and what it says of machines that are off. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "cli/backup/record.h"
+#include "cli/request.h"
+#include "cli/status/report.h"
+
+enum { NOW = 1800000000, HOUR = 3600 };
+
+static const char *const ids[] = {"c4a86e72333333333333333333333333", "7be3d015222222222222222222222222",
+                                  "2c1f9a40111111111111111111111111", "e90b5d13444444444444444444444444",
+                                  "f00b5d13555555555555555555555555"};
+
+static json_t *part(const json_t *facts, const char *first, const char *second) {
+        return json_object_get(json_object_get(facts, first), second);
+}
+
+static json_t *member(const json_t *facts, size_t i) {
+        return json_array_get(part(facts, "cluster", "machines"), i);
+}
+
+static json_t *registration(const json_t *facts, size_t i) {
+        return json_array_get(part(facts, "fleet", "machines"), i);
+}
+
+static void set(json_t *object, const char *key, json_t *value) {
+        assert_int_equal(json_object_set_new(object, key, value), 0);
+}
+
+/* Voters m1, m2, … of which the first leads. Their host names are all the same. */
+static json_t *healthy(size_t count) {
+        json_t *facts =
+                json_pack("{s:i, s:{s:s, s:b, s:b, s:[], s:[]}, s:{s:b, s:[], s:[], s:[], s:{s:i}}, s:{}}", "now", NOW,
+                          "cluster", "name", "c", "certificates", true, "majority", true, "machines", "notes", "fleet",
+                          "current", true, "machines", "troubles", "updating", "units", "running", 2, "usage");
+
+        for (size_t i = 0; i < count; i++) {
+                json_auto_t *name = json_sprintf("m%zu", i + 1), *address = json_sprintf("10.0.0.%zu", i + 1);
+
+                (void)json_array_append_new(part(facts, "cluster", "machines"),
+                                            json_pack("{s:O, s:s, s:O, s:s, s:s, s:b, s:b}", "name", name, "id", ids[i],
+                                                      "address", address, "role", i ? "voter" : "leader", "state",
+                                                      "answers", "answers", true, "votes", true));
+                (void)json_array_append_new(part(facts, "fleet", "machines"),
+                                            json_pack("{s:s, s:s, s:O, s:s, s:b, s:s, s:i}", "id", ids[i], "hostname",
+                                                      "debian", "ip", address, "version", "0.2.0", "present", true,
+                                                      "state", "active", "units", 1));
+                set(json_object_get(facts, "usage"), ids[i],
+                    json_pack("{s:f, s:[{s:s, s:i, s:i, s:b}]}", "load", 0.5, "disks", "path", "/var", "free", 1 << 30,
+                              "size", 1 << 30, "nearlyFull", false));
+        }
+        return facts;
+}
+
+/* As it is seen right after a power cut: fleet's registration has not expired yet. */
+static void unplug(json_t *facts, size_t i) {
+        set(member(facts, i), "answers", json_false());
+        set(member(facts, i), "state", json_string("does not answer"));
+        assert_int_equal(json_object_del(json_object_get(facts, "usage"), ids[i]), 0);
+}
+
+/* `wanted`: the kinds of the problems with their subjects. Returns the report. */
+static json_t *expect(const json_t *facts, const char *wanted) {
+        json_t *report = report_make(facts), *problem;
+        _cleanup_buffer_ Buffer found = BUFFER_INIT;
+        size_t i;
+
+        assert_non_null(report);
+        json_array_foreach (json_object_get(report, "problems"), i, problem)
+                (void)buffer_printf(&found, "%s%s(%s)", i ? " " : "", cli_text(problem, "kind"),
+                                    cli_text(problem, "subject"));
+        assert_string_equal(buffer_string(&found), wanted);
+        assert_int_equal(json_is_true(json_object_get(report, "ok")), !*wanted);
+        return report;
+}
+
+static void expect_only(const json_t *facts, const char *wanted) {
+        json_decref(expect(facts, wanted));
+}
+
+static const json_t *item(const json_t *report, const char *list, size_t i) {
+        return json_array_get(json_object_get(report, list), i);
+}
+
+static void test_a_healthy_cluster_of_any_size_has_no_problem(void **state) {
+        (void)state;
+        for (size_t count = 1; count <= ARRAY_SIZE(ids); count++) {
+                json_auto_t *facts = healthy(count), *report = expect(facts, "");
+
+                assert_int_equal(json_array_size(json_object_get(report, "machines")), count);
+                assert_string_equal(cli_text(item(report, "machines", 0), "name"), "m1");
+                assert_int_equal(json_array_size(json_object_get(report, "notes")), count < 3);
+        }
+}
+
+static void test_nothing_stale_is_said_of_a_machine_that_is_off(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+        const json_t *row;
+
+        (void)state;
+        unplug(facts, 0);
+        report = expect(facts, "machine-down(m1) no-margin()");
+        row = item(report, "machines", 0);
+        assert_string_equal(cli_text(row, "state"), "down");
+        assert_string_equal(cli_text(row, "role"), "voter");
+        assert_true(json_is_null(json_object_get(row, "version")) && json_is_null(json_object_get(row, "units")) &&
+                    json_is_null(json_object_get(row, "load")));
+        assert_non_null(strstr(cli_text(item(report, "problems", 0), "next"), "\"faering machine remove m1\""));
+}
+
+static void test_five_voters_have_a_margin_after_one_failure(void **state) {
+        json_auto_t *facts = healthy(5);
+
+        (void)state;
+        unplug(facts, 4);
+        expect_only(facts, "machine-down(m5)");
+        unplug(facts, 3);
+        expect_only(facts, "machine-down(m4) machine-down(m5) no-margin()");
+}
+
+static void test_without_a_majority_nobody_is_told_to_remove_a_machine(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+        _cleanup_free_ char *text = NULL;
+
+        (void)state;
+        unplug(facts, 1);
+        unplug(facts, 2);
+        set(json_object_get(facts, "cluster"), "majority", json_false());
+        report = expect(facts, "no-majority()");
+        text = json_dumps(report, 0);
+        assert_non_null(strstr(text, "1 of its 3 voters answer, and it needs 2"));
+        assert_null(strstr(text, "remove"));
+        assert_true(json_is_false(json_object_get(report, "unitsCurrent")));
+        assert_string_equal(cli_text(item(report, "machines", 0), "state"), "up");
+        assert_string_equal(cli_text(item(report, "machines", 2), "state"), "down");
+}
+
+static void test_one_daemon_that_is_down_is_not_a_machine_that_is_off(void **state) {
+        json_auto_t *facts = healthy(5), *report = NULL;
+
+        (void)state;
+        set(member(facts, 1), "answers", json_false());
+        set(registration(facts, 2), "present", json_false());
+        report = expect(facts, "daemon(m2) daemon(m3)");
+        assert_string_equal(cli_text(item(report, "machines", 1), "state"), "no-store");
+        assert_string_equal(cli_text(item(report, "machines", 2), "state"), "no-fleet");
+}
+
+static void test_a_worker_behind_nat_is_up_while_it_is_registered(void **state) {
+        json_auto_t *facts = healthy(4);
+
+        (void)state;
+        unplug(facts, 3);
+        set(member(facts, 3), "role", json_string("worker"));
+        set(member(facts, 3), "votes", json_false());
+        expect_only(facts, "");
+        set(registration(facts, 3), "present", json_false());
+        expect_only(facts, "machine-down(m4)");
+}
+
+static void test_members_without_recorded_ids_are_found_by_address(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+
+        (void)state;
+        for (size_t i = 0; i < 3; i++)
+                set(member(facts, i), "id", json_string(""));
+        report = expect(facts, "");
+        assert_int_equal(json_array_size(json_object_get(report, "machines")), 3);
+        assert_string_equal(cli_text(item(report, "machines", 1), "id"), ids[1]);
+}
+
+static void test_a_fleet_on_a_foreign_store_is_judged_by_its_registration(void **state) {
+        json_auto_t *facts = healthy(3);
+
+        (void)state;
+        assert_int_equal(json_object_del(facts, "cluster"), 0);
+        set(facts, "usage", json_object());
+        expect_only(facts, "");
+        set(registration(facts, 0), "diskFull", json_string("the disk of /var is nearly full"));
+        set(registration(facts, 1), "present", json_false());
+        expect_only(facts, "machine-down(7be3d015...) disk-full(c4a86e72...)");
+        set(json_object_get(facts, "fleet"), "current", json_false());
+        expect_only(facts, "daemon(fleet)");
+}
+
+static void test_units_disks_updates_and_versions(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+
+        (void)state;
+        (void)json_array_append_new(part(facts, "fleet", "troubles"),
+                                    json_pack("{s:s, s:s, s:s, s:i, s:s}", "unit", "a%s.service", "condition", "failed",
+                                              "machine", ids[1], "machines", 2, "why", "exited with status 1"));
+        (void)json_array_append_new(part(facts, "fleet", "troubles"),
+                                    json_pack("{s:s, s:s, s:s+}", "unit", "b.service", "condition", "unplaced", "why",
+                                              "it conflicts on ", ids[2]));
+        (void)json_array_append_new(part(facts, "fleet", "updating"), json_string("c.service"));
+        (void)json_array_append_new(json_object_get(part(facts, "usage", ids[0]), "disks"),
+                                    json_pack("{s:s, s:I, s:I, s:b}", "path", "/srv", "free", 2LL << 30, "size",
+                                              1LL << 40, "nearlyFull", true));
+        set(registration(facts, 2), "version", json_string("0.3.0"));
+        report = expect(facts,
+                        "disk-full(m1) failed(a%s.service) unplaced(b.service) unfinished(c.service) mixed-versions()");
+        assert_non_null(strstr(cli_text(item(report, "problems", 0), "text"), "2G of 1T are free for /srv"));
+        assert_string_equal(cli_text(item(report, "problems", 1), "text"),
+                            "a%s.service has failed on m2 and 1 more machine: exited with status 1.");
+        assert_string_equal(cli_text(item(report, "problems", 2), "text"),
+                            "b.service is not placed: it conflicts on m3.");
+        assert_non_null(strstr(cli_text(item(report, "problems", 4), "text"), "0.2.0 on m1, m2; 0.3.0 on m3"));
+}
+
+static void test_a_backup_is_overdue_once_the_timer_cannot_explain_it(void **state) {
+        static const struct {
+                int hours;
+                const char *wanted;
+        } cases[] = {{-5, ""}, {0, ""}, {26, ""}, {27, "backup(m2)"}, {2400, "backup(m2)"}};
+        json_auto_t *facts = healthy(3);
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                set(facts, "backup",
+                    json_pack("{s:i, s:i, s:s}", "time", NOW - cases[i].hours * HOUR, "every", 24 * HOUR, "machine",
+                              "m2"));
+                expect_only(facts, cases[i].wanted);
+        }
+        set(facts, "backup", json_pack("{s:i, s:s, s:s}", "every", 24 * HOUR, "failure", "no space", "failedOn", "m3"));
+        expect_only(facts, "backup(m3)");
+}
+
+static void test_a_later_note_on_backups_is_refused_by_name(void **state) {
+        json_auto_t *record = NULL;
+        Error error = ERROR_NONE;
+
+        (void)state;
+        assert_int_equal(backup_record_parse("{\"version\":2}", &record, &error), -ENOTSUP);
+        assert_non_null(strstr(error.text, "version 2"));
+        assert_int_equal(backup_record_parse("yesterday", &record, &error), -EBADMSG);
+        assert_int_equal(backup_record_parse("{\"version\":1,\"every\":60,\"time\":5}", &record, &error), 0);
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_a_healthy_cluster_of_any_size_has_no_problem),
+                cmocka_unit_test(test_nothing_stale_is_said_of_a_machine_that_is_off),
+                cmocka_unit_test(test_five_voters_have_a_margin_after_one_failure),
+                cmocka_unit_test(test_without_a_majority_nobody_is_told_to_remove_a_machine),
+                cmocka_unit_test(test_one_daemon_that_is_down_is_not_a_machine_that_is_off),
+                cmocka_unit_test(test_a_worker_behind_nat_is_up_while_it_is_registered),
+                cmocka_unit_test(test_members_without_recorded_ids_are_found_by_address),
+                cmocka_unit_test(test_a_fleet_on_a_foreign_store_is_judged_by_its_registration),
+                cmocka_unit_test(test_units_disks_updates_and_versions),
+                cmocka_unit_test(test_a_backup_is_overdue_once_the_timer_cannot_explain_it),
+                cmocka_unit_test(test_a_later_note_on_backups_is_refused_by_name),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
