@@ -55,7 +55,7 @@ def run(*command: str, show: str | None = None, check: bool = True, quiet: bool 
 
 def on(machine: str, *command: str, **options) -> str:
     """Runs a command on a machine, as a person who is logged in there."""
-    return run(str(FAERING), "exec", machine, "--", *command, show=f"[{machine}] {' '.join(command)}", **options)
+    return run(str(FAERING), "local", "exec", machine, "--", *command, show=f"[{machine}] {' '.join(command)}", **options)
 
 
 def wait_for(what: str, seconds: float, look) -> float:
@@ -102,7 +102,7 @@ def units() -> dict[str, dict[str, str]]:
 
 
 def status() -> dict[str, dict]:
-    answer = json.loads(run(str(FAERING), "status", "-o", "json", quiet=True))
+    answer = json.loads(run(str(FAERING), "local", "status", "-o", "json", quiet=True))
     return {machine["name"]: machine for machine in answer["machines"]}
 
 
@@ -137,13 +137,13 @@ def pages(count: int) -> set[str]:
 def make_machines() -> None:
     say("Three machines, each booted from the same cloud-config")
     note(f"cloud-config: {UNITS.relative_to(ROOT)}/cluster.yml; only $private_ipv4 differs")
-    run(str(FAERING), "up", "3", "--cloud-config", str(UNITS / "cluster.yml"), show="faering up 3 --cloud-config cluster.yml")
+    run(str(FAERING), "local", "up", "3", "--cloud-config", str(UNITS / "cluster.yml"), show="faering local up 3 --cloud-config cluster.yml")
     wait_for("three healthy members", 20, lambda: "cluster is healthy" in on("m1", "etcdctl", "cluster-health", quiet=True))
     wait_for("three machines in fleet", 20,
              lambda: len(on("m2", "fleetctl", "list-machines", "--no-legend", quiet=True).splitlines()) == 3)
-    run(str(FAERING), "status", show="faering status")
+    run(str(FAERING), "local", "status", show="faering local status")
     on("m2", "etcdctl", "cluster-health")
-    on("m3", "fleetctl", "list-machines")
+    on("m3", "faering", "machine", "list")
 
 
 def image_archive() -> bytes:
@@ -201,10 +201,10 @@ def start_service() -> None:
     note(f"running after {took:.1f} s")
     start("m1", "lb.service")
     wait_for("the balancer runs", 30, lambda: is_running("lb.service"))
-    on("m2", "fleetctl", "list-units")
+    on("m2", "faering", "fleet", "ls")
     note("what web@1 wrote, asked for on a machine that does not run it")
     elsewhere = next(name for name, address in ADDRESSES.items() if address != units()["web@1.service"]["machine"])
-    on(elsewhere, "fleetctl", "journal", "--lines", "3", "web@1.service")
+    on(elsewhere, "faering", "fleet", "journal", "--lines", "3", "web@1.service")
     wait_for("two pages are announced", 15,
              lambda: len(on("m1", "etcdctl", "ls", "/services/web", quiet=True).splitlines()) == 2)
     on("m1", "sh", "-c", "for key in $(etcdctl ls /services/web); do echo $key $(etcdctl get $key); done")
@@ -213,8 +213,8 @@ def start_service() -> None:
 def show_service() -> None:
     say("Pages through the balancer")
     balancer = units()["lb.service"]["machine"]
-    run(str(FAERING), "up", machine_at(balancer), "--forward", f"{BALANCER_PORT}:{balancer}:8080",
-        show=f"faering up {machine_at(balancer)} --forward {BALANCER_PORT}:{balancer}:8080")
+    run(str(FAERING), "local", "up", machine_at(balancer), "--forward", f"{BALANCER_PORT}:{balancer}:8080",
+        show=f"faering local up {machine_at(balancer)} --forward {BALANCER_PORT}:{balancer}:8080")
     wait_for("both pages come", 15, lambda: len(pages(4)) == 2)
     for page in sorted(pages(4)):
         note(f"http://127.0.0.1:{BALANCER_PORT}/ -> {page}")
@@ -279,8 +279,8 @@ def pull_the_plug() -> str:
     note(f"web@2 and its announcer run again, and the balancer serves both, {took:.1f} s after the plug was pulled")
     if took > 15:
         raise Failed("the failover took more than 15 s")
-    on(left[0], "fleetctl", "list-machines")
-    on(left[1], "fleetctl", "list-units")
+    on(left[0], "faering", "status")
+    on(left[1], "faering", "fleet", "ls")
     for page in sorted(pages(4)):
         note(f"http://127.0.0.1:{BALANCER_PORT}/ -> {page}")
     on(left[0], "faering", "fleet", "explain", "web@2.service")
@@ -293,13 +293,13 @@ def pull_the_plug() -> str:
 def power_on(victim: str) -> None:
     say(f"Powering {victim} on again")
     begun = time.monotonic()
-    run(str(FAERING), "up", victim, show=f"faering up {victim}")
+    run(str(FAERING), "local", "up", victim, show=f"faering local up {victim}")
     wait_for("web@3 runs there", 30, lambda: is_running("web@3.service"))
     note(f"web@3 runs on {machine_at(units()['web@3.service']['machine'])}, {time.monotonic() - begun:.1f} s after the power came back")
     on(victim, "docker", "ps", "--all")
     on(victim, "etcdctl", "cluster-health")
-    on(victim, "fleetctl", "list-units")
-    run(str(FAERING), "status", show="faering status")
+    on(victim, "faering", "fleet", "ls")
+    run(str(FAERING), "local", "status", show="faering local status")
 
 
 def groups_of_machines() -> list[str]:
@@ -327,20 +327,20 @@ def remains(groups: list[str]) -> str:
 def remove_all(quiet: bool = False) -> None:
     if not quiet:
         say("Removing everything")
-    subprocess.run([str(FAERING), "down"], stdout=subprocess.DEVNULL if quiet else None,
+    subprocess.run([str(FAERING), "local", "down"], stdout=subprocess.DEVNULL if quiet else None,
                    stderr=subprocess.DEVNULL if quiet else None)
 
 
 def print_use() -> None:
     say("The machines stay. How to use them")
     print(f"""
-  {FAERING} status                      how they do
-  {FAERING} exec m1 -- bash             a shell on one
-  {FAERING} exec m1 -- fleetctl list-units
-  {FAERING} exec m2 -- faering fleet explain web@2.service
-  {FAERING} down m2 --plug              pull a plug; "up m2" powers it on again
+  {FAERING} local status                      how they do
+  {FAERING} local exec m1 -- bash             a shell on one
+  {FAERING} local exec m1 -- faering status
+  {FAERING} local exec m2 -- faering fleet explain web@2.service
+  {FAERING} local down m2 --plug              pull a plug; "up m2" powers it on again
   http://127.0.0.1:{BALANCER_PORT}/                 the balancer
-  {FAERING} down                        removes all of it""")
+  {FAERING} local down                        removes all of it""")
 
 
 def show_all() -> None:

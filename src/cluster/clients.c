@@ -49,7 +49,7 @@ int client_read(Slice certificate, Client *ret, Error *error) {
                 return r;
         if (identity.role != MACHINE_CLIENT)
                 return error_set(error, -EINVAL,
-                                 "that is the certificate of the machine %s: \"faering cluster remove\" locks a "
+                                 "that is the certificate of the machine %s: \"faering machine remove\" locks a "
                                  "machine out",
                                  identity.name);
         if (ASN1_TIME_to_tm(X509_get0_notAfter(read), &end) != 1)

@@ -152,7 +152,7 @@ static int give_up_turn(Rebooter *rebooter, int argc, char **argv, const sigset_
                 }
                 (void)pause_for(USEC_PER_SEC, signals);
         }
-        log_error("cannot call off the reboot: %s. Start locksmithd again, or run \"faering fleet uncordon\" and "
+        log_error("cannot call off the reboot: %s. Start locksmithd again, or run \"faering machine uncordon\" and "
                   "\"faering host unlock\" for this machine",
                   error.text);
         return EXIT_FAILURE;

@@ -68,7 +68,7 @@ def test_demo_shows_all_it_promises(host: int):
     assert left_behind(host) == []
 
 
-@pytest.mark.parametrize("line", ["== Three machines", "$ faering up 3", "== A container image", "== Pages through the balancer"],
+@pytest.mark.parametrize("line", ["== Three machines", "$ faering local up 3", "== A container image", "== Pages through the balancer"],
                          ids=["first", "up", "image", "service"])
 def test_interrupted_demo_leaves_nothing(host: int, line: str):
     with subprocess.Popen(demo(host), env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as running:

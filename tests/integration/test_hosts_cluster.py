@@ -176,7 +176,7 @@ def test_join_says_why_not_and_leaves_nothing_behind(hosts):
     assert "the machine at 10.77.0.12 has the same /etc/machine-id" in refused(three, "join", one.address, token)
     three.write("/etc/machine-id", three.id)
     one.ok("etcdctl", "set", "/_faering/workers/off", f"{three.id} {'0' * 64} 10.77.0.50")  # the original of a copy is switched off
-    assert 'run "faering cluster remove off" on a voter' in refused(three, "join", one.address, token)
+    assert 'run "faering machine remove off" on a voter' in refused(three, "join", one.address, token)
     one.ok("faering", "cluster", "remove", "off")
     one.ok("etcdctl", "set", "/_faering/renewal/trust", "x")
     assert "certificates are being replaced" in refused(three, "join", one.address, token)

@@ -52,7 +52,7 @@ static int refuse_copy(const char *name, const char *address, Error *error) {
         return error_set(
                 error, -EEXIST,
                 "the machine at %s has the same /etc/machine-id. If this machine is a copy of it, " ADVICE_NEW_ID
-                ". If it is the same one, run \"faering cluster remove %s\" on a voter first",
+                ". If it is the same one, run \"faering machine remove %s\" on a voter first",
                 address, name);
 }
 
@@ -71,7 +71,7 @@ static int check_against(const Machine *machine, const JoinRequest *request, Mac
         if (str_equals(machine->address, request->address) && (role == MACHINE_VOTER || machine->role == MACHINE_VOTER))
                 return error_set(error, -EEXIST,
                                  "%s belongs to the cluster already, as %s: if that machine was reinstalled, run "
-                                 "\"faering cluster remove %s\" on another one first",
+                                 "\"faering machine remove %s\" on another one first",
                                  request->address, machine->name, machine->name);
         if (str_equals(machine->id, request->machine))
                 return refuse_copy(machine->name, machine->address, error);

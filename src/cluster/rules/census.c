@@ -156,6 +156,6 @@ int census_check_removal(const Census *census, const Machine *member, Error *err
         return error_set(error, -EBUSY,
                          "without %s the cluster would have no majority and could not write any more, because these "
                          "members do not answer: %s. Start them first, or take those that are gone for good out with "
-                         "\"faering cluster remove\"",
+                         "\"faering machine remove\"",
                          machine_label(member), text_of(&absent));
 }

@@ -71,7 +71,7 @@ static int decide_alone(Leave *leave, int why, Error *error) {
                         cause.text, self->own.name);
         return error_set(error, why,
                          "%.500s. \"faering cluster leave --force\" leaves anyway, and deletes no data; then run "
-                         "\"faering cluster remove %s\" on another machine",
+                         "\"faering machine remove %s\" on another machine",
                          cause.text, self->own.name);
 }
 

@@ -59,7 +59,7 @@ static int check_lost(System *system, const Self *self, Buffer *ret_survivors, E
                                  self->own.name);
         if (system_get(system, STORE_HERE, UNFINISHED_KEY, READ_QUORUM, &unused, NULL) >= 0)
                 return error_set(error, -EBUSY,
-                                 "the cluster has a majority and works: \"faering cluster remove\" takes lost machines "
+                                 "the cluster has a majority and works: \"faering machine remove\" takes lost machines "
                                  "out");
         return check_others(system, self, ret_survivors, error);
 }

@@ -1,4 +1,4 @@
-/* "faering cluster remove": takes another machine out. A voter has the CA's key, so its removal ends with a renewal. */
+/* "faering machine remove": takes another machine out. A voter has the CA's key, so its removal ends with a renewal. */
 #include <errno.h>
 #include <strings.h>
 

@@ -129,7 +129,7 @@ static int add_machines(Looking *looking) {
                 status->healthy = status->healthy && presence->answers;
                 if (!machine->has_started && *machine->name)
                         add_trouble(looking, str_printf("\"faering cluster join\" has not finished on %s: run it again "
-                                                        "there, or run \"faering cluster remove %s\".",
+                                                        "there, or run \"faering machine remove %s\".",
                                                         machine->name, machine->name));
         }
         return 0;
