@@ -28,7 +28,7 @@ FOR_DEVELOPERS = ("ARCHITECTURE", "HACKING", "performance")
 # Sections whose commands no test types from the page: why not, and the test that runs them.
 UNTYPED = {
     ("README", "Try it"): ("they build the tree, and one of them runs this test", "tests/integration/test_demo.py"),
-    ("README", "Three real machines"): ("building the packages takes minutes; the rest is on the page install", "tests/integration/test_hosts_docs.py"),
+    ("README", "Three real machines"): ("building the packages takes minutes", "tests/full/test_readme.py"),
     ("install", "From source"): ("it needs a build of its own; each test host gets its files by meson install", "tests/integration/hosts.py"),
     ("host", "The host image"): ("the image is built from downloaded packages", "tests/integration/test_host_image.py"),
     ("host", "toolbox"): ("it exists only in the host image", "tests/integration/test_host_image.py"),
@@ -155,8 +155,10 @@ class Reader:
             raise AssertionError("\n".join([f"{command.machine}# {command.text}", *command.shown, f"--- but it gave {seen}"])) from error
 
     def follow(self, page: str, *, only_files: bool = False) -> None:
+        self.follow_blocks(list(blocks(page)), only_files=only_files)
+
+    def follow_blocks(self, found: list[Block], *, only_files: bool = False) -> None:
         self.names = {}
-        found = list(blocks(page))
         for at, block in enumerate(found):
             if name := block.file_name():
                 following = next(command.machine for later in found[at:] for command in later.commands())

@@ -111,7 +111,7 @@ def test_each_block_is_typed_or_has_a_reason() -> None:
     for (page, section), (_, test) in UNTYPED.items():
         assert section in [block.section for block in all_blocks(page)] and (ROOT / test).exists()
     for page, text in PAGES.items():
-        assert sum(len(block.commands()) for block in blocks(page)) == len(re.findall(r"^ *(?:m\d|pc)# ", text, re.M)), page
+        assert sum(len(block.commands()) for block in all_blocks(page)) == len(re.findall(r"^ *(?:m\d|pc)# ", text, re.M)), page
 
 
 def test_output_that_differs_is_noticed() -> None:
