@@ -19,7 +19,7 @@ class LocalReader(Reader):
     def __init__(self, pid: int, directory: Path):
         super().__init__()
         self.pid = pid
-        self.function = f'faering() {{ {shlex.quote(str(FAERING))} "$1" --dir {shlex.quote(str(directory))} "${{@:2}}"; }}'
+        self.function = f'faering() {{ {shlex.quote(str(FAERING))} "$1" "$2" --dir {shlex.quote(str(directory))} "${{@:3}}"; }}'
 
     def run(self, machine: str, script: str) -> subprocess.CompletedProcess:
         assert machine == "pc"
@@ -36,5 +36,5 @@ def test_local_machines(tmp_path: Path) -> None:
             reader.follow("local-machines")
             assert not (directory / "m1").exists()
         finally:
-            reader.run("pc", "faering down")
+            reader.run("pc", "faering local down")
             shutil.rmtree(directory, ignore_errors=True)
