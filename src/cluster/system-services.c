@@ -119,6 +119,10 @@ int system_start_keeper(Error *error) {
 
 /* ---- errands ---- */
 
+#define THIS_MACHINE "--context=default" /* whatever context the user has selected */
+#define FLEET_PATIENCE (30 * USEC_PER_SEC)
+#define FLEET_PAUSE (200 * USEC_PER_MSEC)
+
 static const struct {
         const char *unit, *description, *command;
 } errands[] = {
@@ -129,11 +133,25 @@ static const struct {
 
 void system_end_errand(System *system, Errand errand) {
         _cleanup_free_ char *program = file_own_program();
-        const char *const destroy[] = {program, "fleet", "destroy", errands[errand].unit, NULL};
+        const char *const destroy[] = {program, THIS_MACHINE, "fleet", "destroy", errands[errand].unit, NULL};
 
         (void)system;
         if (program)
                 (void)run(destroy, NULL);
+}
+
+/* After a long outage of the store, fleet refuses all requests until it has registered again. */
+static int wait_for_fleet(System *system, const char *program, Error *error) {
+        const char *const list[] = {program, THIS_MACHINE, "fleet", "list-machines", NULL};
+        const Usec end = system_now(system) + FLEET_PATIENCE;
+
+        for (;;) {
+                int r = run(list, error);
+
+                if (r >= 0 || system_now(system) >= end)
+                        return r;
+                system_sleep(system, FLEET_PAUSE);
+        }
 }
 
 int system_begin_errand(System *system, Errand errand, Error *error) {
@@ -143,11 +161,14 @@ int system_begin_errand(System *system, Errand errand, Error *error) {
                                                          "%s\n[X-Fleet]\nGlobal=true\n",
                                                          errands[errand].description, program, errands[errand].command)
                                             : NULL;
-        const char *const start[] = {program, "fleet", "start", "--no-block", path, NULL};
+        const char *const start[] = {program, THIS_MACHINE, "fleet", "start", "--no-block", path, NULL};
         int r;
 
         if (!path || !text)
                 return error_set_errno(error, -ENOMEM, "cannot start %s", errands[errand].unit);
+        r = wait_for_fleet(system, program, error);
+        if (r < 0)
+                return r;
         system_end_errand(system, errand);
         r = file_replace(path, 0644, slice_from(text), false, error);
         if (r < 0)
