@@ -10,6 +10,7 @@
 
 #include "base/encode.h"
 #include "base/random.h"
+#include "base/version.h"
 #include "fleet/unit/resources.h"
 #include "net/address.h"
 #include "net/own-address.h"
@@ -340,7 +341,7 @@ static int settle_machine(FleetSettings *s, Error *error) {
 
         (void)gethostname(name, sizeof(name) - 1); /* people can do without */
         machine->hostname = strdup(name);
-        machine->version = strdup(FAERING_VERSION);
+        machine->version = str_printf(FAERING_VERSION "+%s", version_commit); /* builds between two releases differ, too */
         machine->applications = true;
         if (*s->machine_id)
                 machine->id = strdup(s->machine_id);
