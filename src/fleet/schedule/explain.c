@@ -5,6 +5,7 @@
 #include "base/array.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/schedule.h"
+#include "fleet/schedule/silence.h"
 #include "fleet/unit/glob.h"
 #include "fleet/unit/resources.h"
 
@@ -347,6 +348,8 @@ static void summarize_placed(const Picture *picture, const PictureUnit *unit, Bu
         (void)buffer_printf(text, "it is on %s", unit->target->id);
         if (unit->source)
                 (void)buffer_printf(text, ", and keeps running on %s until it has started there", unit->source->id);
+        if (silence_holds(picture, unit, unit->target))
+                (void)buffer_append_string(text, ", which is silent; it moves once that machine must have stopped it (OnPartition=stop)");
         if (!leaves)
                 return;
         decision = schedule_decide(picture, unit);
