@@ -22,6 +22,8 @@ static Arrival arrival(const Engine *engine, const PictureUnit *unit) {
                 return ARRIVAL_PENDING;
         if (str_equals(state->record.active, "failed") || !str_equals(state->record.load, "loaded"))
                 return ARRIVAL_FAILED;
+        if (*(state->record.progress ?: "")) /* only the client of its container runs so far */
+                return ARRIVAL_PENDING;
         if (unit->desired == UNIT_LOADED || str_equals(state->record.active, "active"))
                 return ARRIVAL_THERE;
         /* one that runs to its end is there when it has */
