@@ -106,6 +106,13 @@ static bool is_working_voter(Host *host) {
         return host_is_voter(host) && host_is_back(host);
 }
 
+/* The next command of either group, whose names are of the same length. */
+static const char *find_advice(const char *said) {
+        const char *cluster = strstr(said, "\"faering cluster "), *machine = strstr(said, "\"faering machine remove");
+
+        return machine && (!cluster || machine < cluster) ? machine : cluster;
+}
+
 void administrator_follow(const Order *earlier) {
         static const char start[] = "\"faering cluster ";
         Order *advised[ADVICE_MAX];
@@ -122,7 +129,7 @@ void administrator_follow(const Order *earlier) {
                         administrator_give(administrator_repeat(earlier));
                 return;
         }
-        for (const char *at = earlier->outcome.said; count < ADVICE_MAX && (at = strstr(at, start)); at++) {
+        for (const char *at = earlier->outcome.said; count < ADVICE_MAX && (at = find_advice(at)); at++) {
                 const char *words = at + strlen(start), *sentence = text("%.*s", (int)strcspn(words, ".\n"), words);
                 const bool is_elsewhere = strstr(sentence, " on a") || strstr(sentence, " on another");
                 Host *place = is_elsewhere ? host_pick(is_working_voter) : host;

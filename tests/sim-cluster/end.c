@@ -126,13 +126,25 @@ static bool has_worker(const Line *line, const char *name) {
         return false;
 }
 
+/* A member that has never started has its name only in its record. Another machine may have got its address meanwhile. */
+static const char *name_in_status(const Line *line, const Seat *seat) {
+        static const char records[] = "/_faering/machines/";
+        const Data *data = line->latest;
+
+        for (const Entry *entry = data->entries; !*seat->name && entry < data->entries + data->entry_count; entry++)
+                if (str_starts_with(entry->path, records) && strstr(entry->value, text("\"%s\"", seat->address)) &&
+                    !has_worker(line, entry->path + strlen(records)))
+                        return entry->path + strlen(records);
+        return *seat->name ? seat->name : seat->address;
+}
+
 static void remove_the_lost(Line *line, Host *voter) {
         static const char workers[] = "/_faering/workers/";
         const Data *data = line->latest;
 
         seats_foreach (seat, data)
                 if (!host_of_seat(line, seat))
-                        remove_machine(voter, *seat->name ? seat->name : seat->address);
+                        remove_machine(voter, name_in_status(line, seat));
         for (const Entry *entry = data->entries; entry < data->entries + data->entry_count; entry++)
                 if (str_starts_with(entry->path, workers) && !has_worker(line, entry->path + strlen(workers)))
                         remove_machine(voter, entry->path + strlen(workers));

@@ -51,6 +51,23 @@ static int find_unfinished(Removal *removal, const char *words, Error *error) {
         return 0;
 }
 
+/* A machine can move to the address of one that is gone. */
+static int check_address_is_unique(const Roster *roster, const char *address, Error *error) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        size_t count = 0;
+
+        roster_foreach (machine, roster)
+                if (str_equals(machine->address, address)) {
+                        text_list(&names, machine_label(machine));
+                        count++;
+                }
+        if (count < 2)
+                return 0;
+        return error_set(error, -ENOTUNIQ,
+                         "several machines are listed at %s (%s): give the name of the one that is gone", address,
+                         text_of(&names));
+}
+
 static int find_machine(Removal *removal, const char *given, const char *words, Error *error) {
         const Roster *roster = &removal->census.roster;
         char address[MACHINE_ADDRESS_MAX] = "";
@@ -59,6 +76,9 @@ static int find_machine(Removal *removal, const char *given, const char *words, 
         if (is_unfinished < 0)
                 return is_unfinished;
         (void)machine_address_check(given, address, NULL);
+        r = *address ? check_address_is_unique(roster, address, error) : 0;
+        if (r < 0)
+                return r;
         removal->listed = roster_find(roster, given) ?: roster_find_address(roster, *address ? address : given);
         if (removal->listed) {
                 removal->machine = *removal->listed;
