@@ -171,7 +171,7 @@ static int set_up(Joining *joining, Error *error) {
 }
 
 /* 1: the cluster has removed this machine since the attempt that was cut short. Otherwise it may have missed a renewal. */
-static int catch_up(System *system, Error *error) {
+static int catch_up(System *system, bool *ret_is_heard, Error *error) {
         _cleanup_replies_ Replies replies = {0};
         _cleanup_self_ Self self = {0};
         const Reply *best;
@@ -183,6 +183,7 @@ static int catch_up(System *system, Error *error) {
         r = hello_ask(system, &self, true, &replies);
         if (r < 0)
                 return r;
+        *ret_is_heard = replies.count > 0;
         best = replies_find_best(&replies, &self, &is_disputed);
         if (best && best->standing == STANDING_REMOVED)
                 return 1;
@@ -193,7 +194,8 @@ static int catch_up(System *system, Error *error) {
 
 /* 1: the machine is free again, and joins as a new one. */
 static int finish_earlier(System *system, Error *error) {
-        int r = catch_up(system, error);
+        bool is_heard = false;
+        int r = catch_up(system, &is_heard, error);
 
         if (r < 0)
                 return r;
@@ -205,6 +207,10 @@ static int finish_earlier(System *system, Error *error) {
         r = machine_start(system, error);
         if (r < 0)
                 return error_prefix(error, r, "cannot finish it (\"faering cluster leave --force\" gives it up)");
+        if (!is_heard)
+                return error_set(error, -EHOSTUNREACH,
+                                 "this machine is set up, but no member answers. Run the command again when one does; "
+                                 "\"faering cluster status\" says more");
         return arrival_end(system, error);
 }
 
