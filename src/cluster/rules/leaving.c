@@ -216,6 +216,14 @@ static int call_off(System *system, Error *error) {
         return *error->text ? -EBUSY : -ENOMEM;
 }
 
+/* The store may have run since an interrupted "leave --end-cluster", so deleting its last copy needs the option again. */
+static const char *find_resumed_step(Leave *leave, const char *step) {
+        const bool is_last = self_read(leave->system, &leave->self, NULL) >= 0 &&
+                             leave->self.own.role == MACHINE_VOTER && roster_count_members(&leave->self.roster) == 1;
+
+        return is_last && !leave->options->end_cluster ? LEAVE_SETS_ASIDE : step;
+}
+
 int command_leave(System *system, const Leaving *leaving, Error *error) {
         _cleanup_(leave_deinit) Leave leave = {.system = system, .options = leaving};
         const Unfinished unfinished = unfinished_read(system);
@@ -223,7 +231,7 @@ int command_leave(System *system, const Leaving *leaving, Error *error) {
         int r;
 
         if (is_again && *unfinished.step)
-                return take_down(system, unfinished.step, error);
+                return take_down(system, find_resumed_step(&leave, unfinished.step), error);
         if (*unfinished.verb && !system_has(system, MACHINE_CERTIFICATE)) /* it has not got far in joining */
                 return take_down(system, LEAVE_DELETES, error);
         if (self_read(system, &leave.self, error) < 0 || (!leaving->force && str_equals(unfinished.verb, "recover") &&
