@@ -217,6 +217,8 @@ void check_after(Order *order, const Before *before) {
                 violate("\"%s\" on %s has deleted the last copy of some keys", words, name);
         check_bystanders(order, before);
         check_writes(order, before);
+        if (order->host->is_rogue) /* it was misled while the command ran */
+                return;
         if (outcome->r == 0 && !outcome->was_interrupted) {
                 missing = wait_for_effect(order, before, SETTLING);
                 if (missing)

@@ -51,6 +51,8 @@ bool store_dials(Host *from, Host *to) {
         if (!store_is_member(from) || !store_is_member(to) || from->store.data->cluster != to->store.data->cluster)
                 return false;
         seat = data_seat(from->store.data, to->store.id);
+        if (data_has_removed(from->store.data, to->store.id) && from->store.data->line != to->store.data->line)
+                return false; /* "recover" has gone on without it */
         if (!seat) /* it has joined while `from` was off, unless it was removed, which makes its own data the older */
                 return from->store.data->index < to->store.data->index && is_listed_as_moved(from, to) &&
                        store_dial(from, to->address, PEER_PORT, true) == to;
