@@ -262,6 +262,8 @@ def test_worker_runs_units_and_writes_only_its_own_state(hosts):
     assert one.ok("etcdctl", "get", "--quorum", "/announced") == "here\n"
     denied = three.run("fleetctl", "destroy", "there")
     assert denied.returncode != 0 and "h3 is a worker" in denied.stderr
+    cordon = three.run("faering", "machine", "cordon", "h1").stderr
+    assert "h3 is a worker: run this on one" in cordon and "authentication" not in cordon
     assert "run this on a voter" in refused(three, "token")
     # Removed, it reaches nothing, and what it watches ends; and it can come back.
     keys = "http://127.0.0.1:2379/v2/keys/_faering/probe"

@@ -116,11 +116,16 @@ void fleet_complain(const FleetGroup *group, const char *format, ...) {
 
 /* The API keeps the sentences of fleet 1.0, and only fleetctl passes them on. */
 static void complain_in_own_words(const FleetGroup *group, const char *message, const CliAnswer *answer) {
+        static const char refusal[] = "cannot write to the store: 110: The request requires user authentication (";
+        const char *cause = str_starts_with(message, refusal) ? message + strlen(refusal) : "";
+
         if (str_equals(message, "fleet server unable to communicate with etcd"))
                 fleet_complain(group, "fleet is not in touch with the store: the cluster has no majority, or this machine has just "
                                       "started or is cut off. \"faering status\" says which");
         else if (str_starts_with(message, "cannot write to the store") && strstr(message, "timed out"))
                 fleet_complain(group, "%s. Without a majority the store takes no writes: see \"faering status\"", message);
+        else if (strstr(cause, "is a worker") && strrchr(cause, ')')) /* the store's own sentence says it all */
+                fleet_complain(group, "%.*s", (int)(strrchr(cause, ')') - cause), cause);
         else if (*message)
                 fleet_complain(group, "%s", message);
         else

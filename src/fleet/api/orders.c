@@ -108,7 +108,7 @@ typedef struct Orders {
         size_t pending;
         uint64_t written; /* the highest index */
         Buffer body;      /* the answer; empty: 204 */
-        bool failed;
+        Error failure;    /* of a write; "": none has failed */
 } Orders;
 
 static void orders_gone(HttpRequest *request) {
@@ -145,11 +145,11 @@ static void on_orders_mirrored(void *userdata, int r) {
 static void orders_release(Orders *orders) {
         if (--orders->pending > 0)
                 return;
-        if (!orders->failed && registry_reach(orders->api->registry, orders->written, on_orders_mirrored, orders) >= 0)
+        if (!*orders->failure.text && registry_reach(orders->api->registry, orders->written, on_orders_mirrored, orders) >= 0)
                 return;
         if (orders->request) {
                 http_request_set_gone(orders->request, NULL, false);
-                fleet_fail(orders->request, 500, "part of the change was not written to the store; try again");
+                fleet_fail(orders->request, 500, *orders->failure.text ? orders->failure.text : "out of memory");
         }
         buffer_deinit(&orders->body);
         free(orders);
@@ -159,7 +159,7 @@ static void on_order_written(void *userdata, const StoreReply *reply) {
         Orders *orders = userdata;
 
         if (reply->r < 0 && reply->code != STORE_KEY_NOT_FOUND)
-                orders->failed = true;
+                (void)error_set(&orders->failure, reply->r, "cannot write to the store: %s", reply->error.text);
         else if (reply->node && reply->node->modified > orders->written)
                 orders->written = reply->node->modified;
         orders_release(orders);
@@ -168,7 +168,7 @@ static void on_order_written(void *userdata, const StoreReply *reply) {
 /* `r`: of sending a write whose reply goes to on_order_written(). */
 static void orders_count(Orders *orders, int r) {
         if (r < 0)
-                orders->failed = true;
+                (void)error_set_errno(&orders->failure, r, "cannot write to the store");
         else
                 orders->pending++;
 }
