@@ -171,7 +171,7 @@ static void judge_disk(Judge *judge, const json_t *machine) {
         const json_t *disk = json_object_get(machine, "disk");
         const char *name = cli_text(machine, "name");
 
-        if (!disk && *cli_text(machine, "diskFull")) /* it cannot be asked, but has told the store */
+        if (!json_is_object(disk) && *cli_text(machine, "diskFull")) /* it cannot be asked, but has told the store */
                 add_problem(judge, "disk-full", name, str_printf("On %s, %s.", name, cli_text(machine, "diskFull")),
                             strdup("Make room there."));
         if (!is_set(disk, "nearlyFull"))
