@@ -16,8 +16,6 @@ enum { CONTEXT_NAME_MAX = 64 };
 
 typedef struct Context Context; /* see saved.h */
 
-const char *context_name(const Context *context);
-
 /* ---- which context counts (select.c) ---- */
 
 /* Takes --context NAME out of the arguments of "faering", before or after the group. -EINVAL with `error`. */

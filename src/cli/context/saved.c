@@ -80,10 +80,6 @@ static int write_json(const Context *context, const char *file, const json_t *js
 
 /* ---- reading ---- */
 
-const char *context_name(const Context *context) {
-        return context->name;
-}
-
 Context *context_free(Context *context) {
         if (!context)
                 return NULL;
