@@ -1,5 +1,7 @@
 #include "cli/host/host.h"
 
+#include "cli/group.h"
+
 const Verb host_verbs[] = {
         {"status", "", "show this machine's version, and what its update waits for", host_verb_status, "status"},
         {"update", "", "install the server's newest version now; the reboot follows in turn", host_verb_update,
@@ -34,16 +36,9 @@ int host_verb_end(const char *program, int r, const Error *message) {
 }
 
 int host_group_main(const char *program, int argc, char **argv) {
-        const Verb *verb;
+        int code;
+        const Verb *verb = cli_find_verb(host_verbs, program, "Shows and changes this machine's version and identity.",
+                                         argc, argv, &code);
 
-        if (argc < 2 || str_equals(argv[1], "--help") || str_equals(argv[1], "-h") || str_equals(argv[1], "help")) {
-                verb_print_group_help(host_verbs, program, "Shows and changes this machine's version and identity.",
-                                      NULL);
-                return CLI_OK;
-        }
-        verb = verb_find(host_verbs, argv[1], true);
-        if (verb)
-                return verb->run((void *)(uintptr_t)program, argc - 1, argv + 1);
-        verb_complain(host_verbs, program, argv[1]);
-        return CLI_USAGE;
+        return verb ? verb->run((void *)(uintptr_t)program, argc - 1, argv + 1) : code;
 }
