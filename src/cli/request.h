@@ -35,3 +35,8 @@ void cli_tls_deinit(CliTls *tls);
 static inline const char *cli_text(const json_t *object, const char *key) {
         return json_string_value(json_object_get(object, key)) ?: "";
 }
+
+/* Whether a member of an object is true. */
+static inline bool cli_flag(const json_t *object, const char *key) {
+        return json_is_true(json_object_get(object, key));
+}

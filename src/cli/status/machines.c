@@ -8,14 +8,10 @@
 #include "cli/request.h"
 #include "cli/status/report.h"
 
-static bool is_set(const json_t *object, const char *key) {
-        return json_is_true(json_object_get(object, key));
-}
-
 bool report_has_majority(const json_t *facts) {
         const json_t *cluster = json_object_get(facts, "cluster");
 
-        return cluster ? is_set(cluster, "majority") : is_set(json_object_get(facts, "fleet"), "current");
+        return cluster ? cli_flag(cluster, "majority") : cli_flag(json_object_get(facts, "fleet"), "current");
 }
 
 /* An older cluster has not recorded the IDs of its machines. Of several registrations at one address, the present one counts. */
@@ -27,7 +23,7 @@ static const json_t *find_registration(const json_t *registrations, const json_t
         json_array_foreach (registrations, i, registration)
                 if (str_equals(cli_text(registration, has_id ? "id" : "ip"),
                                cli_text(member, has_id ? "id" : "address")) &&
-                    (!found || is_set(registration, "present")))
+                    (!found || cli_flag(registration, "present")))
                         found = registration;
         return found;
 }
@@ -35,18 +31,18 @@ static const json_t *find_registration(const json_t *registrations, const json_t
 static const char *find_state(const json_t *facts, const json_t *member, const json_t *registration,
                               const json_t *usage) {
         const json_t *fleet = json_object_get(facts, "fleet");
-        const bool is_current = is_set(fleet, "current") && report_has_majority(facts);
-        const bool is_registered = is_current && is_set(registration, "present");
+        const bool is_current = cli_flag(fleet, "current") && report_has_majority(facts);
+        const bool is_registered = is_current && cli_flag(registration, "present");
         const bool has_store = member && !str_equals(cli_text(member, "role"), "worker");
 
-        if (has_store && !is_set(member, "answers"))
+        if (has_store && !cli_flag(member, "answers"))
                 return usage ? "no-store" : "down";
         /* A worker behind NAT answers nobody, and neither does a machine without --serve-logs. */
-        if (!is_registered && !usage && !is_set(member, "answers"))
+        if (!is_registered && !usage && !cli_flag(member, "answers"))
                 return member || is_current ? "down" : "unknown";
         if (is_current && !is_registered)
                 return "no-fleet";
-        if (is_set(registration, "rebooting"))
+        if (cli_flag(registration, "rebooting"))
                 return "rebooting";
         if (registration && !str_equals(cli_text(registration, "state"), "active"))
                 return cli_text(registration, "state");
@@ -59,8 +55,8 @@ static const json_t *find_fullest_disk(const json_t *usage) {
         size_t i;
 
         json_array_foreach (json_object_get(usage, "disks"), i, disk)
-                if (!found || is_set(disk, "nearlyFull") > is_set(found, "nearlyFull") ||
-                    (is_set(disk, "nearlyFull") == is_set(found, "nearlyFull") &&
+                if (!found || cli_flag(disk, "nearlyFull") > cli_flag(found, "nearlyFull") ||
+                    (cli_flag(disk, "nearlyFull") == cli_flag(found, "nearlyFull") &&
                      json_integer_value(json_object_get(disk, "free")) <
                              json_integer_value(json_object_get(found, "free"))))
                         found = disk;
@@ -89,8 +85,8 @@ static json_t *make_row(const json_t *facts, const MachineNames *names, const js
                          runs && *cli_text(registration, "version") ? cli_text(registration, "version") : NULL, "units",
                          runs ? json_object_get(registration, "units") : NULL, "load", json_object_get(usage, "load"),
                          "cpus", json_object_get(usage, "cpus"), "disk", find_fullest_disk(usage), "why",
-                         member && !is_set(member, "answers") && !str_equals(state, "up") ? cli_text(member, "state")
-                                                                                          : "",
+                         member && !cli_flag(member, "answers") && !str_equals(state, "up") ? cli_text(member, "state")
+                                                                                            : "",
                          "listed", member != NULL, "metadata", json_object_get(registration, "metadata"), "diskFull",
                          runs ? json_object_get(registration, "diskFull") : NULL);
 }
@@ -100,7 +96,7 @@ static int collect_names(const json_t *facts, MachineNames *names) {
         size_t i;
 
         /* the members of a store that was set up by hand are often named after their IDs or addresses */
-        if (is_set(cluster, "certificates"))
+        if (cli_flag(cluster, "certificates"))
                 json_array_foreach (json_object_get(cluster, "machines"), i, machine)
                         if (machine_names_add(names, cli_text(machine, "id"), cli_text(machine, "name")) < 0)
                                 return -ENOMEM;

@@ -17,10 +17,6 @@ typedef struct Judge {
         bool lacks_memory;
 } Judge;
 
-static bool is_set(const json_t *object, const char *key) {
-        return json_is_true(json_object_get(object, key));
-}
-
 static long long number(const json_t *object, const char *key) {
         return json_integer_value(json_object_get(object, key));
 }
@@ -108,7 +104,7 @@ static void judge_daemons(Judge *judge) {
         json_t *daemon;
 
         json_object_foreach (json_object_get(judge->facts, "host"), name, daemon)
-                if (!is_set(daemon, "answers") && is_set(daemon, "wanted"))
+                if (!cli_flag(daemon, "answers") && cli_flag(daemon, "wanted"))
                         add_problem(judge, "daemon", name,
                                     str_printf("faering-%s does not answer on this machine: %s.", name,
                                                cli_text(daemon, "why")),
@@ -117,7 +113,7 @@ static void judge_daemons(Judge *judge) {
                 add_problem(judge, "daemon", "fleet",
                             str_printf("The units are not known: %s.", cli_text(judge->facts, "fleetTrouble")),
                             strdup(""));
-        else if (judge->fleet && (judge->has_majority || !judge->cluster) && !is_set(judge->fleet, "current"))
+        else if (judge->fleet && (judge->has_majority || !judge->cluster) && !cli_flag(judge->fleet, "current"))
                 add_problem(
                         judge, "daemon", "fleet",
                         str_printf("fleet on %s is not in touch with the store, so what it says of units may be old.",
@@ -132,13 +128,13 @@ static char *advise_on_absence(const Judge *judge, const json_t *machine) {
 
         if (!judge->has_majority)
                 return strdup("Switch it on, or check its network.");
-        if (is_set(machine, "listed") && is_set(judge->cluster, "certificates"))
+        if (cli_flag(machine, "listed") && cli_flag(judge->cluster, "certificates"))
                 return str_printf("Switch it on, or check its network. If it is gone for good, run \"faering machine "
                                   "remove %s\".",
                                   name);
         return str_printf(
                 "Switch it on, or check its network. If it is gone for good, run %s\"faering volume forget %s\".",
-                is_set(machine, "listed") ? "\"faering store member remove\" and " : "", name);
+                cli_flag(machine, "listed") ? "\"faering store member remove\" and " : "", name);
 }
 
 static void judge_machine(Judge *judge, const json_t *machine) {
@@ -174,7 +170,7 @@ static void judge_disk(Judge *judge, const json_t *machine) {
         if (!json_is_object(disk) && *cli_text(machine, "diskFull")) /* it cannot be asked, but has told the store */
                 add_problem(judge, "disk-full", name, str_printf("On %s, %s.", name, cli_text(machine, "diskFull")),
                             strdup("Make room there."));
-        if (!is_set(disk, "nearlyFull"))
+        if (!cli_flag(disk, "nearlyFull"))
                 return;
         add_problem(
                 judge, "disk-full", name,
@@ -226,7 +222,7 @@ static void judge_unit(Judge *judge, const json_t *trouble) {
         const char *unit = cli_text(trouble, "unit"), *machine = cli_text(trouble, "machine"),
                    *why = cli_text(trouble, "why");
         const long long others = number(trouble, "machines") - 1;
-        const bool is_current = judge->has_majority && is_set(judge->fleet, "current");
+        const bool is_current = judge->has_majority && cli_flag(judge->fleet, "current");
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         const char *mark;
         size_t i = 0;
@@ -291,8 +287,8 @@ static void judge_all(Judge *judge) {
         size_t i;
 
         json_array_foreach (json_object_get(judge->cluster, "machines"), i, item) {
-                judge->voters += is_set(item, "votes");
-                judge->answering += is_set(item, "votes") && is_set(item, "answers");
+                judge->voters += cli_flag(item, "votes");
+                judge->answering += cli_flag(item, "votes") && cli_flag(item, "answers");
         }
         json_array_foreach (judge->machines, i, item)
                 judge->lacks_memory |=
@@ -334,6 +330,6 @@ json_t *report_make(const json_t *facts) {
                          judge.has_majority, "voters", (json_int_t)judge.voters, "votersAnswering",
                          (json_int_t)judge.answering, "problems", problems, "notes", notes, "machines", machines,
                          "units", json_object_get(fleet, "units"), "unitsCurrent",
-                         judge.has_majority && is_set(fleet, "current"), "backup", json_object_get(facts, "backup"),
+                         judge.has_majority && cli_flag(fleet, "current"), "backup", json_object_get(facts, "backup"),
                          "host", json_object_get(facts, "host"));
 }
