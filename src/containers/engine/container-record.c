@@ -3,7 +3,7 @@
 #include <glob.h>
 #include <stdio.h>
 
-#include "containers/engine/endpoints.h"
+#include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/record-write.h"
 #include "containers/runtime/json-fields.h"

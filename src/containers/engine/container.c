@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "containers/engine/endpoints.h"
+#include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/health.h"
 #include "containers/network/resolver.h"
@@ -157,18 +157,6 @@ int container_settle(Container *container, const ImageConfig *image, Error *erro
                 return r;
         container->attach.tty = container->spec.tty;
         return settle_ports(container, error);
-}
-
-void container_tell_calls(List *calls, int r, const Error *error) {
-        static const Error none = ERROR_NONE;
-
-        /* a call may add others, or take others away with it */
-        while (!list_is_empty(calls)) {
-                EngineCall *call = container_of(calls->next, EngineCall, link);
-
-                list_unlink(&call->link);
-                call->done(call, r, error ? error : &none);
-        }
 }
 
 void container_tell_waits(Container *container, bool removed) {

@@ -1,6 +1,7 @@
 #pragma once
 /* One container: what it is to be, how it stands, and who waits for it. Owned by the engine. */
 #include "containers/engine/attach.h"
+#include "containers/engine/call.h"
 #include "containers/network/network.h"
 #include "containers/runtime/shim-link.h"
 #include "containers/runtime/spec.h"
@@ -17,15 +18,6 @@ typedef enum ContainerState {
         CONTAINER_EXITED,
         CONTAINER_REMOVING,
 } ContainerState;
-
-
-/* Someone waits for an action to be done. The owner may unlink it before. */
-typedef struct EngineCall EngineCall;
-struct EngineCall {
-        ListNode link;
-        /* Unlinked already. r < 0 with the text in `error`. */
-        void (*done)(EngineCall *call, int r, const Error *error);
-};
 
 typedef enum WaitCondition {
         WAIT_NOT_RUNNING,
@@ -163,8 +155,6 @@ static inline bool container_is_alive(const Container *container) {
 
 /* Docker's word: "created", "running", "paused", … */
 const char *container_status(const Container *container);
-
-void container_tell_calls(List *calls, int r, const Error *error);
 
 /* To those that wait for the end, or with `removed` to all. */
 void container_tell_waits(Container *container, bool removed);

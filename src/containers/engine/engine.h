@@ -160,9 +160,8 @@ char *container_group(const Container *container);
 /* The same as folders. -ENOMEM. */
 int container_group_open(const Container *container, Cgroup *ret);
 
-/* One reader less; the last one lets the container go. */
-void container_let_go(Container *container);
-int container_launch(Container *container, Error *error);
+int container_prepare(Container *container, Error *error);
+int container_start_shim(Container *container, const ShimLinkEvents *events, Error *error);
 void container_release(Container *container);
 
 /* engine-clear.c: what the runtime keeps of a container whose shim is gone goes; it is killed if it still runs. Then
@@ -181,6 +180,9 @@ int container_signal(Container *container, int signal);
 
 /* remove.c: of one that does not run. */
 void container_remove_now(Container *container);
+
+/* One reader less; the last one lets the container go. */
+void container_let_go(Container *container);
 
 /* life.c */
 extern const ShimLinkEvents container_link_events;

@@ -302,7 +302,7 @@ static int write_log_settings(const Container *container, Error *error) {
         return r < 0 || buffer_length(&text) == 0 ? r : file_replace(path, 0600, buffer_slice(&text), false, error);
 }
 
-static int start_shim(Container *container, Error *error) {
+int container_start_shim(Container *container, const ShimLinkEvents *events, Error *error) {
         Engine *engine = container->engine;
         const ContainerSpec *spec = &container->spec;
         _cleanup_cgroup_ Cgroup group = {0};
@@ -325,19 +325,10 @@ static int start_shim(Container *container, Error *error) {
         if (container_group_open(container, &group) < 0)
                 return -ENOMEM;
         launch.memory_group = group.parts[CGROUP_MEMORY].path;
-        return shim_link_launch(engine->loop, &launch, &container_link_events, container, &container->link, error);
+        return shim_link_launch(engine->loop, &launch, events, container, &container->link, error);
 }
 
-static void on_saved(Container *container, int r, const Error *error) {
-        Error text = *error;
-
-        if (r >= 0)
-                r = start_shim(container, &text);
-        if (r < 0)
-                container_start_failed(container, r, &text);
-}
-
-int container_launch(Container *container, Error *error) {
+int container_prepare(Container *container, Error *error) {
         _cleanup_string_list_ StringList hosts = {0}, environment = {0};
         int r = container_resolve_links(container, &hosts, &environment, error);
 
@@ -351,8 +342,6 @@ int container_launch(Container *container, Error *error) {
                 r = write_log_settings(container, error);
         if (r >= 0)
                 r = write_bundle(container, &environment, error);
-        if (r >= 0)
-                container_save_then(container, on_saved); /* before the shim: a crash must find what it left */
         return r;
 }
 
@@ -362,15 +351,6 @@ void container_unmount(Container *container) {
         (void)rootfs_unmount(container->directory, NULL);
         volumes_unmount(container);
         container->mounted = false;
-}
-
-void container_let_go(Container *container) {
-        if (--container->readers > 0)
-                return;
-        if (!container_is_alive(container))
-                container_unmount(container);
-        if (container->remove_waits)
-                container_remove_now(container);
 }
 
 /* Mounts and network go at the end of each run: nothing of a stopped container is in the kernel. */

@@ -26,13 +26,31 @@ static void remove_exit_file(const Container *container) {
                 (void)file_remove_tree(path, NULL);
 }
 
+static void on_saved(Container *container, int r, const Error *error) {
+        Error text = *error;
+
+        if (r >= 0)
+                r = container_start_shim(container, &container_link_events, &text);
+        if (r < 0)
+                container_start_failed(container, r, &text);
+}
+
+static int launch(Container *container, Error *error) {
+        int r = container_prepare(container, error);
+
+        if (r < 0)
+                return r;
+        container_save_then(container, on_saved); /* before the shim: a crash must find what it left */
+        return 0;
+}
+
 static void on_filled(Container *container, int r, const Error *error) {
         Error text = *error;
 
         if (r >= 0 && container->removing)
                 r = error_set(&text, -ECANCELED, "container %.12s was removed while it started", container->id);
         if (r >= 0)
-                r = container_launch(container, &text);
+                r = launch(container, &text);
         if (r < 0)
                 container_start_failed(container, r, &text);
 }
@@ -48,8 +66,7 @@ static int prepare(Container *container, Error *error) {
                 r = container_mount(container, error);
         if (r < 0)
                 return r;
-        return volumes_want_filling(container) ? volumes_fill(container, on_filled)
-                                               : container_launch(container, error);
+        return volumes_want_filling(container) ? volumes_fill(container, on_filled) : launch(container, error);
 }
 
 void engine_start(Container *container, EngineCall *call) {
@@ -402,4 +419,41 @@ int engine_kill(Container *container, int signal, Error *error) {
                 container_wake(container);
         }
         return 0;
+}
+
+void engine_remove(Container *container, bool force, bool volumes, EngineCall *call) {
+        Error error = ERROR_NONE;
+
+        if (container->state == CONTAINER_CREATED)
+                container_save_finish(container); /* another client may still be creating it */
+        list_init(&call->link);
+        if (container->paused && !force) {
+                call->done(call,
+                           error_set(&error, -EBUSY,
+                                     "cannot remove container \"/%s\": container is paused and must be unpaused first",
+                                     container->name),
+                           &error);
+                return;
+        }
+        if ((container_is_alive(container) || container->state == CONTAINER_RESTARTING) && !force) {
+                call->done(call,
+                           error_set(&error, -EBUSY,
+                                     "cannot remove container \"/%s\": container is %s: stop the container before "
+                                     "removing or force remove",
+                                     container->name, container_is_alive(container) ? "running" : "restarting"),
+                           &error);
+                return;
+        }
+        container->remove_volumes |= volumes;
+        list_append(&container->remove_calls, &call->link);
+        if (container->state == CONTAINER_REMOVING)
+                return;
+        container->removing = true;
+        if (!container_is_alive(container))
+                container_remove_now(container);
+        else if (container->link && container->state == CONTAINER_RUNNING) {
+                (void)container_signal(container, SIGKILL);
+                container_wake(container);
+        } else if (container->link)
+                (void)shim_link_undo(container->link); /* when it is not even made, that is looked at then */
 }

@@ -1,9 +1,11 @@
 container_engine_sources = files(
   'attach.c',
+  'call.c',
   'cgroup-gate.c',
   'container-record.c',
   'container.c',
   'dependents.c',
+  'endpoint-list.c',
   'endpoints.c',
   'engine-clear.c',
   'engine-create.c',

@@ -1,6 +1,5 @@
 /* Removing a container: its record and its files go last, on another thread. */
 #include <errno.h>
-#include <signal.h>
 
 #include "containers/engine/engine.h"
 #include "containers/runtime/copy-tree.h"
@@ -95,39 +94,11 @@ void container_remove_now(Container *container) {
                 on_files_removed(&removal->work, -ENOMEM);
 }
 
-void engine_remove(Container *container, bool force, bool volumes, EngineCall *call) {
-        Error error = ERROR_NONE;
-
-        if (container->state == CONTAINER_CREATED)
-                container_save_finish(container); /* another client may still be creating it */
-        list_init(&call->link);
-        if (container->paused && !force) {
-                call->done(call,
-                           error_set(&error, -EBUSY,
-                                     "cannot remove container \"/%s\": container is paused and must be unpaused first",
-                                     container->name),
-                           &error);
+void container_let_go(Container *container) {
+        if (--container->readers > 0)
                 return;
-        }
-        if ((container_is_alive(container) || container->state == CONTAINER_RESTARTING) && !force) {
-                call->done(call,
-                           error_set(&error, -EBUSY,
-                                     "cannot remove container \"/%s\": container is %s: stop the container before "
-                                     "removing or force remove",
-                                     container->name, container_is_alive(container) ? "running" : "restarting"),
-                           &error);
-                return;
-        }
-        container->remove_volumes |= volumes;
-        list_append(&container->remove_calls, &call->link);
-        if (container->state == CONTAINER_REMOVING)
-                return;
-        container->removing = true;
         if (!container_is_alive(container))
+                container_unmount(container);
+        if (container->remove_waits)
                 container_remove_now(container);
-        else if (container->link && container->state == CONTAINER_RUNNING) {
-                (void)container_signal(container, SIGKILL);
-                container_wake(container);
-        } else if (container->link)
-                (void)shim_link_undo(container->link); /* when it is not even made, that is looked at then */
 }
