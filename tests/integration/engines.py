@@ -105,6 +105,7 @@ class Engine:
     def __init__(self, folder: Path, *options: str, host: str = ""):
         """`host`: a shell script that makes the host as it is to be, before the engine starts."""
         self.folder, self.options, self.host = folder, options, host
+        self.build = BUILD  # of the engine that start() runs
         self.socket = folder / "engine.sock"
         self.state, self.log = folder / "state", folder / "engine.log"
         self.process: subprocess.Popen | None = None
@@ -131,7 +132,7 @@ class Engine:
         return subprocess.run(self.inside(*command), capture_output=True, text=True, timeout=WAIT_SECONDS)
 
     def start(self) -> None:
-        command = self.inside(str(BUILD / "src/containers/faering-containers"), "--listen", f"unix://{self.socket}", "--state-dir",
+        command = self.inside(str(self.build / "src/containers/faering-containers"), "--listen", f"unix://{self.socket}", "--state-dir",
                               str(self.state), "--run-dir", "/run/faering/containers", "--store", "", *self.options)
         env = {key: value for key, value in os.environ.items() if not key.startswith("FAERING_CONTAINERS_")}
         with self.log.open("a") as log:

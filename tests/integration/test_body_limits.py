@@ -208,7 +208,7 @@ def check_documents_inside_of_bodies(api: Daemon) -> None:
     assert "SecurityOpt is longer than" in api.send("POST /containers/create", compact(profile))[1]
     assert "more than 65536 JSON values" in api.send("POST /images/load", archive({"manifest.json": many}))[1]
     listed = compact([{"Config": "config.json", "Layers": []}])
-    assert "more than 65536 JSON values" in api.send("POST /images/load", archive({"manifest.json": listed, "config.json": many}))[1]
+    assert "more than 140000 JSON values" in api.send("POST /images/load", archive({"manifest.json": listed, "config.json": many}))[1]
     assert "at most 65536 values" in api.send("POST /build", archive({"Dockerfile": b"FROM bb\nCMD " + many}))[1]
 
 

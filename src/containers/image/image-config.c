@@ -5,10 +5,7 @@
 #include <time.h>
 
 #include "base/json-count.h"
-#include "containers/image/manifest.h"
 #include "containers/image/digest.h"
-
-enum { STRING_MAX = 65536, LIST_MAX = 4096 };
 
 void image_config_deinit(ImageConfig *config) {
         char *strings[] = {config->architecture, config->os, config->user, config->directory, config->stop_signal,
@@ -35,9 +32,8 @@ static int read_string(json_t *object, const char *key, char **ret, Error *error
 
         if (!value || json_is_null(value))
                 return 0;
-        if (!json_is_string(value) || json_string_length(value) > STRING_MAX ||
-            strlen(json_string_value(value)) != json_string_length(value))
-                return wrong(error, key, "a string of at most 65536 bytes");
+        if (!json_is_string(value) || strlen(json_string_value(value)) != json_string_length(value))
+                return wrong(error, key, "a string");
         if (json_string_length(value) == 0)
                 return 0;
         *ret = strdup(json_string_value(value));
@@ -51,11 +47,10 @@ static int read_list(json_t *object, const char *key, StringList *list, Error *e
 
         if (!value || json_is_null(value))
                 return 0;
-        if (!json_is_array(value) || json_array_size(value) > LIST_MAX)
-                return wrong(error, key, "a list of at most 4096 strings");
+        if (!json_is_array(value))
+                return wrong(error, key, "a list of strings");
         json_array_foreach(value, i, item) {
-                if (!json_is_string(item) || json_string_length(item) > STRING_MAX ||
-                    strlen(json_string_value(item)) != json_string_length(item))
+                if (!json_is_string(item) || strlen(json_string_value(item)) != json_string_length(item))
                         return wrong(error, key, "a list of strings");
                 r = string_list_add(list, json_string_value(item));
                 if (r < 0)
@@ -72,11 +67,10 @@ static int read_keys(json_t *object, const char *key, bool values, StringList *l
 
         if (!map || json_is_null(map))
                 return 0;
-        if (!json_is_object(map) || json_object_size(map) > LIST_MAX)
-                return wrong(error, key, "an object of at most 4096 members");
+        if (!json_is_object(map))
+                return wrong(error, key, "an object");
         json_object_foreach(map, name, value) {
-                if (strlen(name) > STRING_MAX ||
-                    (values && (!json_is_string(value) || json_string_length(value) > STRING_MAX)))
+                if (values && !json_is_string(value))
                         return wrong(error, key, "an object of strings");
                 r = string_list_take(list, values ? str_printf("%s=%s", name, json_string_value(value)) : strdup(name));
                 if (r < 0)
@@ -139,13 +133,13 @@ static int read_layers(json_t *root, ImageConfig *ret, Error *error) {
 }
 
 int image_config_parse(Slice json, ImageConfig *ret, Error *error) {
-        _cleanup_image_config_ ImageConfig result = {0};
+        _cleanup_image_config_ ImageConfig result = {.json_values = json_count_values(json)};
         json_error_t where;
         json_t *root;
         int r;
 
-        if (json_count_values(json) > MANIFEST_VALUES_MAX)
-                return error_set(error, -EBADMSG, "the image's configuration has more than %zu JSON values", MANIFEST_VALUES_MAX);
+        if (result.json_values > IMAGE_CONFIG_VALUES_MAX)
+                return error_set(error, -EBADMSG, "the image's configuration has more than %zu JSON values", IMAGE_CONFIG_VALUES_MAX);
         root = json_loadb(json.data, json.length, 0, &where);
         if (!root)
                 return error_set(error, -EBADMSG, "the image's configuration is not JSON: line %d: %s", where.line,

@@ -23,14 +23,16 @@ typedef struct ImageConfig {
         StringList volumes;
         StringList labels;   /* "name=value" */
         StringList diff_ids; /* of its layers, lowest first: "sha256:…" */
+        size_t json_values;  /* in its text */
 } ImageConfig;
 
-#define IMAGE_LAYERS_MAX 64 /* their directories are one mount option of at most a page */
+#define IMAGE_LAYERS_MAX 192 /* their directories are one mount option of at most a page; Docker takes 125 */
+#define IMAGE_CONFIG_VALUES_MAX ((size_t)140000) /* enough to expose all ports of TCP and UDP */
 
 void image_config_deinit(ImageConfig *config);
 #define _cleanup_image_config_ _cleanup_(image_config_deinit)
 
-/* Reads a configuration. -EBADMSG with `error`: not one, and what is wrong where. Limits: IMAGE_LAYERS_MAX layers, 64 KiB a string. */
+/* Reads a configuration. -EBADMSG with `error`: not one, and what is wrong where. Limits: IMAGE_LAYERS_MAX, IMAGE_CONFIG_VALUES_MAX. */
 int image_config_parse(Slice json, ImageConfig *ret, Error *error);
 
 #define IMAGE_TIME_TEXT_MAX 64

@@ -123,7 +123,7 @@ static int layer_keep(const char *temporary, const char *path, const LayerResult
         r = file_replace(size_path, 0600, slice_from(text), true, error);
         (void)pthread_mutex_unlock(&size_lock);
         /* another job may have been faster with the same layer */
-        if (r >= 0 && rename(temporary, path) < 0 && errno != EEXIST && errno != ENOTEMPTY)
+        if (r >= 0 && rename(temporary, path) < 0 && errno != EEXIST && errno != ENOTEMPTY && errno != ENOTDIR)
                 r = error_set_errno(error, -errno, "cannot keep the layer %s", path);
         return r < 0 ? r : file_sync_names(path, error);
 }

@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "base/json-write.h"
+#include "containers/image/large.h"
 #include "containers/image/manifest.h"
 #include "containers/image/reference.h"
 #include "os/file.h"
@@ -23,6 +24,7 @@ struct ImageStore {
         unsigned jobs;
         uint64_t trash; /* number of the next piece of rubbish */
         bool sweep_due;
+        bool has_large_index;
         ImageObserver observer;
         void *observer_data;
 };
@@ -96,8 +98,12 @@ void image_store_emit_prune(const ImageStore *store, uint64_t bytes) {
 
 /* ---- the index ---- */
 
-static int index_write(const ImageStore *store, Error *error) {
-        _cleanup_free_ char *path = str_printf("%s/images.json", store->directory);
+static char *index_path(const ImageStore *store, bool large) {
+        return str_printf("%s/%simages.json", store->directory, large ? LARGE_FOLDER "/" : "");
+}
+
+static int index_write_one(const ImageStore *store, bool large, Error *error) {
+        _cleanup_free_ char *path = index_path(store, large);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         JsonWriter writer = json_writer(&text);
 
@@ -106,6 +112,8 @@ static int index_write(const ImageStore *store, Error *error) {
         json_key(&writer, "images");
         json_begin_array(&writer);
         for (size_t i = 0; i < store->length; i++) {
+                if (store->images[i]->is_large != large)
+                        continue;
                 json_begin_object(&writer);
                 json_field_string(&writer, "manifest", store->images[i]->manifest);
                 json_field_strings(&writer, "names", &store->images[i]->names);
@@ -120,7 +128,18 @@ static int index_write(const ImageStore *store, Error *error) {
         json_end_object(&writer);
         if (!path || buffer_failed(&text))
                 return error_set_errno(error, -ENOMEM, "cannot write the list of images");
+        if (buffer_length(&text) > INDEX_SIZE_MAX)
+                return error_set(error, -EFBIG, "the list of images would be longer than %d MiB: remove images or tags",
+                                 INDEX_SIZE_MAX >> 20);
         return file_replace(path, 0600, buffer_slice(&text), true, error);
+}
+
+/* The list of the image that has changed goes first. A name that moves between the lists is then in both after a crash,
+ * and never in neither. */
+static int index_write(const ImageStore *store, const Image *changed, Error *error) {
+        int r = index_write_one(store, changed->is_large, error);
+
+        return r < 0 || !store->has_large_index ? r : index_write_one(store, !changed->is_large, error);
 }
 
 /* ---- one image ---- */
@@ -182,6 +201,7 @@ static int image_read(const ImageStore *store, const char *manifest_digest, Imag
                                  manifest.layer_count, image->config.diff_ids.length);
         memcpy(image->id, manifest.config.digest, sizeof(image->id));
         memcpy(image->manifest, manifest_digest, sizeof(image->manifest));
+        image->is_large = large_is_needed(&manifest, &image->config);
         r = layers_measure(store, image, error);
         if (r >= 0)
                 *ret = take_ptr(image);
@@ -296,28 +316,30 @@ void image_store_discard(ImageStore *store, const char *path) {
                 rubbish_done(&rubbish->work, 0);
 }
 
-/* What the images need: hexadecimal digests and names of layers. */
+/* What an image needs: hexadecimal digests and names of layers. */
+static int collect_image(const ImageStore *store, const Image *image, StringList *contents, StringList *layers) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Manifest manifest = {0};
+        int r = content_read(&store->content, image->manifest, MANIFEST_SIZE_MAX, &text, NULL);
+
+        if (r >= 0)
+                r = manifest_parse(buffer_slice(&text), "", "", &manifest, NULL);
+        if (r >= 0)
+                r = string_list_add(contents, digest_hex(image->manifest));
+        if (r >= 0)
+                r = string_list_add(contents, digest_hex(image->id));
+        for (size_t k = 0; r >= 0 && k < manifest.layer_count; k++)
+                r = string_list_add(contents, digest_hex(manifest.layers[k].digest));
+        for (size_t k = 0; r >= 0 && k < image->config.diff_ids.length; k++)
+                r = string_list_add_slice(layers, (Slice){digest_hex(image->config.diff_ids.items[k]), LAYER_NAME_LENGTH});
+        return r;
+}
+
 static int collect_needed(const ImageStore *store, StringList *contents, StringList *layers) {
         int r = 0;
 
-        for (size_t i = 0; r >= 0 && i < store->length; i++) {
-                const Image *image = store->images[i];
-                _cleanup_buffer_ Buffer text = BUFFER_INIT;
-                Manifest manifest = {0};
-
-                r = content_read(&store->content, image->manifest, MANIFEST_SIZE_MAX, &text, NULL);
-                if (r >= 0)
-                        r = manifest_parse(buffer_slice(&text), "", "", &manifest, NULL);
-                if (r >= 0)
-                        r = string_list_add(contents, digest_hex(image->manifest));
-                if (r >= 0)
-                        r = string_list_add(contents, digest_hex(image->id));
-                for (size_t k = 0; r >= 0 && k < manifest.layer_count; k++)
-                        r = string_list_add(contents, digest_hex(manifest.layers[k].digest));
-                for (size_t k = 0; r >= 0 && k < image->config.diff_ids.length; k++)
-                        r = string_list_take(layers, slice_dup((Slice){digest_hex(image->config.diff_ids.items[k]),
-                                                                       LAYER_NAME_LENGTH}));
-        }
+        for (size_t i = 0; r >= 0 && i < store->length; i++)
+                r = collect_image(store, store->images[i], contents, layers);
         return r;
 }
 
@@ -346,6 +368,8 @@ static void sweep(ImageStore *store) {
                 return;
         sweep_folder(store, "sha256", &contents, DIGEST_HEX_LENGTH);
         sweep_folder(store, "layers", &layers, LAYER_NAME_LENGTH);
+        sweep_folder(store, LARGE_FOLDER "/sha256", &contents, DIGEST_HEX_LENGTH);
+        sweep_folder(store, LARGE_FOLDER "/layers", &layers, LAYER_NAME_LENGTH);
 }
 
 void image_store_job_begin(ImageStore *store) {
@@ -374,7 +398,8 @@ static int open_digests(Image *image, const json_t *digests) {
         return r;
 }
 
-/* An image that cannot be read any more is left out: it has to be fetched anew. */
+/* An image that cannot be read any more is left out: it has to be fetched anew. A large image loses a name that release
+ * 0.2.0 has given to another image meanwhile. */
 static int open_image(ImageStore *store, json_t *entry) {
         const char *digest = json_string_value(json_object_get(entry, "manifest"));
         const char *parent = json_string_value(json_object_get(entry, "parent")),
@@ -397,7 +422,9 @@ static int open_image(ImageStore *store, json_t *entry) {
                 memcpy(image->step.key, step, strlen(step) + 1);
         }
         json_array_foreach(names, i, name) {
-                r = json_is_string(name) ? string_list_add(&image->names, json_string_value(name)) : 0;
+                if (!json_is_string(name) || (image->is_large && find_by_name(store, json_string_value(name))))
+                        continue;
+                r = string_list_add(&image->names, json_string_value(name));
                 if (r < 0)
                         return r;
         }
@@ -416,8 +443,9 @@ static int check_version(const json_t *root, const char *path, Error *error) {
                          path, (long long)version, INDEX_VERSION);
 }
 
-static int open_index(ImageStore *store, Error *error) {
-        _cleanup_free_ char *path = str_printf("%s/images.json", store->directory);
+static int open_index(ImageStore *store, bool large, Error *error) {
+        _cleanup_free_ char *path = index_path(store, large);
+        const size_t before = store->length;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_t *root, *entry;
         size_t i;
@@ -430,6 +458,7 @@ static int open_index(ImageStore *store, Error *error) {
                 return 0;
         if (r < 0)
                 return r;
+        store->has_large_index |= large;
         root = json_loadb(buffer_data(&text), buffer_length(&text), 0, NULL);
         if (!root)
                 return error_set(error, -EBADMSG,
@@ -444,9 +473,9 @@ static int open_index(ImageStore *store, Error *error) {
                 if (r < 0)
                         break;
         }
-        if (r >= 0 && store->length < json_array_size(json_object_get(root, "images")))
-                (void)index_write(store,
-                                  NULL); /* what was left out must not come back with a later pull of its parts */
+        /* what was left out must not come back with a later pull of its parts */
+        if (r >= 0 && store->length - before < json_array_size(json_object_get(root, "images")))
+                (void)index_write_one(store, large, NULL);
         json_decref(root);
         return r < 0 ? error_set_errno(error, r, "cannot read the list of images") : 0;
 }
@@ -465,7 +494,11 @@ int image_store_open(uv_loop_t *loop, const char *directory, ImageStore **ret, E
         if (r >= 0)
                 r = content_open(&store->content, directory, error);
         if (r >= 0)
-                r = open_index(store, error);
+                r = large_restore(directory, error);
+        if (r >= 0)
+                r = open_index(store, false, error);
+        if (r >= 0)
+                r = open_index(store, true, error);
         if (r < 0) {
                 image_store_free(store);
                 return r;
@@ -610,12 +643,27 @@ static int name_move(ImageStore *store, Image *image, const char *full, Error *e
                 return error_set_errno(error, r, "cannot name the image");
         if (before)
                 names_remove(before, full);
-        r = index_write(store, error);
+        r = index_write(store, image, error);
         if (r < 0) {
                 names_remove(image, full);
                 if (before)
                         (void)string_list_add(&before->names, full);
         }
+        return r;
+}
+
+static int protect(ImageStore *store, const Image *image, Error *error) {
+        _cleanup_string_list_ StringList contents = {0}, layers = {0}, names = {0};
+        int r = collect_image(store, image, &contents, &layers);
+
+        for (size_t i = 0; r >= 0 && i < contents.length; i++)
+                r = string_list_take(&names, str_printf("sha256/%s", contents.items[i]));
+        for (size_t i = 0; r >= 0 && i < layers.length * 2; i++)
+                r = string_list_take(&names, str_printf("layers/%s%s", layers.items[i / 2], i % 2 ? ".size" : ""));
+        if (r < 0)
+                return error_set_errno(error, r, "cannot list the files of the image %s", image->id);
+        r = large_protect(store->directory, &names, error);
+        store->has_large_index |= r >= 0;
         return r;
 }
 
@@ -632,7 +680,9 @@ int image_store_add(ImageStore *store, const char *manifest, const char *name, c
                 image_free(image);
                 image = known;
         } else {
-                r = images_insert(store, image, error);
+                r = image->is_large ? protect(store, image, error) : 0;
+                if (r >= 0)
+                        r = images_insert(store, image, error);
                 if (r < 0) {
                         image_free(image);
                         return r;
@@ -640,7 +690,7 @@ int image_store_add(ImageStore *store, const char *manifest, const char *name, c
                 if (step)
                         image->step = *step;
         }
-        r = name ? name_move(store, image, name, error) : index_write(store, error);
+        r = name ? name_move(store, image, name, error) : index_write(store, image, error);
         if (r < 0 && !known) {
                 images_take_out(store, image);
                 image_free(image);
@@ -654,7 +704,7 @@ int image_store_add_digest(ImageStore *store, Image *image, const Reference *ref
         const size_t before = image->digests.length;
         int r = digests_add(image, reference, reference->digest);
 
-        return r < 0 || (image->digests.length == before && before < IMAGE_NAMES_MAX) ? r : index_write(store, error);
+        return r < 0 || (image->digests.length == before && before < IMAGE_NAMES_MAX) ? r : index_write(store, image, error);
 }
 
 int image_store_list_tags(const ImageStore *store, const Reference *reference, StringList *ret) {
@@ -754,7 +804,7 @@ static int remove_names(ImageStore *store, Image *image, const char *full, Strin
         if (list_copy(&image->names, &names) < 0 || list_copy(&image->digests, &digests) < 0)
                 return error_set_errno(error, -ENOMEM, "cannot remove the name");
         count = drop_names(image, full, removed, error);
-        r = count < 0 ? count : index_write(store, error);
+        r = count < 0 ? count : index_write(store, image, error);
         if (r < 0) {
                 string_list_swap(&image->names, &names);
                 string_list_swap(&image->digests, &digests);
@@ -776,14 +826,18 @@ static Image *find_leftover(const ImageStore *store, const ImageStep *step) {
 /* Makes it last that these were taken out, and tells of how many. A full disk has no room for a new list, but an image
  * without its manifest counts as absent, too. */
 static int write_removal(ImageStore *store, Image *const *going, size_t count, size_t *ret_gone, Error *error) {
-        int r = index_write(store, error);
+        int r = index_write(store, going[0], error);
 
         *ret_gone = r < 0 ? 0 : count;
         if (r != -ENOSPC && r != -EDQUOT)
                 return r;
         for (r = 0; r >= 0 && *ret_gone < count; ++*ret_gone) {
                 _cleanup_free_ char *path = content_path(&store->content, going[*ret_gone]->manifest);
+                _cleanup_free_ char *second = str_printf("%s/" LARGE_FOLDER "/sha256/%s", store->directory,
+                                                         digest_hex(going[*ret_gone]->manifest));
 
+                if (second && unlink(second) >= 0)
+                        (void)file_sync_names(second, NULL);
                 if (!path || unlink(path) < 0)
                         return error_set_errno(error, -errno, "cannot remove the image %s", going[*ret_gone]->id);
                 r = file_sync_names(path, error);

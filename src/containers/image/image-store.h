@@ -5,6 +5,7 @@
  *   sha256/HEX      manifests, configurations and layers' archives, as they were fetched or made
  *   layers/HEX16/   one layer's files (HEX16: 16 digits of its diff id), with overlayfs's whiteouts; "size" beside it
  *   images.json     names and the images that they stand for; replaced as a whole
+ *   large/          the same three for images that release 0.2.0 cannot read (large.h)
  *   tmp/            what is half made; emptied at start
  *
  * All here is called on the loop's thread. What takes long is an ImageJob (image-job.h), which works on a thread of its own and
@@ -20,7 +21,7 @@
 #include "containers/image/reference.h"
 
 #define IMAGES_MAX 16384
-#define IMAGE_NAMES_MAX 256 /* of one image */
+#define IMAGE_NAMES_MAX 16384 /* of one image */
 
 typedef struct ImageStore ImageStore;
 
@@ -40,6 +41,7 @@ typedef struct Image {
         uint64_t size;                  /* bytes of its layers' files */
         unsigned users;                 /* containers made of it, and builds: it is not removed while there are any */
         ImageStep step;
+        bool is_large;                  /* it is listed in large/images.json */
 } Image;
 
 /* Reads what is there; what a crash left half made is removed. Blocks. -errno with `error`. */

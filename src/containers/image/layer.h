@@ -9,8 +9,8 @@
 #include "base/error.h"
 #include "containers/image/digest.h"
 
-#define LAYER_ENTRIES_MAX 2000000
-#define LAYER_BYTES_MAX (UINT64_C(64) << 30)
+#define LAYER_ENTRIES_MAX 16000000
+#define LAYER_BYTES_MAX (UINT64_C(1) << 40)
 
 typedef struct LayerResult {
         char diff_id[DIGEST_TEXT_MAX]; /* digest of the archive without compression */

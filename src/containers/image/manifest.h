@@ -16,9 +16,9 @@
 #define MANIFEST_TYPE_OCI_LAYER "application/vnd.oci.image.layer.v1.tar"
 
 #define MANIFEST_SIZE_MAX ((size_t)4 * 1024 * 1024)
-/* JSON values in a manifest, or in the configuration of an image or a container: each of their lists may have 4,096 entries. */
+/* JSON values in a manifest, or in the configuration of a container. */
 #define MANIFEST_VALUES_MAX ((size_t)65536)
-#define MANIFEST_LAYER_SIZE_MAX (UINT64_C(64) << 30)
+#define MANIFEST_LAYER_SIZE_MAX (UINT64_C(1) << 40)
 
 typedef struct ManifestPart {
         char digest[DIGEST_TEXT_MAX];

@@ -53,7 +53,7 @@ static void test_damaged_ones_are_refused(void **state) {
                 "{\"layers\":[{\"digest\":\"sha256:12\",\"size\":1}],\"config\":{\"digest\":\"" SUM_A "\",\"size\":1}}",
                 "{\"layers\":[{\"digest\":\"" SUM_A "\",\"size\":-1}],\"config\":{\"digest\":\"" SUM_A
                 "\",\"size\":1}}",
-                "{\"layers\":[],\"config\":{\"digest\":\"" SUM_A "\",\"size\":99999999999}}",
+                "{\"layers\":[],\"config\":{\"digest\":\"" SUM_A "\",\"size\":9999999999999}}",
         };
         Manifest manifest;
 

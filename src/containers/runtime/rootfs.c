@@ -10,6 +10,8 @@
 #include "containers/image/image-store.h"
 #include "os/file.h"
 
+enum { MOUNT_OPTIONS_MAX = 4096 }; /* the smallest page; all layers fit while descriptors have five digits */
+
 typedef struct Layers {
         int fds[IMAGE_LAYERS_MAX + 1]; /* and the base */
         size_t length;
@@ -71,6 +73,11 @@ int rootfs_mount(const char *directory, const char *lower, bool throwaway, Error
                 r = buffer_printf(&options, ",upperdir=/proc/self/fd/%d,workdir=/proc/self/fd/%d", upper, work);
         if (r < 0)
                 return r;
+        if (buffer_length(&options) + sizeof(",volatile") > MOUNT_OPTIONS_MAX) /* the kernel would cut them off */
+                return error_set(error, -EMFILE,
+                                 "cannot mount the image's %zu layers while the engine has so many files open: try "
+                                 "again when it has fewer clients",
+                                 layers.length);
         (void)snprintf(target, sizeof(target), "/proc/self/fd/%d", merged);
         if (mark)
                 (void)file_remove_tree(mark,
