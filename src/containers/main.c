@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/version.h"
+#include "containers/engine/dependents.h"
 #include "containers/server.h"
 #include "daemon/activation.h"
 #include "daemon/service-manager.h"
@@ -21,6 +22,7 @@ enum { TRIM_MSEC = 2000 };
 
 typedef struct Program {
         ContainersServer *server;
+        ApiSockets sockets;
         StopSignals stop;
         uv_signal_t hangup;
         uv_check_t turn;
@@ -38,6 +40,7 @@ static void on_stop(void *userdata, bool interrupted) {
         program->kept = containers_server_stop(program->server);
         if (program->kept >= 0)
                 service_manager_keep(program->kept);
+        api_sockets_close(&program->sockets, !own_unit_comes_back());
 }
 
 /* An upgrade: systemd would stop and start all units that require this one together with it if it were restarted. */
@@ -90,15 +93,19 @@ static int run(const ContainersSettings *settings, char **argv) {
         ServiceManager manager;
         Program program = {0};
         uv_loop_t loop;
-        int r;
+        int kept, r;
 
         if (uv_loop_init(&loop) < 0)
                 return EXIT_FAILED;
-        r = containers_server_new(&loop, settings, activation_take_kept(), &server, &error);
+        kept = activation_take_kept();
+        r = api_sockets_init(&program.sockets, &error);
         if (r >= 0)
-                r = containers_server_start(server, &error);
+                r = containers_server_new(&loop, settings, kept, &server, &error);
+        if (r >= 0)
+                r = containers_server_start(server, &program.sockets, &error);
         if (r < 0) {
                 log_error("%s", error.text[0] ? error.text : "out of memory");
+                api_sockets_close(&program.sockets, true);
                 containers_server_free(server);
                 (void)uv_loop_close(&loop);
                 return EXIT_FAILED;
@@ -119,8 +126,8 @@ static int run(const ContainersSettings *settings, char **argv) {
         if (!program.executes_again)
                 return EXIT_OK;
         (void)signal(SIGHUP, SIG_IGN); /* until the next life listens to it */
-        if (program.kept >= 0 && activation_hand_over(&program.kept, (const char *const[]){ACTIVATION_KEPT}, 1) < 0)
-                log_warning("clients that are attached to containers are disconnected");
+        if (api_sockets_hand_over(&program.sockets, program.kept) < 0)
+                log_warning("clients are disconnected, and containers that have mounted the API's socket need a restart");
         (void)execvp(argv[0], argv);
         log_error("cannot execute %s: %s", argv[0], strerror(errno));
         return EXIT_FAILED;
@@ -142,6 +149,7 @@ int main(int argc, char **argv) {
         log_init("faering-containers", LOG_LEVEL_INFO);
         if (containers_settings_parse(argc, argv, &settings, &error) < 0) {
                 log_error("%s", error.text[0] ? error.text : "out of memory");
+                api_sockets_refuse();
                 return EXIT_USAGE;
         }
         if (settings.help)

@@ -9,7 +9,7 @@ subdir('build')
 subdir('buildkit')
 subdir('api')
 
-containers_sources = files('daemon-file.c', 'server.c', 'settings.c')
+containers_sources = files('api-sockets.c', 'daemon-file.c', 'server.c', 'settings.c')
 containers_dependencies = [container_api_dep, container_engine_dep, peers_dep, daemon_dep]
 libcontainers = static_library('containers', containers_sources, include_directories: source_root, dependencies: containers_dependencies)
 containers_dep = declare_dependency(link_with: libcontainers, dependencies: containers_dependencies)

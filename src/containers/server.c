@@ -10,13 +10,9 @@
 #include "containers/api/keep.h"
 #include "containers/image/image-serve.h"
 #include "containers/peers/peers.h"
-#include "daemon/activation.h"
-#include "daemon/group-socket.h"
 #include "daemon/worker-check.h"
 #include "net/own-address.h"
 #include "os/file.h"
-
-enum { SOCKET_MODE = 0660 };
 
 struct ContainersServer {
         uv_loop_t *loop;
@@ -223,70 +219,17 @@ static int serve_images(ContainersServer *server, Error *error) {
         return http_server_listen_ahead(server->serve, &server->settings->serve_url, NULL, error);
 }
 
-/* A socket of the service manager (docker.socket and its like) takes the place of the URL that it is at, and is one more otherwise. */
-static int listen_activated(ContainersServer *server, Activation *activation, Error *error) {
-        char at[160];
-        int r = activation_take(activation, error);
-
-        for (size_t i = 0; r >= 0 && i < activation->count; i++) {
-                ActivatedSocket *socket = &activation->items[i];
-
-                activated_describe(socket, at, sizeof(at));
-                log_info("serving the API on the socket \"%s\" of the service manager, at %s", socket->name, at);
-                r = http_server_listen_fd(server->http, take_fd(socket->fd), false, NULL, error);
-        }
-        return r;
-}
-
-static bool is_activated(const Activation *activation, const Url *url) {
-        for (size_t i = 0; i < activation->count; i++)
-                if (activated_is_at(&activation->items[i], url))
-                        return true;
-        return false;
-}
-
-static void warn_of_open(const ContainersSettings *settings, const Url *url) {
-        char text[URL_TEXT_MAX];
-
-        if (url_is_loopback(url) || (url->scheme == URL_HTTPS && containers_verifies_clients(settings)))
-                return;
-        url_format(url, text);
-        log_warning("whoever reaches %s is root on this machine: --tlsverify lets only clients with a certificate in", text);
-}
-
-/* As dockerd does. A machine without that group has chosen to leave containers to root. */
-static void share_socket(const char *path) {
-        Error error = ERROR_NONE;
-        int r = group_socket_share_with(path, "docker", &error);
-
-        if (r < 0 && r != -ENOENT)
-                log_warning("%s", error.text);
-}
-
-static int listen_all(ContainersServer *server, Error *error) {
+static int listen_all(ContainersServer *server, ApiSockets *sockets, Error *error) {
         const ContainersSettings *settings = server->settings;
-        Activation activation;
-        int r = listen_activated(server, &activation, error);
+        int r = urls_have_https(settings->listen_urls, settings->n_listen) ? make_tls(settings, true, &server->api_tls, error) : 0;
 
-        if (r >= 0 && urls_have_https(settings->listen_urls, settings->n_listen))
-                r = make_tls(settings, true, &server->api_tls, error);
+        if (r < 0)
+                return r;
         http_server_set_tls(server->http, server->api_tls);
-        for (size_t i = 0; r >= 0 && i < settings->n_listen; i++) {
-                const Url *url = &settings->listen_urls[i];
-
-                if (is_activated(&activation, url))
-                        continue;
-                r = http_server_listen(server->http, url, SOCKET_MODE, NULL, NULL, error);
-                if (r >= 0 && url->scheme == URL_UNIX)
-                        share_socket(url->host);
-                if (r >= 0)
-                        warn_of_open(settings, url);
-        }
-        activation_deinit(&activation);
-        return r;
+        return api_sockets_serve(sockets, settings, server->http, error);
 }
 
-int containers_server_start(ContainersServer *server, Error *error) {
+int containers_server_start(ContainersServer *server, ApiSockets *sockets, Error *error) {
         const ContainersSettings *settings = server->settings;
         int r = tls_flags_client_context(&settings->store_tls, &containers_store_tls_names, settings->store_urls, settings->n_store,
                                          &server->store_tls, error);
@@ -296,7 +239,7 @@ int containers_server_start(ContainersServer *server, Error *error) {
         if (r < 0)
                 return r;
         server->api.images.peers = server->api.buildkit.peers = server->peers;
-        r = listen_all(server, error);
+        r = listen_all(server, sockets, error);
         return r < 0 ? r : serve_images(server, error);
 }
 

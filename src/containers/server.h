@@ -1,6 +1,6 @@
 #pragma once
 /* faering-containers: owns the loop's parts and wires them together. */
-#include "containers/settings.h"
+#include "containers/api-sockets.h"
 
 #include <uv.h>
 
@@ -11,7 +11,7 @@ typedef struct ContainersServer ContainersServer;
 int containers_server_new(uv_loop_t *loop, const ContainersSettings *settings, int kept, ContainersServer **ret, Error *error);
 
 /* Serves. */
-int containers_server_start(ContainersServer *server, Error *error);
+int containers_server_start(ContainersServer *server, ApiSockets *sockets, Error *error);
 
 /* The program ends once the loop has nothing to do; containers go on under their shims. Returns what the next engine gets of clients that are
  * connected (a descriptor, the caller's), or -1. */

@@ -118,10 +118,21 @@ void service_manager_stopping(void) {
         notify("STOPPING=1");
 }
 
-/* The one before stays in the store after it was given back, and takes the place. The new one is not to be dropped when its other end is closed,
- * which it is. */
+/* It is not to be dropped when its other end is closed. */
+void service_manager_store(const char *name, int fd) {
+        char text[SERVICE_MANAGER_TEXT_MAX];
+
+        (void)snprintf(text, sizeof(text), "FDSTORE=1\nFDNAME=%s\nFDPOLL=0", name);
+        send_text(text, fd);
+}
+
+void service_manager_drop(const char *name) {
+        notify("FDSTOREREMOVE=1\nFDNAME=%s", name);
+}
+
+/* The one before stays in the store after it was given back, and takes the place. */
 void service_manager_keep(int fd) {
-        send_text("FDSTOREREMOVE=1\nFDNAME=" ACTIVATION_KEPT, -1);
-        send_text("FDSTORE=1\nFDNAME=" ACTIVATION_KEPT "\nFDPOLL=0", fd);
+        service_manager_drop(ACTIVATION_KEPT);
+        service_manager_store(ACTIVATION_KEPT, fd);
         (void)close(fd);
 }

@@ -31,6 +31,11 @@ void service_manager_alive(ServiceManager *manager, Usec now);
 
 void service_manager_stopping(void);
 
+/* Gives it a copy of `fd`, which each later process of this service finds by activation_take() under `name`, until the service is stopped or
+ * service_manager_drop() removes all of that name. The unit needs FileDescriptorStoreMax=. */
+void service_manager_store(const char *name, int fd);
+void service_manager_drop(const char *name);
+
 /* Leaves a descriptor to the next process of this service, which gets it by activation_take_kept(). Closes it. The unit needs
  * FileDescriptorStoreMax=; if the service is not started again, the service manager closes it. */
 void service_manager_keep(int fd);

@@ -427,6 +427,15 @@ static uint16_t http_listener_port(HttpListener *listener) {
         return address_port(&address);
 }
 
+static int fail_to_listen(const Url *url, int r, Error *error) {
+        char text[URL_TEXT_MAX];
+
+        url_format(url, text);
+        if (r == -EADDRINUSE)
+                return error_set(error, r, "cannot listen on %s: another program listens there already", text);
+        return error_set_errno(error, r, "cannot listen on %s", text);
+}
+
 static int listen_at(HttpServer *server, const Url *url, unsigned mode, bool ahead, void *listener_data, uint16_t *ret_port,
                      Error *error) {
         HttpListener *listener;
@@ -448,9 +457,7 @@ static int listen_at(HttpServer *server, const Url *url, unsigned mode, bool ahe
                 uv_close(&listener->uv.handle, on_listener_closed);
                 if (reason.text[0])
                         return error_set(error, r, "%s", reason.text);
-                if (r == -EADDRINUSE)
-                        return error_set(error, r, "cannot listen on %s: another program listens there already", text);
-                return error_set_errno(error, r, "cannot listen on %s", text);
+                return fail_to_listen(url, r, error);
         }
         if (ret_port)
                 *ret_port = http_listener_port(listener);
@@ -460,6 +467,24 @@ static int listen_at(HttpServer *server, const Url *url, unsigned mode, bool ahe
 int http_server_listen(HttpServer *server, const Url *url, unsigned mode, void *listener_data, uint16_t *ret_port,
                        Error *error) {
         return listen_at(server, url, mode, false, listener_data, ret_port, error);
+}
+
+int http_server_open_unix(const Url *url, unsigned mode, int *ret_fd, Error *error) {
+        struct sockaddr_un address = {.sun_family = AF_UNIX};
+        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        int r = fd < 0 ? -errno : strlen(url->host) >= sizeof(address.sun_path) ? -ENAMETOOLONG : unix_socket_clear(url->host);
+        mode_t mask;
+
+        if (r < 0)
+                return fail_to_listen(url, r, error);
+        memcpy(address.sun_path, url->host, strlen(url->host));
+        mask = umask(0777 & ~mode);
+        r = bind(fd, (struct sockaddr *)&address, sizeof(address)) < 0 || listen(fd, LISTEN_BACKLOG) < 0 ? -errno : 0;
+        (void)umask(mask);
+        if (r < 0)
+                return fail_to_listen(url, r, error);
+        *ret_fd = take_fd(fd);
+        return 0;
 }
 
 int http_server_listen_ahead(HttpServer *server, const Url *url, void *listener_data, Error *error) {

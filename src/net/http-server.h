@@ -92,7 +92,10 @@ void http_server_promote_clients(HttpServer *server);
 int http_server_listen(HttpServer *server, const Url *url, unsigned mode, void *listener_data, uint16_t *ret_port,
                        Error *error);
 
-/* The same after -EADDRNOTAVAIL: clients are served from the moment when this machine gets the address. */
+/* Makes a listening unix socket for http_server_listen_fd(), as above. Its file stays when the socket is closed. */
+int http_server_open_unix(const Url *url, unsigned mode, int *ret_fd, Error *error);
+
+/* http_server_listen() after -EADDRNOTAVAIL: clients are served from the moment when this machine gets the address. */
 int http_server_listen_ahead(HttpServer *server, const Url *url, void *listener_data, Error *error);
 
 /* Serves an inherited listening socket (socket activation), which it then owns; `tls`: what http_server_set_tls() was given is spoken

@@ -6,7 +6,7 @@ import time
 from pathlib import Path
 
 import pytest
-from engines import WAIT_SECONDS, Engine, Raw
+from engines import WAIT_SECONDS, Connection, Engine, Raw
 from hosts import wait_until
 
 TALK = "while read line; do echo you said $line; done; exit 7"
@@ -81,3 +81,29 @@ def test_a_shim_that_waits_for_a_slow_client_tells_a_new_engine_of_the_end(tmp_p
         wait_until("the container has ended", (folder / "exit").exists)
         engine.start()
         assert engine.wait(id) == 7 and engine.shims()
+
+
+def follow_events(engine: Engine, query: str):
+    connection = Connection(engine.socket, WAIT_SECONDS)
+    connection.request("GET", f"/events?{query}")
+    return connection.getresponse()
+
+
+def test_who_follows_events_stays_connected_and_keeps_the_filters(tmp_path: Path) -> None:
+    with Engine(tmp_path, "--no-bridge") as engine, follow_events(engine, 'filters={"type":["volume"]}') as events:
+        inode = engine.socket.stat().st_ino
+        for name in ("one", "two"):
+            execute_again(engine)
+            engine.create("true", host={"NetworkMode": "none"})
+            engine.json("POST", "/volumes/create", {"Name": name}, 201)
+            assert json.loads(events.readline())["Actor"]["ID"] == name
+        assert engine.socket.stat().st_ino == inode
+
+
+def test_a_reload_replaces_a_socket_that_was_removed_and_a_stop_removes_it(tmp_path: Path) -> None:
+    with Engine(tmp_path, "--no-bridge") as engine:
+        engine.socket.unlink()
+        execute_again(engine)
+        assert engine.request("GET", "/_ping") == (200, b"OK")
+        engine.stop()
+        assert not engine.socket.exists()

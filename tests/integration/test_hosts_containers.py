@@ -2,7 +2,9 @@
 import json
 import time
 
+import pytest
 from hosts import Hosts, import_image, needs_hosts, wait_until
+from stores import ROOT
 
 pytestmark = needs_hosts
 DATABASE = "trap 'echo told >>/data/end; sleep 1; echo closed >>/data/end; exit' TERM; echo up; while :; do sleep 0.1; done"
@@ -83,6 +85,44 @@ def test_units_with_docker_run_bear_an_engine_that_is_stopped_for_ten_seconds(tm
         wait_until("the one that needs the engine runs again", lambda: "needy" in host.ok("docker", "ps") and host.is_active("needy"))
         host.ok("systemctl", "stop", "early")
         assert "early" not in host.ok("docker", "ps")
+
+
+@pytest.mark.parametrize("socket_unit", [False, True], ids=["own-socket", "docker.socket"])
+def test_a_container_follows_events_through_the_mounted_socket_while_the_engine_is_replaced(tmp_path, socket_unit):
+    with Hosts(tmp_path, 1) as hosts:
+        host = hosts[0]
+        host.enable("faering-containers.service")
+        if socket_unit:
+            unit = (ROOT / "image/files/usr/lib/systemd/system/docker.socket").read_text()
+            host.write("/etc/systemd/system/docker.socket", unit.replace("SocketGroup=docker", ""))
+        hosts.power_on()
+        if socket_unit:
+            host.sh("systemctl stop faering-containers; systemctl start docker.socket; docker ps")
+        import_image(host)
+        # The container runs the host's curl, which does not connect again.
+        mounts = [word for path in ("/usr", "/lib", "/lib64") if host.run("test", "-e", path).returncode == 0 for word in ("-v", f"{path}:{path}:ro")]
+        curl = ["/usr/bin/curl", "-sSN", "--unix-socket", "/api"]
+        host.ok("docker", "run", "-d", "--name", "proxy", "--net", "none", *mounts, "-v", "/run/docker.sock:/api", "bb", *curl, "http://x/events?since=1")
+        wait_until("it follows", lambda: '"start"' in host.ok("docker", "logs", "proxy"))
+
+        def replace(command: str) -> None:
+            lives = host.journal("faering-containers", 1000).count("serving at")
+            host.sh(command)
+            wait_until("the engine has begun again", lambda: host.journal("faering-containers", 1000).count("serving at") > lives)
+            assert host.ok("docker", "exec", "proxy", *curl, "http://x/_ping") == "OK"
+
+        for number, verb in enumerate(("reload", "restart", "reload", "reload", "restart")):
+            replace(f"systemctl {verb} faering-containers")
+            name = host.ok("docker", "volume", "create", f"after-{number}").strip()
+            wait_until("it has heard of the volume", lambda name=name: name in host.ok("docker", "logs", "proxy"))
+        assert host.show("faering-containers", "NRestarts") == {"NRestarts": "0"}
+        host.ok("docker", "rm", "-f", "proxy")
+        host.ok("docker", "run", "-d", "--name", "proxy", "--net", "none", *mounts, "-v", "/run/docker.sock:/api", "bb", "sleep", "100000")
+        replace("systemctl kill --kill-whom=main --signal=KILL faering-containers")
+        host.ok("docker", "rm", "-f", "proxy")
+        host.ok("systemctl", "stop", "faering-containers")
+        assert host.run("test", "-e", "/run/faering/containers.sock").returncode == 1
+        assert (host.run("docker", "ps").returncode == 0) == socket_unit
 
 
 def test_the_journald_driver_writes_to_the_journal(tmp_path):

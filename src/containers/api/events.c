@@ -1,7 +1,7 @@
 /* GET /events */
 #include <errno.h>
 
-#include "containers/api/handlers.h"
+#include "containers/api/keep.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-read.h"
 
@@ -106,16 +106,34 @@ static int query_moment(HttpRequest *request, const char *name, WallUsec *ret) {
         return -EINVAL;
 }
 
-static void give_past(EventStream *stream, Engine *engine, WallUsec since) {
-        for (size_t i = 0; (since > 0 || stream->until > 0) && i < engine->n_events && stream->request; i++)
-                if (engine->events[i].at >= since && (stream->until == 0 || engine->events[i].at <= stream->until))
+/* Takes `filters`. */
+static EventStream *events_new(Engine *engine, HttpRequest *request, json_t *filters, WallUsec until) {
+        EventStream *stream = malloc(sizeof(*stream));
+
+        if (!stream) {
+                json_decref(filters);
+                return NULL;
+        }
+        *stream = (EventStream){.listener.event = on_event, .request = request, .filters = filters, .until = until};
+        engine_listen(engine, &stream->listener);
+        return stream;
+}
+
+/* Sends the past events that were asked for, and sets the end. */
+static void events_begin(EventStream *stream, Engine *engine, WallUsec since) {
+        const WallUsec until = stream->until, now = clock_wall();
+
+        for (size_t i = 0; (since > 0 || until > 0) && i < engine->n_events && stream->request; i++)
+                if (engine->events[i].at >= since && (until == 0 || engine->events[i].at <= until))
                         on_event(&stream->listener, &engine->events[i]);
+        if (stream->request && until > 0)
+                (void)uv_timer_start(&stream->timer, on_until, until > now ? (uint64_t)(until - now) / 1000 : 0, 0);
 }
 
 void api_events(ContainersApi *api, HttpRequest *request, const char *argument) {
         static const char *const known[] = {"container", "event", "image",  "label", "network",
                                             "scope",     "type",  "volume", NULL};
-        WallUsec since = 0, until = 0, now = clock_wall();
+        WallUsec since = 0, until = 0;
         EventStream *stream;
         json_t *filters;
 
@@ -128,21 +146,48 @@ void api_events(ContainersApi *api, HttpRequest *request, const char *argument) 
                 api_fail(request, 400, "`since` time cannot be after `until` time");
                 return;
         }
-        stream = calloc(1, sizeof(*stream));
-        if (!stream || engine_listen(api->engine, &stream->listener) < 0) {
-                free(stream);
-                json_decref(filters);
-                api_fail(request, 503, "too many clients listen to events");
+        stream = events_new(api->engine, request, filters, until);
+        if (!stream) {
+                api_fail(request, 500, "out of memory");
                 return;
         }
-        stream->listener.event = on_event;
-        stream->request = request;
-        stream->filters = filters;
-        stream->until = until;
         api_begin_stream(api, request, &stream->timer, on_gone, stream);
-        if (!stream->request)
-                return;
-        give_past(stream, api->engine, since);
-        if (stream->request && until > 0)
-                (void)uv_timer_start(&stream->timer, on_until, until > now ? (uint64_t)(until - now) / 1000 : 0, 0);
+        events_begin(stream, api->engine, since);
+}
+
+/* ---- from one engine to the next ---- */
+
+void api_events_keep(ContainersApi *api, void (*keep)(void *userdata, const EventsKept *kept), void *userdata) {
+        list_foreach (&api->engine->listeners, node) {
+                const EventStream *stream = container_of(node, EventStream, listener.link);
+                EventsKept kept;
+
+                if (container_of(node, EngineListener, link)->event != on_event ||
+                    http_request_keep(stream->request, &kept.answer) < 0)
+                        continue;
+                kept.filters = stream->filters;
+                kept.until = stream->until;
+                list_unlink(node);
+                keep(userdata, &kept);
+        }
+}
+
+int api_events_take(ContainersApi *api, HttpServer *server, const EventsKept *kept) {
+        HttpRequest *request;
+        EventStream *stream;
+        int r = http_server_take(server, &kept->answer, &request);
+
+        if (r < 0)
+                return r;
+        stream = events_new(api->engine, request, json_incref(kept->filters), kept->until);
+        if (!stream) {
+                http_respond_abort(request);
+                return -ENOMEM;
+        }
+        (void)uv_timer_init(api->engine->loop, &stream->timer);
+        stream->timer.data = stream;
+        http_request_set_data(request, stream);
+        http_request_set_gone(request, on_gone, true);
+        events_begin(stream, api->engine, 1); /* all that this engine has found at its start */
+        return 0;
 }

@@ -52,6 +52,13 @@ static void keep_wait(void *userdata, const WaitKept *kept) {
         keep(userdata, object, (Slice){"", 0}, &kept->answer.fd, 1);
 }
 
+static void keep_events(void *userdata, const EventsKept *kept) {
+        json_t *object = json_pack("{s:s, s:O*, s:I, s:b}", "kind", "events", "filters", kept->filters, "until",
+                                   (json_int_t)kept->until, "chunked", (int)kept->answer.chunked);
+
+        keep(userdata, object, (Slice){"", 0}, &kept->answer.fd, 1);
+}
+
 static void keep_session(void *userdata, const AttachKept *kept) {
         const int fds[] = {kept->client, kept->shim};
         _cleanup_buffer_ Buffer bytes = BUFFER_INIT;
@@ -81,6 +88,7 @@ int api_clients_keep(ContainersApi *api) {
         (void)setsockopt(pair[1], SOL_SOCKET, SO_SNDBUFFORCE, &room, sizeof(room));
         keeper = (Keeper){.fd = pair[1]};
         api_waits_keep(api, keep_wait, &keeper);
+        api_events_keep(api, keep_events, &keeper);
         map_foreach (&api->engine->by_id, entry) {
                 Container *container = entry->value;
 
@@ -178,6 +186,17 @@ static int take_wait(ContainersApi *api, HttpServer *server, Container *containe
         return api_wait_take(api, server, container, &kept);
 }
 
+static int take_events(ContainersApi *api, HttpServer *server, Message *message) {
+        const EventsKept kept = {.filters = json_object_get(message->object, "filters"),
+                                 .until = json_integer_value(json_object_get(message->object, "until")),
+                                 .answer = {.fd = message->fds[0], .chunked = flag(message, "chunked")}};
+
+        if (message->n_fds != 1)
+                return -EBADMSG;
+        message->n_fds = 0;
+        return api_events_take(api, server, &kept);
+}
+
 /* What is not understood is of a later version: its client sees an end. */
 static int take(ContainersApi *api, HttpServer *server, Message *message) {
         const char *kind = json_string_value(json_object_get(message->object, "kind")) ?: "";
@@ -187,6 +206,8 @@ static int take(ContainersApi *api, HttpServer *server, Message *message) {
         if (str_equals(kind, "attach"))
                 return take_session(api->engine, container && container_is_alive(container) ? container : NULL,
                                     message);
+        if (str_equals(kind, "events"))
+                return take_events(api, server, message);
         if (!container)
                 return -ENOENT;
         return str_equals(kind, "wait") ? take_wait(api, server, container, message) : -ENOTSUP;

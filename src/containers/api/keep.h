@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Clients that outlive the engine: while it is restarted or upgraded, those that are attached to a container or wait for its end stay connected, and
+ * Clients that outlive the engine: while it is restarted or upgraded, those that are attached to a container, wait for its end or follow events stay connected, and
  * the next engine goes on with them. So `docker run` in the foreground, and with it its unit, does not end. docs/formats/kept-clients.md has what one
  * engine leaves to the next.
  */
@@ -12,6 +12,19 @@ int api_clients_keep(ContainersApi *api);
 
 /* Goes on with what the engine before has left in `fd`, which is closed. Containers are known, but need not be settled. */
 void api_clients_take(ContainersApi *api, HttpServer *server, int fd);
+
+/* ---- events.c ---- */
+
+typedef struct EventsKept {
+        json_t *filters; /* borrowed; may be NULL */
+        WallUsec until;
+        HttpKept answer;
+} EventsKept;
+
+void api_events_keep(ContainersApi *api, void (*keep)(void *userdata, const EventsKept *kept), void *userdata);
+
+/* The descriptor is its own, also on failure. */
+int api_events_take(ContainersApi *api, HttpServer *server, const EventsKept *kept);
 
 /* ---- wait.c ---- */
 

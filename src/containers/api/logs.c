@@ -224,10 +224,10 @@ void api_container_logs(ContainersApi *api, HttpRequest *request, const char *ar
         stream->until = until;
         r = stream->streams ? log_reader_open(&stream->reader, container->directory, query_tail(request), &error)
                             : error_set(&error, -EINVAL, "Bad parameters: you must choose at least one stream");
-        if (r >= 0 && stream->follow)
-                r = engine_listen(api->engine, &stream->listener);
-        if (r >= 0 && stream->follow)
+        if (r >= 0 && stream->follow) {
+                engine_listen(api->engine, &stream->listener);
                 r = uv_fs_event_start(&stream->watch, on_change, container->directory, 0);
+        }
         if (r < 0) {
                 log_stream_free(stream);
                 api_fail_errno(request, r, &error);

@@ -97,12 +97,13 @@ int dependents_choose(Slice units, uint64_t stopped, StringList *ret) {
         return r;
 }
 
-/* The service that we are, by the control group: "0::/system.slice/docker.service". NULL: none. */
+/* The service of systemd that we are, by the control group: "0::/system.slice/docker.service". NULL: none. */
 static char *own_unit(void) {
         _cleanup_buffer_ Buffer groups = BUFFER_INIT;
         Slice rest, line;
 
-        if (file_read("/proc/self/cgroup", FILE_SMALL_MAX, &groups, NULL) < 0)
+        if (access("/run/systemd/system", F_OK) < 0 || !getenv("INVOCATION_ID") ||
+            file_read("/proc/self/cgroup", FILE_SMALL_MAX, &groups, NULL) < 0)
                 return NULL;
         rest = buffer_slice(&groups);
         while (rest.length > 0 && slice_split(&rest, '\n', &line) && line.data) {
@@ -130,11 +131,23 @@ static int ask(const char *const *words, const StringList *units, Buffer *to, Er
         return run_program_output(argv, (Slice){NULL, 0}, ANSWER_MAX, to, error);
 }
 
+bool own_unit_comes_back(void) {
+        static const char *const jobs[] = {"list-jobs", "--no-legend", NULL};
+        _cleanup_string_list_ StringList own = {0};
+        _cleanup_buffer_ Buffer said = BUFFER_INIT;
+
+        if (!getenv("NOTIFY_SOCKET"))
+                return false;
+        if (string_list_take(&own, own_unit()) < 0 || ask(jobs, &own, &said, NULL) < 0)
+                return true;
+        return !strstr(buffer_string(&said) ?: "", " stop ");
+}
+
 int dependents_start(Error *error) {
         static const char *const show[] = {"show", PROPERTIES, NULL}, *const start[] = {"start", "--no-block", NULL};
         _cleanup_string_list_ StringList own = {0}, needing = {0}, chosen = {0};
         _cleanup_buffer_ Buffer about_us = BUFFER_INIT, about_them = BUFFER_INIT, said = BUFFER_INIT;
-        char *unit = access("/run/systemd/system", F_OK) == 0 && getenv("INVOCATION_ID") ? own_unit() : NULL;
+        char *unit = own_unit();
         uint64_t stopped;
         Slice rest, name;
         int r;

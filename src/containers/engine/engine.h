@@ -16,7 +16,6 @@ enum {
         ENGINE_STOP_SEC = 10,        /* from the stop signal to the kill, as Docker's */
         ENGINE_LAST_SEC = 9,         /* the same when the machine goes down: all is over within ten */
         ENGINE_EVENTS_MAX = 256,     /* kept for who asks for the past */
-        ENGINE_LISTENERS_MAX = 1024, /* each `docker logs --follow` is one */
 };
 
 typedef struct EngineEvent {
@@ -65,7 +64,6 @@ struct Engine {
         uint64_t events_total, health_checks, health_checks_failed; /* since it began */
         List listeners;
         List sessions; /* of attached clients, all of them */
-        size_t n_listeners;
         size_t unsettled; /* shims not yet heard of, and clearings under way */
         bool stopping;
         bool ending; /* the machine goes down: containers are ended, and none is started again */
@@ -135,7 +133,7 @@ void engine_emit_with(const Container *container, const char *action, json_t *at
 /* With one attribute, or with none when `name` is NULL. */
 void engine_emit(const Container *container, const char *action, const char *name, const char *value);
 void engine_emit_prune(Engine *engine, const char *type, uint64_t bytes);
-int engine_listen(Engine *engine, EngineListener *listener);
+void engine_listen(Engine *engine, EngineListener *listener);
 
 /* ---- inside the engine ---- */
 

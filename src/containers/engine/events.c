@@ -1,5 +1,4 @@
 /* What happens to containers, images, networks and volumes, as Docker's /events tells it. */
-#include <errno.h>
 #include <stdio.h>
 #include "containers/engine/engine.h"
 #include "containers/runtime/json-fields.h"
@@ -62,14 +61,6 @@ void engine_emit_prune(Engine *engine, const char *type, uint64_t bytes) {
                           json_pack("{s:o}", "reclaimed", json_sprintf("%llu", (unsigned long long)bytes)));
 }
 
-int engine_listen(Engine *engine, EngineListener *listener) {
-        size_t count = 0;
-
-        list_init(&listener->link);
-        list_foreach (&engine->listeners, node)
-                count++;
-        if (count >= ENGINE_LISTENERS_MAX)
-                return -ENOSPC;
+void engine_listen(Engine *engine, EngineListener *listener) {
         list_append(&engine->listeners, &listener->link);
-        return 0;
 }
