@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "containers/engine/endpoint-names.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
 #include "containers/network/resolver.h"
@@ -25,114 +26,38 @@ static Endpoint *find_lead(Container *container) {
 
 /* ---- names ---- */
 
-static bool is_called(const Container *container, const Endpoint *endpoint, const char *name) {
-        if (strcasecmp(container->name, name) == 0 ||
-            strcasecmp(container->spec.host_name ?: container->name, name) == 0 ||
-            (strlen(name) == 12 && strncmp(container->id, name, 12) == 0))
-                return true;
-        for (size_t i = 0; i < endpoint->aliases.length; i++)
-                if (strcasecmp(endpoint->aliases.items[i], name) == 0)
-                        return true;
-        return false;
-}
-
-static void find_in_network(const Engine *engine, const char *id, const char *name, StringList *addresses) {
-        map_foreach (&engine->by_id, entry) {
-                const Container *other = entry->value;
-                const Endpoint *endpoint = endpoint_find(other, id);
-
-                if (endpoint && endpoint->up && endpoint->address[0] && is_called(other, endpoint, name) &&
-                    !string_list_contains(addresses, endpoint->address)) {
-                        (void)string_list_add(addresses, endpoint->address);
-                        if (endpoint->address6[0])
-                                (void)string_list_add(addresses, endpoint->address6);
-                }
-        }
-}
-
-/* --link: the other may come, go and come again. */
-static void find_link(const Container *container, const Endpoint *endpoint, const char *name, StringList *addresses) {
-        for (size_t i = 0; i < endpoint->links.length; i++) {
-                const char *text = endpoint->links.items[i], *colon = strchr(text, ':');
-                _cleanup_free_ char *other_name =
-                        colon ? slice_dup((Slice){text, (size_t)(colon - text)}) : strdup(text);
-                const Endpoint *there;
-                Container *other;
-
-                if (!other_name || strcasecmp(colon ? colon + 1 : text, name) != 0 ||
-                    engine_find(container->engine, other_name, &other, NULL) < 0)
-                        continue;
-                there = endpoint_find(other, endpoint->network);
-                if (there && there->up && there->address[0])
-                        (void)string_list_add(addresses, there->address);
-        }
-}
-
-/* "db", or "db.NETWORK" */
 static bool find_name(void *owner, const char *name, StringList *addresses) {
-        const Container *container = owner;
-
-        for (size_t i = 0; i < container->n_endpoints; i++) {
-                const char *id = container->endpoints[i].network;
-                size_t length = strlen(name), tail;
-                Network *network;
-
-                if (str_equals(id, NETWORK_BRIDGE_ID) || network_find(container->engine, id, &network, NULL) < 0)
-                        continue;
-                find_link(container, &container->endpoints[i], name, addresses);
-                find_in_network(container->engine, id, name, addresses);
-                tail = strlen(network->name) + 1;
-                if (length > tail && name[length - tail] == '.' &&
-                    strcasecmp(name + length - tail + 1, network->name) == 0) {
-                        _cleanup_free_ char *brief = slice_dup((Slice){name, length - tail});
-
-                        if (brief)
-                                find_in_network(container->engine, id, brief, addresses);
-                }
-        }
-        return addresses->length > 0;
+        return endpoint_names_find(owner, name, addresses);
 }
 
 static char *find_by_address(void *owner, const char *address) {
-        const Container *container = owner;
-        Network *network;
-
-        map_foreach (&container->engine->by_id, entry) {
-                const Container *other = entry->value;
-
-                for (size_t i = 0; i < other->n_endpoints; i++) {
-                        const Endpoint *endpoint = &other->endpoints[i];
-
-                        if (endpoint->up && str_equals(endpoint->address, address) &&
-                            endpoint_find(container, endpoint->network) &&
-                            network_find(container->engine, endpoint->network, &network, NULL) >= 0)
-                                return str_printf("%s.%s", other->name, network->name);
-                }
-        }
-        return NULL;
+        return endpoint_names_find_by_address(owner, address);
 }
 
-static const ResolverNames resolver_names = {.find = find_name, .find_name = find_by_address};
-
-/* The machine's name servers are asked by the engine, so that also those at 127.… answer. From internal networks nothing gets
- * out, questions included. */
-static int start_resolver(Container *container, Error *error) {
+/* Starts its name server if it needs one, and gives that the servers that go with its networks as they are now. */
+static int update_resolver(Container *container, Error *error) {
+        static const ResolverNames names = {.find = find_name, .find_name = find_by_address};
         _cleanup_free_ char *namespace = container_network_namespace(container->engine->network, container->id);
-        _cleanup_string_list_ StringList servers = {0};
         _cleanup_buffer_ Buffer resolv = BUFFER_INIT;
-        const bool has_way_out = find_lead(container) != NULL;
-        int r = 0;
+        DnsWishes wishes = {.servers = &container->spec.dns,
+                            .options = &container->spec.dns_options,
+                            .has_way_out = find_lead(container) != NULL};
+        DnsServers servers;
+        int r;
 
-        if (container->resolver || !endpoints_have_names(container))
+        if (!container->resolver && !endpoints_have_names(container))
                 return 0;
-        if (has_way_out && container->spec.dns.length == 0 &&
-            file_read("/etc/resolv.conf", RESOLV_MAX, &resolv, NULL) >= 0)
-                r = resolver_read_servers(buffer_slice(&resolv), &servers);
-        if (r < 0 || !namespace)
+        (void)file_read("/etc/resolv.conf", RESOLV_MAX, &resolv, NULL); /* without one, nothing is forwarded */
+        wishes.host_resolv = buffer_slice(&resolv);
+        if (!namespace || dns_servers_choose(&wishes, &servers) < 0)
                 return -ENOMEM;
-        return resolver_new(container->engine->loop, namespace, &resolver_names, container,
-                            has_way_out && container->spec.dns.length > 0 ? &container->spec.dns : &servers,
-                            &container->resolver, error);
+        r = container->resolver
+                    ? 0
+                    : resolver_new(container->engine->loop, namespace, &names, container, &container->resolver, error);
+        if (r < 0)
+                return r;
+        resolver_set_servers(container->resolver, &servers);
+        return 0;
 }
 
 /* ---- joining ---- */
@@ -180,7 +105,7 @@ int endpoints_join(Container *container, Error *error) {
                 container->endpoints[i].index = (unsigned)i;
                 r = join_one(container, &container->endpoints[i], &container->endpoints[i] == lead, error);
         }
-        return r < 0 ? r : start_resolver(container, error);
+        return r < 0 ? r : update_resolver(container, error);
 }
 
 int endpoints_claim(Container *container, Error *error) {
@@ -201,7 +126,12 @@ int endpoints_claim(Container *container, Error *error) {
                 if (network && endpoint->up)
                         r = container_network_claim(network, container->id, &place, error);
         }
-        return r < 0 ? r : start_resolver(container, error);
+        if (r < 0)
+                return r;
+        r = update_resolver(container, error);
+        if (container->resolver)
+                resolver_take_over(container->resolver);
+        return r;
 }
 
 void endpoints_leave(Container *container) {
@@ -246,14 +176,15 @@ static int update_resolv(const Container *container, Error *error) {
 }
 
 static int join_running(Container *container, Endpoint *endpoint, Error *error) {
+        const bool had_resolver = container->resolver != NULL;
         int r;
 
         endpoint->index = free_index(container);
         r = join_one(container, endpoint, find_lead(container) == endpoint, error);
-        if (r < 0 || container->resolver)
+        if (r < 0)
                 return r;
-        r = start_resolver(container, error);
-        return r < 0 ? r : update_resolv(container, error);
+        r = update_resolver(container, error);
+        return r < 0 || had_resolver || !container->resolver ? r : update_resolv(container, error);
 }
 
 int endpoint_connect(Container *container, const char *name, const json_t *config, Error *error) {
@@ -314,5 +245,7 @@ int endpoint_disconnect(Container *container, const char *name, Error *error) {
 
                 r = container_network_lead(endpoint_network(container, lead), container->id, &place, error);
         }
+        if (r >= 0 && container->resolver)
+                r = update_resolver(container, error);
         return r < 0 ? r : container_save(container, error);
 }

@@ -133,13 +133,16 @@ static int write_host_files(Container *container, const StringList *links, Error
                 .links = links,
                 .dns = container->resolver ? &server : &spec->dns,
                 .dns_search = &spec->dns_search,
-                .dns_options = container->resolver && spec->dns_options.length == 0 ? &options : &spec->dns_options,
+                .dns_options = container->resolver ? &options : &spec->dns_options,
                 .drop_loopback = spec->network != NETWORK_HOST,
         };
 
-        if (container->resolver && (string_list_add(&server, RESOLVER_ADDRESS) < 0 || string_list_add(&options, "ndots:0") < 0))
-                return -ENOMEM;
         (void)file_read("/etc/resolv.conf", RESOLV_MAX, &resolv, NULL); /* a host without one is no reason not to run */
+        if (container->resolver &&
+            (string_list_add(&server, RESOLVER_ADDRESS) < 0 ||
+             dns_options_choose(&(DnsWishes){.host_resolv = buffer_slice(&resolv), .options = &spec->dns_options},
+                                &options) < 0))
+                return -ENOMEM;
         /* systemd-resolved listens at 127.0.0.53, and has the servers that it asks in a file beside */
         if (files.drop_loopback && !resolv_has_server(buffer_slice(&resolv)) &&
             file_read("/run/systemd/resolve/resolv.conf", RESOLV_MAX, &servers, NULL) >= 0)

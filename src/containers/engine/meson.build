@@ -6,6 +6,7 @@ container_engine_sources = files(
   'container.c',
   'dependents.c',
   'endpoint-list.c',
+  'endpoint-names.c',
   'endpoints.c',
   'engine-clear.c',
   'engine-create.c',
@@ -39,4 +40,5 @@ libcontainer_engine = static_library('container-engine', container_engine_source
 container_engine_dep = declare_dependency(link_with: libcontainer_engine, dependencies: container_engine_dependencies)
 
 unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['dependents', 'runtime-reason']}]
+unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['endpoint-names']}]
 fuzzers += [{'name': 'runtime-reason', 'dependencies': [container_engine_dep]}]

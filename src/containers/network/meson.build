@@ -3,7 +3,9 @@ nftables = dependency('libnftables')
 container_network_sources = files(
   'address-pool.c',
   'conntrack.c',
+  'dns-forward.c',
   'dns-message.c',
+  'dns-servers.c',
   'firewall.c',
   'network.c',
   'ports.c',
@@ -18,5 +20,6 @@ libcontainer_network = static_library('container-network', container_network_sou
                                       dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 container_network_dep = declare_dependency(link_with: libcontainer_network, dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 
-unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'dns-message', 'rules', 'subnet', 'subnet6']}]
+unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'dns-message', 'dns-servers', 'rules', 'subnet', 'subnet6']}]
 fuzzers += [{'name': 'dns-message', 'dependencies': [container_network_dep]}]
+fuzzers += [{'name': 'dns-servers', 'dependencies': [container_network_dep]}]

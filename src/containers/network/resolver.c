@@ -1,6 +1,8 @@
+/* Listens in a container's namespace, answers what the engine knows, and hands the rest to a forwarder. */
 #include "containers/network/resolver.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -9,303 +11,384 @@
 
 #include "base/list.h"
 #include "base/random.h"
-#include "containers/network/dns-message.h"
+#include "containers/network/conntrack.h"
+#include "containers/network/dns-forward.h"
 #include "containers/network/rules.h"
+#include "net/stream.h"
 #include "os/link.h"
 
-enum { TTL_SEC = 5, SERVER_MSEC = 2000 };
-
-typedef union Address {
-        struct sockaddr any;
-        struct sockaddr_in v4;
-        struct sockaddr_in6 v6;
-} Address;
-
-struct Resolver {
-        uv_loop_t *loop;
-        uv_udp_t socket;
-        const ResolverNames *names;
-        void *owner;
-        Address servers[RESOLVER_SERVERS_MAX];
-        size_t n_servers;
-        List forwarded;
-        size_t n_forwarded, turn;
-        char room[DNS_MESSAGE_MAX];
+enum {
+        TTL_SEC = 5,
+        BURST_BYTES = 4 * 1024 * 1024, /* the kernel doubles it, and so holds about 10,000 queries while we are busy */
+        CONNECTIONS_MAX = 256,         /* further ones wait in the kernel */
+        IDLE_MSEC = 10000,
+        UNREAD_MAX = 2 * DNS_MESSAGE_MAX, /* beyond the kernel's buffers; then the connection is closed */
 };
 
-/* One question that another server is to answer: by a socket of its own, so that nobody can guess where an answer must go. */
-typedef struct Forwarded {
+struct Resolver {
+        const ResolverNames *names;
+        void *owner;
+        int network_namespace;
+        DnsForwarder *forwarder; /* NULL: the resolver is closing */
+        uv_udp_t socket;
+        uv_tcp_t listener;
+        bool has_caller; /* libuv holds a connection that is not accepted yet, and listens no further */
+        List connections;
+        size_t n_connections;
+        size_t references; /* its two handles, and its connections */
+};
+
+typedef struct Connection {
         ListNode link;
         Resolver *resolver;
-        uv_udp_t socket;
+        Stream stream;
         uv_timer_t timer;
-        size_t open; /* handles */
-        Address client;
-        uint8_t client_id[2], id[2];
-        size_t server; /* that was asked */
-        Buffer question;
-        char room[DNS_MESSAGE_MAX];
-} Forwarded;
+        Buffer input;
+        bool has_ended; /* the client sends no more */
+        size_t n_forwarded;
+        size_t references; /* its two handles, and its forwarded queries */
+} Connection;
 
-static void answer(Resolver *resolver, const Address *client, Slice message) {
+/* Where an answer goes. */
+typedef struct Client {
+        Resolver *resolver;
+        Connection *connection; /* NULL: over UDP, to `address` */
+        struct sockaddr_in address;
+} Client;
+
+static void accept_caller(Resolver *resolver);
+
+static void resolver_unref(Resolver *resolver) {
+        assert(resolver->references > 0);
+        if (--resolver->references == 0)
+                free(resolver);
+}
+
+/* ---- the life of a connection ---- */
+
+static void connection_unref(Connection *connection) {
+        Resolver *resolver = connection->resolver;
+
+        assert(connection->references > 0);
+        if (--connection->references > 0)
+                return;
+        list_unlink(&connection->link);
+        buffer_deinit(&connection->input);
+        free(connection);
+        resolver->n_connections--;
+        accept_caller(resolver);
+        resolver_unref(resolver);
+}
+
+static void on_timer_closed(uv_handle_t *handle) {
+        connection_unref(handle->data);
+}
+
+static void connection_close(Connection *connection) {
+        if (stream_is_closing(&connection->stream))
+                return;
+        stream_close(&connection->stream);
+        uv_close((uv_handle_t *)&connection->timer, on_timer_closed);
+}
+
+static void on_idle(uv_timer_t *timer) {
+        connection_close(timer->data);
+}
+
+/* Called when queries were read or answered. A connection is idle only while it waits for no answer (RFC 7766, 6.2.3). */
+static void connection_settle(Connection *connection) {
+        if (stream_is_closing(&connection->stream))
+                return;
+        if (connection->n_forwarded > 0)
+                (void)uv_timer_stop(&connection->timer);
+        else if (connection->has_ended && stream_queued(&connection->stream) == 0)
+                connection_close(connection);
+        else
+                (void)uv_timer_start(&connection->timer, on_idle, IDLE_MSEC, 0);
+}
+
+/* ---- answers ---- */
+
+static void send_message(const Client *client, Slice message) {
         const uv_buf_t piece = uv_buf_init((char *)(uintptr_t)message.data, (unsigned)message.length);
+        _cleanup_buffer_ Buffer frame = BUFFER_INIT;
+        Connection *connection = client->connection;
 
-        (void)uv_udp_try_send(&resolver->socket, &piece, 1, &client->any); /* what is lost is asked again */
+        if (!connection) /* what is lost is asked again */
+                (void)uv_udp_try_send(&client->resolver->socket, &piece, 1, (const struct sockaddr *)&client->address);
+        else if (dns_frame_append(message, &frame) < 0 ||
+                 stream_write(&connection->stream, buffer_data(&frame), buffer_length(&frame)) < 0 ||
+                 stream_queued(&connection->stream) > UNREAD_MAX)
+                connection_close(connection);
 }
 
-static void refuse(Resolver *resolver, const Address *client, Slice query, const DnsQuestion *question, unsigned code) {
+/* With a random record in front, because clients take the first. */
+static void answer(const Client *client, Slice query, const DnsQuestion *question, DnsCode code,
+                   const StringList *records) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        uint32_t first;
 
-        if (dns_answer_begin(query, question, code, &text) >= 0)
-                answer(resolver, client, buffer_slice(&text));
+        random_secret(&first, sizeof(first));
+        if (dns_answer_format(query, question,
+                              &(DnsAnswer){.code = code,
+                                           .records = records,
+                                           .first = first,
+                                           .ttl = TTL_SEC,
+                                           .over_tcp = client->connection != NULL},
+                              &text) >= 0)
+                send_message(client, buffer_slice(&text));
 }
 
-/* ---- what others know ---- */
-
-static void on_forwarded_closed(uv_handle_t *handle) {
-        Forwarded *one = handle->data;
-
-        if (--one->open > 0)
-                return;
-        buffer_deinit(&one->question);
-        free(one);
-}
-
-static void forwarded_free(Forwarded *one) {
-        list_unlink(&one->link);
-        one->resolver->n_forwarded--;
-        uv_close((uv_handle_t *)&one->socket, on_forwarded_closed);
-        uv_close((uv_handle_t *)&one->timer, on_forwarded_closed);
-}
-
-static void give_room(uv_handle_t *handle, size_t size, uv_buf_t *ret) {
-        Forwarded *one = handle->data;
-
-        (void)size;
-        *ret = uv_buf_init(one->room, sizeof(one->room));
-}
-
-static void on_reply(uv_udp_t *socket, ssize_t n, const uv_buf_t *bytes, const struct sockaddr *from, unsigned flags) {
-        Forwarded *one = socket->data;
-
-        (void)from; /* the socket is connected: it is the server that was asked */
-        (void)flags;
-        if (n < 2 || memcmp(bytes->base, one->id, sizeof(one->id)) != 0)
-                return;
-        memcpy(bytes->base, one->client_id, sizeof(one->client_id));
-        answer(one->resolver, &one->client, (Slice){bytes->base, (size_t)n});
-        forwarded_free(one);
-}
-
-static int ask(Forwarded *one) {
-        const uv_buf_t piece = uv_buf_init(buffer_data(&one->question), (unsigned)buffer_length(&one->question));
-        int r = uv_udp_connect(&one->socket, &one->resolver->servers[one->server].any);
-
-        if (r >= 0)
-                r = uv_udp_try_send(&one->socket, &piece, 1, NULL);
-        return r < 0 ? r : uv_udp_recv_start(&one->socket, give_room, on_reply);
-}
-
-static void on_no_reply(uv_timer_t *timer) {
-        Forwarded *one = timer->data;
-        Slice query = buffer_slice(&one->question);
+static void on_forwarded(void *userdata, Slice query, Slice reply) {
+        _cleanup_free_ Client *client = userdata;
         DnsQuestion question;
 
-        while (++one->server < one->resolver->n_servers) {
-                (void)uv_udp_recv_stop(&one->socket);
-                (void)uv_udp_connect(&one->socket, NULL);
-                if (ask(one) >= 0) {
-                        (void)uv_timer_start(timer, on_no_reply, SERVER_MSEC, 0);
-                        return;
-                }
-        }
-        memcpy(buffer_data(&one->question), one->client_id, sizeof(one->client_id));
-        if (dns_question_parse(query, &question) >= 0)
-                refuse(one->resolver, &one->client, query, &question, DNS_FAILED);
-        forwarded_free(one);
+        if (reply.length > 0)
+                send_message(client, reply);
+        else if (dns_question_parse(query, &question) == DNS_OK)
+                answer(client, query, &question, DNS_FAILED, NULL);
+        if (!client->connection)
+                return;
+        client->connection->n_forwarded--;
+        connection_settle(client->connection);
+        connection_unref(client->connection);
 }
 
-static int forward(Resolver *resolver, const Address *client, Slice query) {
-        Forwarded *one;
+static bool forward(const Client *client, Slice query, const DnsQuestion *question) {
+        Client *copy = malloc(sizeof(*copy));
 
-        if (resolver->n_forwarded >= RESOLVER_FORWARDED_MAX)
-                return -EBUSY;
-        one = calloc(1, sizeof(*one));
-        if (!one || buffer_append(&one->question, query.data, query.length) < 0) {
-                free(one);
-                return -ENOMEM;
-        }
-        one->resolver = resolver;
-        one->client = *client;
-        memcpy(one->client_id, query.data, sizeof(one->client_id));
-        random_secret(one->id, sizeof(one->id));
-        memcpy(buffer_data(&one->question), one->id, sizeof(one->id));
-        (void)uv_udp_init(resolver->loop, &one->socket);
-        (void)uv_timer_init(resolver->loop, &one->timer);
-        one->open = 2;
-        one->socket.data = one->timer.data = one;
-        list_append(&resolver->forwarded, &one->link);
-        resolver->n_forwarded++;
-        (void)uv_timer_start(&one->timer, on_no_reply, ask(one) < 0 ? 0 : SERVER_MSEC, 0);
-        return 0;
-}
-
-/* ---- what we know ---- */
-
-/* With another address in front each time: clients take the first. */
-static void answer_addresses(Resolver *resolver, const Address *client, Slice query, const DnsQuestion *question,
-                             const StringList *addresses) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        size_t first = resolver->turn++;
-
-        (void)dns_answer_begin(query, question, DNS_OK, &text);
-        for (size_t i = 0; i < addresses->length && i < 32; i++) {
-                const char *address = addresses->items[(first + i) % addresses->length];
-
-                if (question->type == (strchr(address, ':') ? DNS_TYPE_AAAA : DNS_TYPE_A))
-                        (void)dns_answer_add_address(address, TTL_SEC, &text);
-        }
-        if (!buffer_failed(&text))
-                answer(resolver, client, buffer_slice(&text));
-}
-
-static bool answer_by_ourselves(Resolver *resolver, const Address *client, Slice query, const DnsQuestion *question) {
-        _cleanup_string_list_ StringList addresses = {0};
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        _cleanup_free_ char *name = NULL;
-        char address[16];
-
-        if (resolver->names->find(resolver->owner, question->name, &addresses)) {
-                answer_addresses(resolver, client, query, question, &addresses);
-                return true;
-        }
-        if (question->type == DNS_TYPE_PTR && dns_reverse_parse(question->name, address))
-                name = resolver->names->find_name(resolver->owner, address);
-        if (!name || dns_answer_begin(query, question, DNS_OK, &text) < 0 ||
-            dns_answer_add_name(name, TTL_SEC, &text) < 0)
+        if (!copy)
                 return false;
-        answer(resolver, client, buffer_slice(&text));
+        *copy = *client;
+        if (dns_forward(client->resolver->forwarder, query, question, client->connection, on_forwarded, copy) < 0) {
+                free(copy);
+                return false;
+        }
+        if (client->connection) {
+                client->connection->n_forwarded++;
+                client->connection->references++;
+        }
         return true;
 }
 
-static void give_own_room(uv_handle_t *handle, size_t size, uv_buf_t *ret) {
-        Resolver *resolver = handle->data;
+/* Other types are forwarded also for our names: a container may have a public name as its alias, and need that name's
+ * TXT or SOA records. MX gets an empty answer, which tells a sender to use the address. */
+static bool find_records(const Resolver *resolver, const DnsQuestion *question, StringList *records) {
+        char address[DNS_ADDRESS_TEXT];
 
-        (void)size;
-        *ret = uv_buf_init(resolver->room, sizeof(resolver->room));
+        switch (question->type) {
+        case DNS_TYPE_A:
+        case DNS_TYPE_AAAA:
+        case DNS_TYPE_MX:
+                return question->name[0] && resolver->names->find(resolver->owner, question->name, records);
+        case DNS_TYPE_PTR:
+                return dns_reverse_parse(question->name, address) &&
+                       string_list_take(records, resolver->names->find_name(resolver->owner, address)) >= 0;
+        default:
+                return false;
+        }
 }
 
-static void on_question(uv_udp_t *socket, ssize_t n, const uv_buf_t *bytes, const struct sockaddr *from,
-                        unsigned flags) {
-        Resolver *resolver = socket->data;
-        Slice query = {bytes->base, n > 0 ? (size_t)n : 0};
+static void serve(const Client *client, Slice query) {
+        _cleanup_string_list_ StringList records = {0};
         DnsQuestion question;
-        Address client = {0};
+        int r = dns_question_parse(query, &question);
 
-        if (n <= 0 || !from || from->sa_family != AF_INET || flags & UV_UDP_PARTIAL ||
-            dns_question_parse(query, &question) < 0)
+        if (r < 0)
                 return;
-        memcpy(&client.v4, from, sizeof(client.v4));
-        if (answer_by_ourselves(resolver, &client, query, &question))
+        if (r != DNS_OK)
+                answer(client, query, &question, (DnsCode)r, NULL);
+        else if (find_records(client->resolver, &question, &records))
+                answer(client, query, &question, DNS_OK, &records);
+        else if (!forward(client, query, &question))
+                answer(client, query, &question, DNS_FAILED, NULL);
+}
+
+/* ---- UDP ---- */
+
+static void give_room(uv_handle_t *handle, size_t size, uv_buf_t *ret) {
+        static char room[DNS_QUERY_MAX + 1]; /* one more, so that a longer query is seen as such */
+
+        (void)handle;
+        (void)size;
+        *ret = uv_buf_init(room, sizeof(room));
+}
+
+static void on_datagram(uv_udp_t *socket, ssize_t n, const uv_buf_t *bytes, const struct sockaddr *from,
+                        unsigned flags) {
+        Client client = {.resolver = socket->data};
+
+        (void)flags;
+        if (n <= 0 || !from || from->sa_family != AF_INET)
                 return;
-        if (resolver->n_servers == 0)
-                refuse(resolver, &client, query, &question, DNS_NO_NAME);
-        else if (forward(resolver, &client, query) < 0)
-                refuse(resolver, &client, query, &question, DNS_FAILED);
+        memcpy(&client.address, from, sizeof(client.address));
+        serve(&client, (Slice){bytes->base, (size_t)n});
+}
+
+/* ---- TCP ---- */
+
+static void on_input(Stream *stream, const char *bytes, size_t length) {
+        Connection *connection = stream->owner;
+        const Client client = {.resolver = connection->resolver, .connection = connection};
+        Slice query;
+
+        if (buffer_append(&connection->input, bytes, length) < 0)
+                connection_close(connection);
+        while (!stream_is_closing(stream) && dns_frame_find(buffer_slice(&connection->input), &query)) {
+                serve(&client, query);
+                buffer_consume(&connection->input, DNS_FRAME_HEAD + query.length);
+                connection_settle(connection);
+        }
+}
+
+static void on_input_end(Stream *stream) {
+        Connection *connection = stream->owner;
+
+        connection->has_ended = true;
+        connection_settle(connection);
+}
+
+static void on_drained(Stream *stream) {
+        connection_settle(stream->owner);
+}
+
+static void on_failed(Stream *stream, int r) {
+        (void)r;
+        connection_close(stream->owner);
+}
+
+static void on_stream_closed(Stream *stream) {
+        connection_unref(stream->owner);
+}
+
+static void accept_caller(Resolver *resolver) {
+        static const StreamEvents events = {.input = on_input,
+                                            .input_end = on_input_end,
+                                            .drained = on_drained,
+                                            .failed = on_failed,
+                                            .closed = on_stream_closed};
+        Connection *connection;
+
+        if (!resolver->has_caller || resolver->n_connections >= CONNECTIONS_MAX)
+                return;
+        connection = calloc(1, sizeof(*connection));
+        if (!connection || stream_init(&connection->stream, resolver->listener.loop, false, &events, connection) < 0) {
+                free(connection);
+                return;
+        }
+        (void)uv_timer_init(resolver->listener.loop, &connection->timer);
+        connection->timer.data = connection;
+        connection->resolver = resolver;
+        connection->references = 2;
+        list_append(&resolver->connections, &connection->link);
+        resolver->n_connections++;
+        resolver->references++;
+        resolver->has_caller = false;
+        if (uv_accept((uv_stream_t *)&resolver->listener, &connection->stream.uv.stream) < 0 ||
+            stream_start_reading(&connection->stream) < 0) {
+                connection_close(connection);
+                return;
+        }
+        stream_connected(&connection->stream);
+        connection_settle(connection);
+}
+
+static void on_caller(uv_stream_t *listener, int status) {
+        Resolver *resolver = listener->data;
+
+        if (status < 0)
+                return;
+        resolver->has_caller = true;
+        accept_caller(resolver);
 }
 
 /* ---- beginning and end ---- */
 
-/* Runs in the container's namespace. A port of the kernel's choice leaves 53 to the container's own programs, and a rule leads
- * there what is for port 53 of our address. */
-static int open_inside(void *userdata, Error *error) {
-        struct sockaddr_in address = {.sin_family = AF_INET};
-        socklen_t length = sizeof(address);
-        _cleanup_close_ int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+/* Runs in the container's namespace. Ports of the kernel's choice leave 53 to the container's own programs, and rules
+ * lead there what is for port 53 of our address. */
+static int listen_inside(void *userdata, Error *error) {
+        Resolver *resolver = userdata;
+        struct sockaddr_in udp, tcp;
+        int length = sizeof(udp), fd, r;
         char rules[512];
-        int r;
 
-        (void)inet_pton(AF_INET, RESOLVER_ADDRESS, &address.sin_addr);
-        if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-            getsockname(fd, (struct sockaddr *)&address, &length) < 0)
-                return error_set_errno(error, -errno, "cannot listen at " RESOLVER_ADDRESS " in the container");
+        (void)uv_ip4_addr(RESOLVER_ADDRESS, 0, &udp);
+        tcp = udp;
+        if ((r = uv_udp_bind(&resolver->socket, (const struct sockaddr *)&udp, 0)) < 0 ||
+            (r = uv_udp_getsockname(&resolver->socket, (struct sockaddr *)&udp, &length)) < 0 ||
+            (r = uv_udp_recv_start(&resolver->socket, give_room, on_datagram)) < 0 ||
+            (r = uv_tcp_bind(&resolver->listener, (const struct sockaddr *)&tcp, 0)) < 0 ||
+            (r = uv_listen((uv_stream_t *)&resolver->listener, SOMAXCONN, on_caller)) < 0 ||
+            (r = uv_tcp_getsockname(&resolver->listener, (struct sockaddr *)&tcp, &length)) < 0)
+                return error_set_errno(error, r, "cannot listen at " RESOLVER_ADDRESS " in the container");
+        /* In a user namespace this is refused, and the machine's default holds. */
+        if (uv_fileno((uv_handle_t *)&resolver->socket, &fd) >= 0)
+                (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){BURST_BYTES}, sizeof(int));
         (void)snprintf(rules, sizeof(rules),
                        "table ip faering-names\ndelete table ip faering-names\ntable ip faering-names {\n"
                        "  chain output {\n    type nat hook output priority -100; policy accept;\n"
-                       "    ip daddr " RESOLVER_ADDRESS " udp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n  }\n}\n",
-                       ntohs(address.sin_port));
-        r = rules_apply(rules, error);
-        if (r >= 0)
-                *(int *)userdata = take_fd(fd);
-        return r;
-}
-
-static void add_server(Resolver *resolver, const char *text) {
-        Address *server = &resolver->servers[resolver->n_servers];
-
-        if (resolver->n_servers < RESOLVER_SERVERS_MAX &&
-            (uv_ip4_addr(text, 53, &server->v4) >= 0 || uv_ip6_addr(text, 53, &server->v6) >= 0))
-                resolver->n_servers++;
+                       "    ip daddr " RESOLVER_ADDRESS " udp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n"
+                       "    ip daddr " RESOLVER_ADDRESS " tcp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n  }\n}\n",
+                       ntohs(udp.sin_port), ntohs(tcp.sin_port));
+        return rules_apply(rules, error);
 }
 
 int resolver_new(uv_loop_t *loop, const char *network_namespace, const ResolverNames *names, void *owner,
-                 const StringList *servers, Resolver **ret, Error *error) {
+                 Resolver **ret, Error *error) {
         _cleanup_close_ int inside = open(network_namespace, O_RDONLY | O_CLOEXEC);
         Resolver *resolver;
-        int fd = -1, r;
+        int r;
 
         if (inside < 0)
                 return error_set_errno(error, -errno, "cannot open %s", network_namespace);
-        r = net_namespace_run(inside, open_inside, &fd, error);
-        if (r < 0)
-                return r;
-        resolver = calloc(1, sizeof(*resolver));
-        if (!resolver) {
-                (void)close(fd);
+        resolver = malloc(sizeof(*resolver));
+        if (!resolver)
                 return -ENOMEM;
-        }
-        resolver->loop = loop;
-        resolver->names = names;
-        resolver->owner = owner;
-        list_init(&resolver->forwarded);
-        for (size_t i = 0; i < servers->length; i++)
-                add_server(resolver, servers->items[i]);
-        (void)uv_udp_init(loop, &resolver->socket);
-        resolver->socket.data = resolver;
-        r = uv_udp_open(&resolver->socket, fd);
-        if (r >= 0)
-                r = uv_udp_recv_start(&resolver->socket, give_own_room, on_question);
-        else
-                (void)close(fd);
+        *resolver = (Resolver){.names = names, .owner = owner, .network_namespace = take_fd(inside), .references = 2};
+        list_init(&resolver->connections);
+        (void)uv_udp_init(loop, &resolver->socket); /* libuv makes the sockets when they are bound */
+        (void)uv_tcp_init(loop, &resolver->listener);
+        resolver->socket.data = resolver->listener.data = resolver;
+        resolver->forwarder = dns_forwarder_new(loop, resolver->network_namespace);
+        r = resolver->forwarder ? net_namespace_run(resolver->network_namespace, listen_inside, resolver, error)
+                                : -ENOMEM;
         if (r < 0) {
                 resolver_free(resolver);
-                return error_set_errno(error, r, "cannot start the container's DNS");
+                return r;
         }
         *ret = resolver;
         return 0;
 }
 
 static void on_closed(uv_handle_t *handle) {
-        free(handle->data);
+        resolver_unref(handle->data);
 }
 
 Resolver *resolver_free(Resolver *resolver) {
         if (!resolver)
                 return NULL;
-        while (!list_is_empty(&resolver->forwarded))
-                forwarded_free(container_of(resolver->forwarded.next, Forwarded, link));
+        resolver->has_caller = false;
+        resolver->forwarder = dns_forwarder_free(resolver->forwarder);
+        list_foreach (&resolver->connections, node)
+                connection_close(container_of(node, Connection, link));
+        (void)close(resolver->network_namespace);
         uv_close((uv_handle_t *)&resolver->socket, on_closed);
+        uv_close((uv_handle_t *)&resolver->listener, on_closed);
         return NULL;
 }
 
-int resolver_read_servers(Slice resolv, StringList *servers) {
-        Slice line;
-        int r = 0;
+void resolver_set_servers(Resolver *resolver, const DnsServers *servers) {
+        dns_forwarder_set_servers(resolver->forwarder, servers);
+}
 
-        while (r >= 0 && resolv.length > 0 && slice_split(&resolv, '\n', &line)) {
-                line = slice_trim(line);
-                if (line.length > 11 && strncmp(line.data, "nameserver", 10) == 0)
-                        r = string_list_add_slice(servers, slice_trim((Slice){line.data + 10, line.length - 10}));
-        }
-        return r;
+static int forget_flows(void *userdata, Error *error) {
+        (void)userdata;
+        (void)error;
+        conntrack_forget_udp(&(NetworkPort){.host = 53, .protocol = "udp"}, 1);
+        return 0;
+}
+
+/* A client that keeps its socket, as nginx does, would be led to the earlier port for as long as it keeps asking. */
+void resolver_take_over(const Resolver *resolver) {
+        (void)net_namespace_run(resolver->network_namespace, forget_flows, NULL, NULL);
 }

@@ -1,17 +1,13 @@
 #pragma once
 /*
- * The name server of one container, at 127.0.0.11 in its own network namespace, as Docker has it. It knows the names of the
- * containers that share a network with this one; the rest is asked of the machine's name servers, or of those that the container
- * was given.
+ * The name server of one container, at 127.0.0.11 in its own network namespace, over UDP and TCP, as Docker has it. It
+ * knows the names of the containers that share a network with this one, and forwards the other questions.
  */
 #include <uv.h>
 
 #include "base/error.h"
 #include "base/str.h"
-
-#define RESOLVER_ADDRESS "127.0.0.11"
-
-enum { RESOLVER_FORWARDED_MAX = 64, RESOLVER_SERVERS_MAX = 3 };
+#include "containers/network/dns-servers.h"
 
 typedef struct ResolverNames {
         /* Adds the addresses of a name. False: it is none of ours. */
@@ -22,12 +18,14 @@ typedef struct ResolverNames {
 
 typedef struct Resolver Resolver;
 
-/* `network_namespace`: its path. `servers`: addresses; none: what is not known does not exist. `names` and `owner` are borrowed. */
+/* `network_namespace`: its path. `names` and `owner` are borrowed. It forwards nothing until it has servers. */
 int resolver_new(uv_loop_t *loop, const char *network_namespace, const ResolverNames *names, void *owner,
-                 const StringList *servers, Resolver **ret, Error *error);
+                 Resolver **ret, Error *error);
 
 /* The memory goes in a later turn. */
 Resolver *resolver_free(Resolver *resolver);
 
-/* Adds the servers of a resolv.conf. */
-int resolver_read_servers(Slice resolv, StringList *servers);
+void resolver_set_servers(Resolver *resolver, const DnsServers *servers);
+
+/* Leads the clients of an earlier resolver in this namespace to this one. It takes some milliseconds. */
+void resolver_take_over(const Resolver *resolver);

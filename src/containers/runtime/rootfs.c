@@ -221,7 +221,8 @@ int resolv_format(const HostFiles *files, Buffer *buffer) {
                 (void)buffer_append_byte(buffer, '\n');
         }
         for (size_t i = 0; i < files->dns_options->length; i++)
-                (void)buffer_printf(buffer, "options %s\n", files->dns_options->items[i]);
+                (void)buffer_printf(buffer, "%s %s%s", i == 0 ? "options" : "", files->dns_options->items[i],
+                                    i + 1 == files->dns_options->length ? "\n" : "");
         return buffer_failed(buffer);
 }
 

@@ -1,0 +1,10 @@
+#pragma once
+/* The names that a container knows: those of the containers that share a network with it, and its links. Pure. */
+#include "containers/engine/container.h"
+
+/* Fills an empty list with the addresses of "db" or "db.NETWORK". If several of the asker's networks have the name, only one of them
+ * answers, and always the same. False: the name is none of ours. */
+bool endpoint_names_find(const Container *asker, const char *name, StringList *addresses);
+
+/* "db.NETWORK" for an IPv4 or IPv6 address; the caller frees. NULL: the address is none of ours. */
+char *endpoint_names_find_by_address(const Container *asker, const char *address);
