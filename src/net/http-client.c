@@ -351,6 +351,8 @@ static void link_send(HttpLink *link) {
 
         link->sent = true;
         link_set_timeout(link, call->head_timeout);
+        if (call->stream_body && !call->finished) /* http_call_queued() has counted the request */
+                stream_expect_drained(link->stream);
         r = stream_start_reading(link->stream);
         if (r >= 0)
                 r = stream_write(link->stream, buffer_data(&call->request), buffer_length(&call->request));

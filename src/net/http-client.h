@@ -36,7 +36,7 @@ typedef struct HttpCallOps {
         /* May be NULL. All pieces of the body that came with one reading of the connection were given to `body`, and the answer
          * goes on. */
         void (*paused)(HttpCall *call);
-        /* May be NULL. The output of a streamed request body has been taken by the kernel. */
+        /* May be NULL. The kernel has taken all of a streamed request body so far. Follows whenever http_call_queued() was above 0. */
         void (*drained)(HttpCall *call);
         /* The call is over: r == 0 whole answer, whatever its status; < 0 with a text for people in `error`:
          * -ECONNREFUSED and other connection errors, -ETIMEDOUT, -EBADMSG, -EMSGSIZE; -EPROTO: TLS did not come about, and
@@ -82,7 +82,7 @@ Slice http_call_header(const HttpCall *call, const char *name); /* data NULL: ab
 const HttpHead *http_call_head(const HttpCall *call);
 Slice http_call_body(const HttpCall *call);                     /* gathered so far; NUL-terminated */
 
-/* A streamed request body. */
+/* A streamed request body. If the connection has broken, `done` comes from within these. */
 int http_call_write(HttpCall *call, Slice bytes);
 int http_call_finish(HttpCall *call);
 size_t http_call_queued(const HttpCall *call);

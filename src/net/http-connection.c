@@ -354,6 +354,8 @@ static bool connection_parse(HttpConnection *connection, Slice bytes) {
         }
         connection_keep(connection, connection->pending);
         connection->pending = (Slice){NULL, 0};
+        if (connection->request.active && connection->request.drained && stream_queued(stream) > 0)
+                stream_expect_drained(stream); /* the handler may have stopped at what gathered behind the cork */
         stream_uncork(stream);
         connection_note_output(connection);
         return true;

@@ -150,7 +150,8 @@ static void stream_flush(Stream *stream) {
         if (stream->writing || stream->closing || stream->failure || buffer_length(&stream->queue) == 0)
                 return;
         piece = uv_buf_init(buffer_data(&stream->queue), (unsigned)min_of(buffer_length(&stream->queue), (size_t)1 << 30));
-        r = uv_try_write(&stream->uv.stream, &piece, 1);
+        r = stream->owes_drained ? 0 : uv_try_write(&stream->uv.stream, &piece, 1); /* uv_write() always calls back */
+        stream->owes_drained = false;
         if (r < 0 && r != UV_EAGAIN) {
                 stream_fail(stream, r);
                 return;
@@ -222,6 +223,10 @@ void stream_uncork(Stream *stream) {
         stream_flush(stream);
         if (stream->end_wanted && !stream->writing && buffer_length(&stream->queue) == 0)
                 stream_settle(stream);
+}
+
+void stream_expect_drained(Stream *stream) {
+        stream->owes_drained = true;
 }
 
 size_t stream_queued(const Stream *stream) {

@@ -94,6 +94,7 @@ struct Stream {
         uv_write_t write;
         uv_shutdown_t shutdown;
         bool corked;       /* output is gathered until stream_uncork() */
+        bool owes_drained; /* see stream_expect_drained() */
         bool writing;
         bool reading;
         bool end_wanted;   /* end our side once the queue is empty */
@@ -152,6 +153,10 @@ int stream_write(Stream *stream, const char *bytes, size_t length);
 /* Between these, writes only gather, to leave as one. They do not nest. */
 void stream_cork(Stream *stream);
 void stream_uncork(Stream *stream);
+
+/* `drained` follows the next output that goes to the kernel, even if the kernel takes it at once. For output that its writer has
+ * seen waiting elsewhere, or behind a cork: without this it would wait for ever. */
+void stream_expect_drained(Stream *stream);
 
 /* Output not yet taken by the kernel, in bytes. */
 size_t stream_queued(const Stream *stream);

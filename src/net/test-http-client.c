@@ -188,6 +188,32 @@ static void test_bodies_are_streamed_both_ways(void **state) {
         bench_end(&bench);
 }
 
+/* The first round has a new connection, the second one from the pool. */
+static void test_drained_follows_a_body_that_leaves_with_the_head(void **state) {
+        HttpClient *client;
+        Bench bench;
+
+        (void)state;
+        bench_init(&bench, false);
+        client = http_client_new(&bench.loop, NULL);
+        for (int round = 0; round < 2; round++) {
+                Result result = {0};
+                HttpCall *one = call(&bench, client, (HttpCallSpec){.method = "POST", .target = "/take", .stream_body = true}, &gather, &result);
+
+                assert_int_equal(http_call_write(one, slice_from("before the head is out")), 0);
+                assert_true(http_call_queued(one) > 0);
+                for (int i = 0; i < WAIT_TURNS && result.drained == 0; i++)
+                        bench_turn(&bench, 1);
+                assert_int_equal(result.drained, 1);
+                assert_int_equal(http_call_queued(one), 0);
+                assert_int_equal(http_call_finish(one), 0);
+                wait_done(&bench, &result);
+                result_deinit(&result);
+        }
+        http_client_close(client);
+        bench_end(&bench);
+}
+
 static void test_an_upgrade_hands_the_stream_over(void **state) {
         Result result = {0};
         HttpClient *client;
@@ -456,6 +482,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_calls_share_a_connection),
                 cmocka_unit_test(test_bodies_are_streamed_both_ways),
+                cmocka_unit_test(test_drained_follows_a_body_that_leaves_with_the_head),
                 cmocka_unit_test(test_an_upgrade_hands_the_stream_over),
                 cmocka_unit_test(test_a_call_is_cancelled_at_every_stage),
                 cmocka_unit_test(test_closing_the_client_ends_calls_without_done),

@@ -92,6 +92,11 @@ static void test_each_kind_of_request_gets_its_answer(void **state) {
         check_answer("GET / HTTP/1.1\r\n" CLOSE "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n", "HTTP/1.1 400", "");
 }
 
+static void test_drained_follows_a_backlog_that_leaves_in_one_write(void **state) {
+        (void)state;
+        check_answer("GET /backlog HTTP/1.1\r\n" CLOSE "\r\n", "HTTP/1.1 200 OK\r\n", "backlog\r\n0\r\n\r\n");
+}
+
 static void test_requests_that_a_proxy_may_read_otherwise_are_refused(void **state) {
         (void)state;
         check_answer("PUT /echo HTTP/1.1\r\n" CLOSE "Transfer-Encoding : chunked\r\n\r\n0\r\n\r\n", "HTTP/1.1 400 Bad Request\r\n", "blank");
@@ -829,6 +834,7 @@ int main(void) {
                 cmocka_unit_test(test_bodies_that_gather_have_a_limit_together),
                 cmocka_unit_test(test_a_body_without_end_ends_its_connection),
                 cmocka_unit_test(test_an_upgrade_keeps_early_bytes_and_half_closes),
+                cmocka_unit_test(test_drained_follows_a_backlog_that_leaves_in_one_write),
                 cmocka_unit_test(test_a_filter_stands_between_both_ways),
                 cmocka_unit_test(test_thousands_of_long_polls_are_held_and_answered),
         };

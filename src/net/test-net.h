@@ -199,6 +199,19 @@ static void handle_file(HttpRequest *request, bool cut) {
                 assert_int_equal(ftruncate(fd, BENCH_BIG / 2), 0);
 }
 
+static void on_backlog_drained(HttpRequest *request) {
+        http_request_set_drained(request, NULL);
+        http_respond_end(request);
+}
+
+/* A handler that finds its output queued, and waits for `drained`. */
+static void handle_backlog(HttpRequest *request) {
+        http_request_set_drained(request, on_backlog_drained);
+        http_respond_begin(request, 200, "", UINT64_MAX);
+        assert_int_equal(http_respond_write(request, slice_from("backlog")), 0);
+        assert_true(http_request_queued(request) > 0);
+}
+
 static void on_handle(void *userdata, HttpRequest *request) {
         Bench *bench = userdata;
         Slice path = http_request_path(request);
@@ -212,6 +225,8 @@ static void on_handle(void *userdata, HttpRequest *request) {
                 hold(bench, request, true);
         else if (slice_equals(path, slice_from("/big")))
                 handle_big(request);
+        else if (slice_equals(path, slice_from("/backlog")))
+                handle_backlog(request);
         else if (slice_equals(path, slice_from("/file")))
                 handle_file(request, false);
         else if (slice_equals(path, slice_from("/cut-file")))

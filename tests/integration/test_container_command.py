@@ -95,3 +95,10 @@ def test_build_sends_what_is_not_ignored(docker: Docker, tmp_path: Path):
     (tmp_path / "other").write_text("FROM bb\nRUN exit 7\n")
     done = docker("build", "--force-rm", "-f", str(tmp_path / "other"), str(tmp_path / "sub"))
     assert done.returncode == 7 and "returned a non-zero code: 7" in done.stderr
+
+
+def test_an_archive_that_cannot_be_read_is_not_sent_as_an_empty_one(docker: Docker, tmp_path: Path):
+    for words in (("load", "--input", str(tmp_path)), ("import", str(tmp_path), "unread")):
+        done = docker(*words)
+        assert done.returncode == 1 and "cannot read the archive: Is a directory" in done.stderr
+    assert "unread" not in docker("images").stdout

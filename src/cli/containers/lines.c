@@ -116,12 +116,18 @@ static void send_more(HttpCall *call) {
         Lines *lines = http_call_userdata(call);
         char bytes[READ_SIZE];
 
-        while (!lines->finished && http_call_queued(call) < QUEUE_MAX) {
+        while (!lines->done && !lines->finished && http_call_queued(call) < QUEUE_MAX) {
                 ssize_t n = read(lines->file, bytes, sizeof(bytes));
 
                 if (n < 0 && errno == EINTR)
                         continue;
-                if (n <= 0) {
+                if (n < 0) { /* without the body's end, the engine does not take a part for the whole */
+                        cli_complain(lines->group->program, "cannot read the archive: %s", strerror(errno));
+                        http_call_cancel(take_ptr(lines->call));
+                        lines->done = lines->unreadable = true;
+                        return;
+                }
+                if (n == 0) {
                         lines->finished = true;
                         if (lines->announces)
                                 announce(lines);
@@ -154,5 +160,5 @@ int lines_post(Lines *lines, const char *target, const char *headers) {
                 send_more(lines->call);
         while (!lines->done)
                 (void)uv_run(&lines->group->loop, UV_RUN_ONCE);
-        return result(lines);
+        return lines->unreadable ? CLI_FAILED : result(lines);
 }

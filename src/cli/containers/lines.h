@@ -21,7 +21,7 @@ typedef struct Lines {
 
         HttpCall *call;
         Buffer rest; /* of a line */
-        bool finished, done;
+        bool finished, done, unreadable;
         int r;
         unsigned status;
         Error error;
