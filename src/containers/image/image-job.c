@@ -23,6 +23,12 @@ typedef struct Saying {
         char status[];
 } Saying;
 
+/* Jobs that share a limit. Only the loop's thread uses it. */
+typedef struct Lane {
+        unsigned running, limit;
+        List waiting;
+} Lane;
+
 struct ImageJob {
         ImageStore *store;
         ImageJobRun run;
@@ -30,6 +36,9 @@ struct ImageJob {
         void (*input_free)(void *input);
         const ImageJobEvents *events;
         void *userdata;
+        Lane *lane;    /* NULL: it has no limit */
+        ListNode link; /* while it waits there */
+        bool has_thread;
         pthread_t thread;
         uv_async_t wake;
 
@@ -42,7 +51,6 @@ struct ImageJob {
         StringList manifests, names; /* results, pair by pair; "" for no name */
         const char *event;           /* NULL: none */
         ImageStep step;
-        bool counted; /* in jobs_running */
         atomic_ullong unpacked;
         StringList transfers; /* id, name and digest of each */
         const char *transfer_action;
@@ -50,7 +58,8 @@ struct ImageJob {
         Error error;
 };
 
-static atomic_uint jobs_running;
+static Lane local_lane = {.limit = IMAGE_JOBS_MAX, .waiting = {&local_lane.waiting, &local_lane.waiting}};
+static Lane remote_lane = {.limit = IMAGE_REMOTE_JOBS_MAX, .waiting = {&remote_lane.waiting, &remote_lane.waiting}};
 
 ImageStore *image_job_store(const ImageJob *job) {
         return job->store;
@@ -60,8 +69,21 @@ bool image_job_is_cancelled(ImageJob *job) {
         return atomic_load(&job->cancelled);
 }
 
+/* From any thread: `done` follows on the loop. */
+static void job_finish(ImageJob *job, int r) {
+        job->r = r;
+        (void)pthread_mutex_lock(&job->lock);
+        job->ended = true;
+        (void)pthread_mutex_unlock(&job->lock);
+        (void)uv_async_send(&job->wake);
+}
+
 void image_job_cancel(ImageJob *job) {
         atomic_store(&job->cancelled, true);
+        if (!list_is_linked(&job->link))
+                return;
+        list_unlink(&job->link);
+        job_finish(job, error_set(&job->error, -ECANCELED, "it was cancelled"));
 }
 
 int image_job_add(ImageJob *job, const char *manifest, const char *name) {
@@ -110,6 +132,17 @@ void image_job_say(ImageJob *job, const char *id, const char *status, uint64_t c
 }
 
 /* ---- layers ---- */
+
+static bool is_cancelled(void *job) {
+        return image_job_is_cancelled(job);
+}
+
+int image_job_take_turn(ImageJob *job, LayerTurn *turn, const char *key, const char *id, Error *error) {
+        if (layer_turn_ask(turn, key))
+                return 0;
+        image_job_say(job, id, "Waiting", 0, 0);
+        return layer_turn_wait(turn, is_cancelled, job) < 0 ? error_set(error, -ECANCELED, "it was cancelled") : 0;
+}
 
 static int layer_keep(const char *temporary, const char *path, const LayerResult *layer, Error *error) {
         static pthread_mutex_t size_lock = PTHREAD_MUTEX_INITIALIZER; /* file_replace() is for one writer at a time */
@@ -227,15 +260,28 @@ int image_job_put_manifest(ImageJob *job, const Manifest *manifest, char ret[sta
 
 static void *job_thread(void *userdata) {
         ImageJob *job = userdata;
+        int r = job->run(job, job->input, &job->error);
 
-        job->r = job->run(job, job->input, &job->error);
-        if (job->r >= 0 && image_job_is_cancelled(job))
-                job->r = error_set(&job->error, -ECANCELED, "it was cancelled");
-        (void)pthread_mutex_lock(&job->lock);
-        job->ended = true;
-        (void)pthread_mutex_unlock(&job->lock);
-        (void)uv_async_send(&job->wake);
+        job_finish(job, r >= 0 && image_job_is_cancelled(job) ? error_set(&job->error, -ECANCELED, "it was cancelled") : r);
         return NULL;
+}
+
+static void job_run(ImageJob *job) {
+        int r = pthread_create(&job->thread, NULL, job_thread, job);
+
+        job->has_thread = r == 0;
+        if (r != 0)
+                job_finish(job, error_set_errno(&job->error, -r, "cannot start a thread"));
+}
+
+static void lane_advance(Lane *lane) {
+        while (lane->running < lane->limit && !list_is_empty(&lane->waiting)) {
+                ImageJob *job = container_of(lane->waiting.next, ImageJob, link);
+
+                list_unlink(&job->link);
+                job_run(job);
+                lane->running += job->has_thread;
+        }
 }
 
 static void job_free(ImageJob *job) {
@@ -266,7 +312,8 @@ static int note_transfer(ImageJob *job, const char *id, const char *name, const 
 static void job_end(ImageJob *job) {
         Image *image = NULL;
 
-        (void)pthread_join(job->thread, NULL);
+        if (job->has_thread)
+                (void)pthread_join(job->thread, NULL);
         for (size_t i = 0; job->r >= 0 && i < job->manifests.length; i++) {
                 const char *name = job->names.items[i][0] ? job->names.items[i] : NULL;
 
@@ -277,8 +324,10 @@ static void job_end(ImageJob *job) {
         for (size_t i = 0; job->r >= 0 && i < job->transfers.length; i += 3)
                 job->r = note_transfer(job, job->transfers.items[i], job->transfers.items[i + 1],
                                        job->transfers.items[i + 2]);
-        if (job->counted)
-                (void)atomic_fetch_sub(&jobs_running, 1);
+        if (job->lane && job->has_thread) {
+                job->lane->running--;
+                lane_advance(job->lane);
+        }
         job->events->done(job->userdata, job->r, &job->error, image);
         image_store_job_end(job->store, job->r == -ENOSPC || job->r == -EDQUOT);
         uv_close((uv_handle_t *)&job->wake, on_closed);
@@ -309,8 +358,8 @@ static void on_wake(uv_async_t *async) {
                 job_end(job);
 }
 
-int image_job_start_step(ImageStore *store, ImageJobRun run, void *input, void (*input_free)(void *input),
-                         const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error) {
+static int job_start(Lane *lane, ImageStore *store, ImageJobRun run, void *input, void (*input_free)(void *input),
+                     const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error) {
         ImageJob *job = calloc(1, sizeof(*job));
         int r;
 
@@ -323,7 +372,9 @@ int image_job_start_step(ImageStore *store, ImageJobRun run, void *input, void (
                           .input = input,
                           .input_free = input_free,
                           .events = events,
-                          .userdata = userdata};
+                          .userdata = userdata,
+                          .lane = lane};
+        list_init(&job->link);
         list_init(&job->sayings);
         (void)pthread_mutex_init(&job->lock, NULL);
         r = uv_async_init(image_store_loop(store), &job->wake, on_wake);
@@ -332,32 +383,28 @@ int image_job_start_step(ImageStore *store, ImageJobRun run, void *input, void (
                 return error_set_errno(error, r, "cannot begin");
         }
         job->wake.data = job;
-        r = pthread_create(&job->thread, NULL, job_thread, job);
-        if (r != 0) {
-                uv_close((uv_handle_t *)&job->wake, on_closed);
-                return error_set_errno(error, -r, "cannot start a thread");
-        }
-        image_store_job_begin(store);
+        image_store_job_begin(store); /* also while it waits: its input may name files */
         *ret = job;
+        if (!lane) {
+                job_run(job);
+                return 0;
+        }
+        list_append(&lane->waiting, &job->link);
+        lane_advance(lane);
         return 0;
 }
 
 int image_job_start(ImageStore *store, ImageJobRun run, void *input, void (*input_free)(void *input),
                     const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error) {
-        ImageJob *job;
-        int r;
+        return job_start(&local_lane, store, run, input, input_free, events, userdata, ret, error);
+}
 
-        if (atomic_load(&jobs_running) >= IMAGE_JOBS_MAX) {
-                input_free(input);
-                return error_set(error, -EBUSY,
-                                 "%d image transfers are already running: try again when one has ended",
-                                 IMAGE_JOBS_MAX);
-        }
-        r = image_job_start_step(store, run, input, input_free, events, userdata, &job, error);
-        if (r < 0)
-                return r;
-        job->counted = true; /* it ends on this thread, later */
-        (void)atomic_fetch_add(&jobs_running, 1);
-        *ret = job;
-        return 0;
+int image_job_start_remote(ImageStore *store, ImageJobRun run, void *input, void (*input_free)(void *input),
+                           const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error) {
+        return job_start(&remote_lane, store, run, input, input_free, events, userdata, ret, error);
+}
+
+int image_job_start_step(ImageStore *store, ImageJobRun run, void *input, void (*input_free)(void *input),
+                         const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error) {
+        return job_start(NULL, store, run, input, input_free, events, userdata, ret, error);
 }

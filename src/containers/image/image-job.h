@@ -1,12 +1,14 @@
 #pragma once
 /*
  * Work on images that takes long: a thread of its own, which tells how far it is, and whose results are registered on the loop when it ends.
- * At most IMAGE_JOBS_MAX run at once.
+ * Jobs beyond a limit wait for their turn. Those that talk to registries have a queue of their own, so that a slow registry delays no work on the disk.
  */
 #include "containers/image/image-store.h"
+#include "containers/image/layer-turn.h"
 #include "containers/image/manifest.h"
 
 #define IMAGE_JOBS_MAX 16
+#define IMAGE_REMOTE_JOBS_MAX 64
 
 typedef struct ImageJob ImageJob;
 
@@ -21,11 +23,15 @@ typedef struct ImageJobEvents {
 /* What the thread does; it may use only the functions below, its input, the store's Content and paths. */
 typedef int (*ImageJobRun)(ImageJob *job, void *input, Error *error);
 
-/* `input` goes to the job, which frees it with `input_free` on the loop's thread, also when this fails. -EBUSY: too many. */
+/* `input` goes to the job, which frees it with `input_free` on the loop's thread, also when this fails. */
 int image_job_start(ImageStore *store, ImageJobRun run, void *input, void (*input_free)(void *input),
                     const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error);
 
-/* The same for the steps of something that has begun: there may be any number of them. */
+/* The same for a job that talks to a registry. */
+int image_job_start_remote(ImageStore *store, ImageJobRun run, void *input, void (*input_free)(void *input),
+                           const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error);
+
+/* The same for the steps of something that has begun: they never wait. */
 int image_job_start_step(ImageStore *store, ImageJobRun run, void *input, void (*input_free)(void *input),
                          const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error);
 
@@ -37,6 +43,9 @@ void image_job_cancel(ImageJob *job);
 ImageStore *image_job_store(const ImageJob *job);
 bool image_job_is_cancelled(ImageJob *job);
 void image_job_say(ImageJob *job, const char *id, const char *status, uint64_t current, uint64_t total);
+
+/* Waits for a turn to transfer the layer that the progress calls `id`, and says so. The caller ends the turn, also after -ECANCELED. */
+int image_job_take_turn(ImageJob *job, LayerTurn *turn, const char *key, const char *id, Error *error);
 
 /* An image whose contents and layers are there: it gets registered with that name (in full; NULL: none). -ENOMEM. */
 int image_job_add(ImageJob *job, const char *manifest, const char *name);

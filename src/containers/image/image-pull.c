@@ -109,6 +109,7 @@ static int fetch_blob(Fetch *fetch, const ManifestPart *part, bool tell, Error *
 
 static int fetch_layer(Fetch *fetch, const ManifestPart *part, const char *diff_id, Error *error) {
         _cleanup_free_ char *path = image_store_layer_path(image_job_store(fetch->job), diff_id);
+        _cleanup_(layer_turn_end) LayerTurn turn = {0};
         char expected[DIGEST_TEXT_MAX];
         int r;
 
@@ -119,7 +120,9 @@ static int fetch_layer(Fetch *fetch, const ManifestPart *part, const char *diff_
                 return 0;
         }
         image_job_say(fetch->job, fetch->part, "Pulling fs layer", 0, 0);
-        r = fetch_blob(fetch, part, true, error);
+        r = image_job_take_turn(fetch->job, &turn, part->digest, fetch->part, error);
+        if (r >= 0)
+                r = fetch_blob(fetch, part, true, error);
         if (r < 0)
                 return r;
         image_job_say(fetch->job, fetch->part, "Download complete", 0, 0);
@@ -443,5 +446,5 @@ int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJ
         if (image_store_find(store, pull->full, &present, NULL) >= 0 &&
             platform_check(pull->platform, &present->config, pull->brief, NULL) >= 0)
                 memcpy(pull->present, present->manifest, sizeof(pull->present));
-        return image_job_start(store, pull_run, pull, pull_free, events, userdata, ret, error);
+        return image_job_start_remote(store, pull_run, pull, pull_free, events, userdata, ret, error);
 }

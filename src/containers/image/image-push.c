@@ -67,12 +67,16 @@ static void on_progress(void *userdata, uint64_t current, uint64_t total) {
 static int put_part(Upload *upload, Registry *registry, const ManifestPart *part, bool is_layer, Error *error) {
         const char *repository = upload->push->reference.path;
         _cleanup_free_ char *path = content_path(upload->content, part->digest);
+        _cleanup_free_ char *key = str_printf("%s/%s@%s", upload->push->reference.host, repository, part->digest);
+        _cleanup_(layer_turn_end) LayerTurn turn = {0};
         _cleanup_close_ int file = -1;
         uint64_t size;
         int r;
 
         (void)snprintf(upload->part, sizeof(upload->part), "%.*s", SHORT_ID_LENGTH, digest_hex(part->digest));
-        r = registry_has_blob(registry, repository, part->digest, error);
+        r = is_layer ? image_job_take_turn(upload->job, &turn, key ?: part->digest, upload->part, error) : 0;
+        if (r >= 0)
+                r = registry_has_blob(registry, repository, part->digest, error);
         if (r != 0) {
                 if (r > 0 && is_layer)
                         image_job_say(upload->job, upload->part, "Layer already exists", 0, 0);
@@ -188,7 +192,8 @@ int image_push_start(ImageStore *store, const PushOptions *options, const ImageJ
         for (size_t i = 0;
              r >= 0 && i < push->names.length && image_store_find(store, push->names.items[i], &image, NULL) >= 0; i++)
                 r = string_list_add(&push->manifests, image->manifest);
-        return r < 0 ? r : image_job_start(store, push_run, take_ptr(push), push_free, events, userdata, ret, error);
+        return r < 0 ? r
+                     : image_job_start_remote(store, push_run, take_ptr(push), push_free, events, userdata, ret, error);
 }
 
 /* ---- questions ---- */
@@ -263,7 +268,8 @@ int image_describe_start(ImageStore *store, const char *name, const RegistryOpti
         if (r >= 0)
                 r = copy_credentials(credentials, push);
         return r < 0 ? r
-                     : image_job_start(store, describe_run, take_ptr(push), push_free, events, userdata, ret, error);
+                     : image_job_start_remote(store, describe_run, take_ptr(push), push_free, events, userdata, ret,
+                                              error);
 }
 
 static int check(Registry *registry, void *job, Error *error) {
@@ -298,5 +304,5 @@ int image_login_start(ImageStore *store, const char *server, const RegistryOptio
         if (!push || copy_credentials(credentials, push) < 0)
                 return -ENOMEM;
         read_host(server, push->host);
-        return image_job_start(store, login_run, take_ptr(push), push_free, events, userdata, ret, error);
+        return image_job_start_remote(store, login_run, take_ptr(push), push_free, events, userdata, ret, error);
 }

@@ -19,6 +19,7 @@ image_sources = files(
   'image-serve.c',
   'image-store.c',
   'large.c',
+  'layer-turn.c',
   'layer.c',
   'image-push.c',
   'libcurl.c',
@@ -35,6 +36,6 @@ image_dependencies = [base_dep, dockerfile_dep, net_dep, os_dep, image_crypto, l
 libimage = static_library('image', image_sources, include_directories: source_root, dependencies: image_dependencies)
 image_dep = declare_dependency(link_with: libimage, dependencies: image_dependencies)
 
-unit_tests += [{'folder': 'containers/image', 'dependencies': [image_dep], 'names': ['challenge', 'image-store', 'large', 'layer', 'manifest', 'reference']}]
+unit_tests += [{'folder': 'containers/image', 'dependencies': [image_dep], 'names': ['challenge', 'image-store', 'large', 'layer', 'layer-turn', 'manifest', 'reference']}]
 fuzzers += [{'name': 'image', 'dependencies': [image_dep]}, {'name': 'layer', 'dependencies': [image_dep]}]
 fuzzers += [{'name': 'registry-answer', 'dependencies': [image_dep]}]

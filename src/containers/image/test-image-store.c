@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 
 #include <cmocka.h>
 
@@ -246,6 +247,43 @@ static void test_archive_without_an_image_is_refused(void **state) {
         assert_non_null(strstr(wait.error.text, "holds no image"));
 }
 
+/* ---- queues ---- */
+
+static int wait_for_cancel(ImageJob *job, void *input, Error *error) {
+        (void)error;
+        atomic_fetch_add((atomic_uint *)input, 1);
+        while (!image_job_is_cancelled(job))
+                (void)usleep(100);
+        return 0;
+}
+
+static void keep_input(void *input) {
+        (void)input;
+}
+
+static void test_jobs_beyond_the_limit_wait_and_can_be_cancelled(void **state) {
+        static TestJob waits[IMAGE_REMOTE_JOBS_MAX + 2];
+        enum { NEXT = IMAGE_REMOTE_JOBS_MAX, LAST };
+        atomic_uint runs[ARRAY_SIZE(waits)] = {0};
+        ImageJob *jobs[ARRAY_SIZE(waits)];
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(waits); i++)
+                assert_int_equal(image_job_start_remote(store, wait_for_cancel, &runs[i], keep_input, &test_job_events,
+                                                        &waits[i], &jobs[i], NULL), 0);
+        (void)import("not-behind-the-others", NULL);
+        assert_int_equal(runs[NEXT], 0);
+        image_job_cancel(jobs[LAST]);
+        assert_false(waits[LAST].done);
+        assert_int_equal(test_job_wait(&loop, &waits[LAST]), -ECANCELED);
+        for (size_t i = 0; i < LAST; i++) {
+                image_job_cancel(jobs[i]);
+                assert_int_equal(test_job_wait(&loop, &waits[i]), -ECANCELED);
+        }
+        assert_int_equal(runs[NEXT], 1);
+        assert_int_equal(runs[LAST], 0);
+}
+
 /* ---- pulling ---- */
 
 static const HttpServerOps serve_ops = {.handle = image_serve_handle};
@@ -337,6 +375,7 @@ int main(void) {
                 TEST(test_bad_change_is_refused),
                 TEST(test_saved_image_loads_the_same_elsewhere),
                 TEST(test_archive_without_an_image_is_refused),
+                TEST(test_jobs_beyond_the_limit_wait_and_can_be_cancelled),
                 TEST(test_absent_image_comes_from_a_peer),
                 TEST(test_present_image_stays_when_no_registry_answers),
                 TEST(test_damaged_blob_of_a_peer_is_refused),
