@@ -1,5 +1,9 @@
 #include "containers/runtime/apparmor.h"
 
+/* Since Debian 13 crun has a profile of its own. A process with no-new-privileges cannot leave it, and gets ours in
+ * addition. Its label then has both names. */
+#define OWN_PROCESSES "{" APPARMOR_PROFILE_NAME ",crun//&" APPARMOR_PROFILE_NAME "}"
+
 /* The kernel's own files are left to read and closed to write, as a container's root could otherwise change the host by
  * them; but for its processes' own, for shared memory's limits, and for control groups, which are mounted read-only. */
 const char apparmor_profile[] = "profile " APPARMOR_PROFILE_NAME " flags=(attach_disconnected,mediate_deleted) {\n"
@@ -13,8 +17,8 @@ const char apparmor_profile[] = "profile " APPARMOR_PROFILE_NAME " flags=(attach
                                 "  signal (receive) peer=unconfined,\n"
                                 "  signal (receive) peer=crun,\n"
                                 "  signal (receive) peer=runc,\n"
-                                "  signal (send, receive) peer=" APPARMOR_PROFILE_NAME ",\n"
-                                "  ptrace (trace, read, tracedby, readby) peer=" APPARMOR_PROFILE_NAME ",\n"
+                                "  signal (send, receive) peer=" OWN_PROCESSES ",\n"
+                                "  ptrace (trace, read, tracedby, readby) peer=" OWN_PROCESSES ",\n"
                                 "\n"
                                 "  deny mount,\n"
                                 "  umount,\n"
