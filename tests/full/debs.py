@@ -39,10 +39,11 @@ def deb(folder: Path, name: str) -> Path:
     return found
 
 
-def root_for(folders: list[Path], more: list[str], prepare: str = "true") -> Root:
-    """A Debian with systemd, `more`, and what the packages in `folders` say they need. They can be installed there without a network."""
+def root_for(folders: list[Path], more: list[str], prepare: str = "true", debian: str = "") -> Root:
+    """A Debian with systemd, `more`, and what the packages in `folders` say they need. They can be installed there without a network.
+    `debian`: its code name, if that is later than this machine's."""
     needed = {"systemd", "systemd-sysv", "dbus", *more}
     for folder in folders:
         for field in ("Depends", "Recommends"):
             needed |= {choices.split()[0] for choices in run("dpkg-deb", "--field", deb(folder, "faering"), field).split(",") if choices.strip()}
-    return debian_root(release(), sorted(needed), prepare)
+    return debian_root(debian or release(), sorted(needed), prepare)

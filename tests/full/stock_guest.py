@@ -1,4 +1,4 @@
-"""A machine as users have it, emulated by QEMU: Debian with its own kernel, cgroup v2, AppArmor and ufw.
+"""A machine as users have it, emulated by QEMU: Debian with its own kernel, cgroup v2, AppArmor, ufw and firewalld. Both firewalls are off.
 
 It is on a network with no way out (tools/hostimage/lab.py), and is reached by ssh as root.
 """
@@ -16,7 +16,7 @@ from hostimage.qemu import EMULATED, MEMORY_MIB, PROCESSOR
 from roots import Root
 
 STEP_SECONDS = 1200
-PACKAGES = ["linux-image-amd64", "initramfs-tools", "udev", "apparmor", "ufw", "openssh-server", "busybox-static"]
+PACKAGES = ["linux-image-amd64", "initramfs-tools", "udev", "apparmor", "ufw", "firewalld", "nftables", "runc", "openssh-server", "busybox-static"]
 # With all drivers, the initramfs takes a minute to make and as long to unpack.
 SMALL_INITRAMFS = """mkdir -p etc/initramfs-tools/conf.d usr/share/initramfs-tools/modules.d
 printf '%s\\n' MODULES=list RESUME=none >etc/initramfs-tools/conf.d/guest
@@ -46,6 +46,7 @@ class StockGuest(Machine):
         put(root / "etc/apt/sources.list", "")
         put(root / "etc/systemd/network/wire.network", f"[Match]\nMACAddress={mac_of(self.number)}\n[Network]\nAddress={self.address}/24\nGateway={GATEWAY}\n")
         run("systemctl", f"--root={root}", "enable", "systemd-networkd.service")
+        run("systemctl", f"--root={root}", "disable", "firewalld.service")
         for name in [*TIMERS, "getty.target"]:
             link(root / "etc/systemd/system" / name, "/dev/null")
 
@@ -61,9 +62,9 @@ class StockGuest(Machine):
 
 
 @contextlib.contextmanager
-def stock_guest(folder: Path, packages: Path) -> Iterator[StockGuest]:
+def stock_guest(folder: Path, packages: Path, release: str) -> Iterator[StockGuest]:
     """Booted. It is gone afterwards, and `folder` with it."""
-    debian = root_for([packages], PACKAGES, SMALL_INITRAMFS)
+    debian = root_for([packages], PACKAGES, SMALL_INITRAMFS, release)
     try:
         with open_lab(folder, STEP_SECONDS) as lab:
             guest = StockGuest(lab, debian, packages)

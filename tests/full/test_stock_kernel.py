@@ -1,15 +1,20 @@
-"""The packages on Debian's own kernel, with cgroup v2, AppArmor and ufw: what the kernel of the testing machine may not be able to show."""
+"""The packages on Debian's own kernel, with cgroup v2, AppArmor, ufw and firewalld: what the kernel of the testing machine may not be able to show.
+
+The tests run on this machine's release of Debian, and with the same packages on Debian 13.
+"""
 import platform
 import re
+import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
 
 import pytest
-from debs import packages_of
+from debs import packages_of, release
 from host_images import busybox_archive
 from hostimage.common import run
-from hostimage.lab import GATEWAY
+from hostimage.lab import GATEWAY, NET
+from pages import all_blocks
 from stock_guest import StockGuest, stock_guest
 
 pytestmark = pytest.mark.skipif(platform.machine() != "x86_64", reason="the guest is for x86-64")
@@ -28,10 +33,10 @@ while True:
 SERVER = "bb sh -c 'mkdir /www; echo page >/www/index.html; httpd -h /www; echo ready; exec sleep 100000'"
 
 
-@pytest.fixture(name="guest", scope="module")
-def one_machine_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StockGuest]:
+@pytest.fixture(name="guest", scope="module", params=sorted({release(), "trixie"}))
+def one_machine_cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[StockGuest]:
     """ufw is on before Faering comes, and lets only ssh in."""
-    with stock_guest(tmp_path_factory.mktemp("guest"), packages_of("HEAD")) as guest:
+    with stock_guest(tmp_path_factory.mktemp("guest"), packages_of("HEAD"), request.param) as guest:
         guest.sh("ufw allow 22/tcp; ufw --force enable")
         guest.sh("DEBIAN_FRONTEND=noninteractive apt-get --yes install /root/*.deb")
         guest.sh("faering cluster init")
@@ -105,6 +110,20 @@ def test_exec_is_confined_and_signals_pass_the_profile(guest: StockGuest):
     assert guest.sh("docker kill -s TERM polite >/dev/null; docker wait polite") == "9"
 
 
+@pytest.mark.parametrize("runtime", ["runc", "crun"])
+def test_signals_pass_the_profile_with_no_new_privileges(guest: StockGuest, runtime: str):
+    """On Debian 13 such a container also keeps the profile of crun. tini passes each signal on from within."""
+    guest.sh(f"echo FAERING_CONTAINERS_RUNTIME={runtime} >/etc/faering/containers.env; docker ps -aq | xargs -r docker rm -f")
+    guest.sh("systemctl restart faering-containers")
+    script = 'trap "echo heard" USR1; trap "exit 9" TERM; echo ready; while :; do sleep 100000 & wait; done'
+    guest.sh(f"docker run -d --name strict --init --security-opt no-new-privileges --cap-add SYS_ADMIN bb sh -c '{script}'")
+    guest.wait_for("docker logs strict | grep -qx ready")
+    assert "faering-default" in guest.sh("docker exec strict sh -ec 'kill -USR1 1; cat /proc/1/environ >/dev/null; cat /proc/1/attr/current'")
+    guest.wait_for("docker logs strict | grep -qx heard")
+    assert "Permission denied" in guest.ssh("docker exec strict busybox mount -t tmpfs tmpfs /bin").stderr
+    assert guest.sh("docker stop -t 1000 strict >/dev/null; docker wait strict") == "9"
+
+
 @pytest.mark.parametrize(("network", "port"), [("bridge", 8081), ("own", 8082)])
 def test_published_ports_and_outgoing_traffic_pass_ufw(guest: StockGuest, network: str, port: int):
     if network != "bridge":
@@ -121,3 +140,44 @@ def test_published_ports_and_outgoing_traffic_pass_ufw(guest: StockGuest, networ
         finally:
             mirror.kill()
     assert guest.sh(f"busybox wget -qO- http://127.0.0.1:{port}/") == "page"
+
+
+def knock(guest: StockGuest, source: str, port: int) -> bool:
+    """Whether a connection from that address of the switch comes about. Silence is a firewall's only answer, so this needs a time limit."""
+    program = f"import socket; socket.create_connection(('{guest.address}', {port}), 5, ('{source}', 0))"
+    return subprocess.run(guest.lab.inside(sys.executable, "-c", program), capture_output=True, check=False).returncode == 0
+
+
+@pytest.mark.parametrize(("firewall", "reload", "off"), [
+    ("ufw", "ufw reload", "ufw --force reset"),
+    ("nftables", "nft -f /etc/nftables.conf", "nft flush ruleset"),
+    ("firewalld", "systemctl restart firewalld", "systemctl stop firewalld"),
+])
+def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload: str, off: str):
+    """The switch stands for one of the manual's three machines, for the address that it blocks, and for a stranger."""
+    blocked, stranger = f"{NET}.77", f"{NET}.78"
+    networks = {"bridge": "", f"{firewall}-own": "", f"{firewall}-inner": "--internal"}
+    run(*guest.lab.inside("sh", "-ec", f"for address in {blocked} {stranger}; do ip address replace $address/24 dev br0; done"))
+    guest.sh("ufw --force reset; docker ps -aq | xargs -r docker rm -f" + ("; systemctl start firewalld" if firewall == "firewalld" else ""))
+    guest.sh(f"docker run -d --name web -p 8080:80 {SERVER}")
+    guest.wait_for("docker logs web | grep -qx ready")
+    try:
+        for block in (block for block in all_blocks("ports") if block.section == firewall):
+            text = "\n".join([command.text for command in block.commands()] or block.lines).replace("203.0.113.7", blocked).replace("10.0.0.", f"{NET}.")
+            guest.sh(f"bash -ec {shlex.quote(text)}" if block.commands() else f"echo {shlex.quote(text)} >>{block.file_name()}")
+        for name, option in list(networks.items())[1:]:
+            guest.sh(f"docker network create {option} {name}")
+        for change in ("true", reload):
+            guest.sh(change)
+            for name in networks:
+                gateway = f"$(docker network inspect -f '{{{{(index .IPAM.Config 0).Gateway}}}}' {name})"
+                guest.wait_for(f"docker run --rm --network {name} bb busybox wget -qO- http://{gateway}:2379/version | grep -q etcd")
+            guest.lab.wait_until("the published port answers", lambda: knock(guest, stranger, 8080))
+            assert knock(guest, GATEWAY, 2379) and not knock(guest, stranger, 2379)
+            assert firewall == "firewalld" or not knock(guest, blocked, 8080)
+        if firewall == "firewalld":
+            guest.sh(f"docker network rm {firewall}-own {firewall}-inner; docker network prune -f")
+            assert guest.sh("firewall-cmd --zone=trusted --list-interfaces") == "faering0"
+        assert "cannot let containers" not in guest.sh("journalctl -u faering-containers")
+    finally:
+        guest.sh(off)

@@ -34,6 +34,8 @@ UNTYPED = {
     ("host", "toolbox"): ("it exists only in the host image", "tests/integration/test_host_image.py"),
     ("host", "Extensions"): ("they need the host image", "tests/integration/test_host_image.py"),
     ("host", "Secure Boot"): ("it needs QEMU", "tests/image/test_updates.py"),
+    ("ports", "ufw"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
+    ("ports", "firewalld"): ("it needs Debian's own kernel in QEMU", "tests/full/test_stock_kernel.py"),
     ("updates", "Publish a version"): ("it needs a built image", "tests/integration/test_hosts_update.py"),
 }
 

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 from engines import Engine
-from hosts import wait_until
 from stores import BUILD
 
 # A second machine on each of the host's networks: 10.1.0.1 is the host, 10.1.0.2 the machine in namespace lan1.
@@ -75,31 +74,6 @@ def test_a_host_is_a_router_only_if_it_was_one(tmp_path: Path, router: bool):
             engine.stop()
             assert ask(engine, 1, "10.2.0.2", 7000) == answer
             assert engine.run("cat", "/proc/sys/net/ipv4/ip_forward").stdout == "1\n"
-
-
-# What ufw and Docker, Debian's example of nftables.conf, and firewalld do with what they do not know.
-FIREWALLS = {
-    "ufw": "table ip filter { chain FORWARD { type filter hook forward priority filter; policy drop; }; }",
-    "nftables.conf": "table inet filter { chain forward { type filter hook forward priority filter; policy drop; }; }",
-    "firewalld": "table inet firewalld { chain filter_FORWARD { type filter hook forward priority filter + 10; ct state established accept; "
-                 "reject with icmpx admin-prohibited; }; }",
-}
-
-
-@pytest.mark.parametrize("firewall", FIREWALLS)
-def test_containers_have_their_network_beside_the_rules_of(tmp_path: Path, firewall: str):
-    rules = f"echo '{FIREWALLS[firewall]}' | nft -f -"
-    with Engine(tmp_path, host=LAN.format(n=1) + rules) as engine, serving(engine, 1):
-        id = publish(engine, HostPort="8080")
-        assert engine.output("nc", "-w", "2", "10.1.0.2", "7000") == "here I am\n"
-        assert ask(engine, 1, "10.1.0.1", 8080) == "page\n"
-        # the firewall is started again: its file begins with this
-        engine.run("sh", "-c", f"nft flush ruleset; {rules}")
-        wait_until("the port answers", lambda: ask(engine, 1, "10.1.0.1", 8080) == "page\n")
-        wait_until("the machine answers", lambda: engine.output("nc", "-w", "2", "10.1.0.2", "7000") == "here I am\n")
-        engine.request("DELETE", f"/containers/{id}?force=1")
-        engine.stop()
-        assert "faering" not in engine.run("nft", "list", "ruleset").stdout
 
 
 def test_a_range_that_is_in_use_is_left_to_its_users(tmp_path: Path):

@@ -184,6 +184,8 @@ void networks_start(Engine *engine) {
                 if (engine->network && make_bridge(engine, entry->value, &error) < 0)
                         engine->settings->note(error.text);
         }
+        if (engine->network)
+                container_network_update_firewall(engine->network);
 }
 
 void networks_close(Engine *engine, bool remove) {
@@ -473,6 +475,7 @@ int network_create(Engine *engine, const json_t *body, Network **ret, Error *err
                         (void)unlink(path);
                 return r;
         }
+        container_network_update_firewall(engine->network);
         network_emit(engine, network->id, "create", NULL);
         *ret = take_ptr(network);
         return 0;
@@ -492,5 +495,7 @@ int network_remove(Engine *engine, Network *network, Error *error) {
         map_remove(&engine->networks, slice_from(network->id));
         network->network = container_network_free(network->network, true);
         network_free(network);
+        if (engine->network)
+                container_network_update_firewall(engine->network);
         return 0;
 }

@@ -1,146 +1,22 @@
+/* Reads the tables of others, carries out the plans for them, and watches for changes. */
 #include "containers/network/firewall.h"
 
 #include <errno.h>
-#include <jansson.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netlink.h>
-#include <nftables/libnftables.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/buffer.h"
-#include "containers/network/network.h"
+#include "containers/network/nft.h"
 #include "containers/network/rules.h"
 #include "os/run-program.h"
 
-#define MARK "faering containers" /* and behind it the bridge, unless that is the first one */
+#define FIREWALLD "inet firewalld"
 
 enum { SETTLE_MSEC = 200, EVENTS_SIZE = 65536 };
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
-/* The objects that nft lists; NULL: it refuses. The caller owns them. */
-static json_t *ask(const char *command) {
-        struct nft_ctx *context = nft_ctx_new(NFT_CTX_DEFAULT);
-        json_t *root = NULL, *list = NULL;
-
-        if (!context)
-                return NULL;
-        nft_ctx_output_set_flags(context, NFT_CTX_OUTPUT_JSON | NFT_CTX_OUTPUT_HANDLE);
-        (void)nft_ctx_buffer_error(context);
-        (void)nft_ctx_buffer_output(context);
-        if (nft_run_cmd_from_buffer(context, command) == 0)
-                root = json_loads(nft_ctx_get_output_buffer(context) ?: "", 0, NULL);
-        list = json_incref(json_object_get(root, "nftables"));
-        json_decref(root);
-        nft_ctx_free(context);
-        return list;
-}
-
-/* ---- chains of others ---- */
-
-typedef int (*ForChain)(const json_t *chain, const char *name, void *userdata, Error *error);
-
-/* Calls `one` for each chain that packets pass on their way through the machine, with its name as nft takes it. */
-static int for_each_chain(ForChain one, void *userdata, Error *error) {
-        json_t *list = ask("list chains"), *entry;
-        int result = 0;
-        size_t i;
-
-        json_array_foreach (list, i, entry) {
-                const json_t *chain = json_object_get(entry, "chain");
-                const char *family = text_of(chain, "family"), *table = text_of(chain, "table");
-                _cleanup_free_ char *name = str_printf("%s %s %s", family, table, text_of(chain, "name"));
-                int r;
-
-                if (!str_equals(text_of(chain, "hook"), "forward") || str_starts_with(table, RULES_TABLE) ||
-                    (!str_equals(family, "ip") && !str_equals(family, "inet")) || !name)
-                        continue;
-                r = one(chain, name, userdata, error);
-                if (r < 0)
-                        result = r;
-        }
-        json_decref(list);
-        return result;
-}
-
-static char *mark_of(const char *bridge) {
-        return str_equals(bridge, NETWORK_BRIDGE_NAME) ? strdup(MARK) : str_printf(MARK " %s", bridge);
-}
-
-/* The handles of our rules in a chain, as lines that delete them. */
-static int find_ours(const char *chain, const char *mark, Buffer *deletions) {
-        _cleanup_free_ char *command = str_printf("list chain %s", chain);
-        json_t *list = command ? ask(command) : NULL, *entry;
-        size_t i;
-
-        json_array_foreach (list, i, entry) {
-                const json_t *rule = json_object_get(entry, "rule");
-
-                if (str_equals(text_of(rule, "comment"), mark))
-                        (void)buffer_printf(deletions, "delete rule %s handle %lld\n", chain,
-                                            (long long)json_integer_value(json_object_get(rule, "handle")));
-        }
-        json_decref(list);
-        return buffer_failed(deletions);
-}
-
-/* A later firewalld owns its table and lets nobody else write to it, but has a zone for what is to pass. */
-static int ask_firewalld(const char *bridge, Error *error) {
-        const char *const argv[] = {"firewall-cmd", "--zone=trusted", "--change-interface", bridge, NULL};
-
-        return run_program(argv, (Slice){NULL, 0}, error);
-}
-
-static int open_chain(const json_t *chain, const char *name, void *bridge, Error *error) {
-        _cleanup_buffer_ Buffer ours = BUFFER_INIT, text = BUFFER_INIT;
-        _cleanup_free_ char *mark = mark_of(bridge);
-        int r = mark ? find_ours(name, mark, &ours) : -ENOMEM;
-
-        if (r < 0 || buffer_length(&ours) > 0)
-                return r;
-        (void)buffer_printf(&text, "insert rule %s oifname \"%s\" counter accept comment \"%s\"\n", name,
-                            (const char *)bridge, mark);
-        (void)buffer_printf(&text, "insert rule %s iifname \"%s\" counter accept comment \"%s\"\n", name,
-                            (const char *)bridge, mark);
-        r = buffer_string(&text) ? rules_apply(buffer_string(&text), error) : -ENOMEM;
-        return r < 0 && str_equals(text_of(chain, "table"), "firewalld") ? ask_firewalld(bridge, error) : r;
-}
-
-int firewall_open(const char *bridge, Error *error) {
-        return for_each_chain(open_chain, (void *)(uintptr_t)bridge, error);
-}
-
-static int close_chain(const json_t *chain, const char *name, void *mark, Error *error) {
-        _cleanup_buffer_ Buffer ours = BUFFER_INIT;
-
-        (void)chain;
-        return find_ours(name, mark, &ours) >= 0 && buffer_string(&ours) && buffer_length(&ours) > 0
-                       ? rules_apply(buffer_string(&ours), error)
-                       : 0;
-}
-
-void firewall_close(const char *bridge) {
-        _cleanup_free_ char *mark = mark_of(bridge);
-
-        if (mark)
-                (void)for_each_chain(close_chain, mark, NULL);
-}
-
-bool firewall_has_table(const char *table) {
-        _cleanup_free_ char *command = str_printf("list chain ip %s forward", table);
-        json_t *list = command ? ask(command) : NULL;
-        bool found = list != NULL;
-
-        json_decref(list);
-        return found;
-}
-
-/* ---- changes ---- */
-
-struct FirewallWatch {
+struct Firewall {
+        StringList bridges; /* of the last update */
         int fd;
         uv_poll_t poll;
         uv_timer_t timer;
@@ -149,64 +25,179 @@ struct FirewallWatch {
         void *userdata;
 };
 
-static void on_settled(uv_timer_t *timer) {
-        FirewallWatch *watch = timer->data;
+static const char *text_of(const json_t *object, const char *key) {
+        return json_string_value(json_object_get(object, key)) ?: "";
+}
 
-        watch->changed(watch->userdata);
+/* ---- tables ---- */
+
+static bool is_own_table(const char *family, const char *name) {
+        return !str_equals(family, "inet") && (str_equals(name, RULES_TABLE) || str_starts_with(name, RULES_TABLE "-"));
+}
+
+int firewall_list_own_tables(StringList *names) {
+        json_auto_t *list = nft_list("list tables ip");
+        json_t *entry;
+        size_t i;
+
+        json_array_foreach (list, i, entry) {
+                const char *name = text_of(json_object_get(entry, "table"), "name");
+
+                if (is_own_table("ip", name) && string_list_add(names, name) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* As "ip filter". While it reloads or panics, firewalld has further tables that are meant to drop everything. */
+static int list_other_tables(StringList *tables) {
+        json_auto_t *list = nft_list("list chains");
+        json_t *entry;
+        size_t i;
+
+        json_array_foreach (list, i, entry) {
+                const json_t *chain = json_object_get(entry, "chain");
+                const char *family = text_of(chain, "family"), *name = text_of(chain, "table");
+                _cleanup_free_ char *table = NULL;
+
+                if (!firewall_plan_is_filter(chain) || is_own_table(family, name) ||
+                    str_starts_with(name, "firewalld_"))
+                        continue;
+                table = str_printf("%s %s", family, name);
+                if (!table || (!string_list_contains(tables, table) && string_list_add(tables, table) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* ---- firewalld ---- */
+
+static int ask_firewalld(const char *option, const StringList *bridges, Error *error) {
+        _cleanup_string_list_ StringList argv = {0};
+
+        if (bridges->length == 0)
+                return 0;
+        if (string_list_add(&argv, "firewall-cmd") < 0 || string_list_add(&argv, "--zone=trusted") < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < bridges->length; i++)
+                if (string_list_take(&argv, str_printf("%s=%s", option, bridges->items[i])) < 0)
+                        return -ENOMEM;
+        return run_program((const char *const *)argv.items, (Slice){NULL, 0}, error);
+}
+
+/* firewalld has a zone for what is to pass, and since version 2.2 lets nobody else write to its table. A bridge that
+ * its rules name has a zone already, which may be the administrator's choice. */
+static int update_zone(const json_t *table, const StringList *before, const StringList *now, Error *error) {
+        _cleanup_string_list_ StringList gone = {0}, new = {0};
+
+        for (size_t i = 0; i < before->length; i++)
+                if (!string_list_contains(now, before->items[i]) && string_list_add(&gone, before->items[i]) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < now->length; i++)
+                if (!firewall_plan_is_named(table, now->items[i]) && string_list_add(&new, now->items[i]) < 0)
+                        return -ENOMEM;
+        (void)ask_firewalld("--remove-interface", &gone, NULL); /* they may be in another zone */
+        return ask_firewalld("--change-interface", &new, error);
+}
+
+/* ---- updates ---- */
+
+static int update_table(const json_t *table, const FirewallOpening *openings, size_t n_openings, Error *error) {
+        _cleanup_buffer_ Buffer commands = BUFFER_INIT;
+        const int planned = firewall_plan(table, openings, n_openings, &commands, error);
+        int r;
+
+        if (planned < 0 || !buffer_string(&commands))
+                return -ENOMEM;
+        r = buffer_length(&commands) > 0 ? nft_apply(buffer_string(&commands), error) : 0;
+        return r < 0 || planned != FIREWALL_PLAN_BLOCKED ? r : -EPERM;
+}
+
+int firewall_update(Firewall *firewall, const FirewallOpening *openings, size_t n_openings, Error *error) {
+        _cleanup_string_list_ StringList tables = {0}, bridges = {0};
+        int result = 0;
+
+        for (size_t i = 0; i < n_openings; i++)
+                if (string_list_add(&bridges, openings[i].bridge) < 0)
+                        return -ENOMEM;
+        if (list_other_tables(&tables) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < tables.length; i++) {
+                _cleanup_free_ char *command = str_printf("list table %s", tables.items[i]);
+                json_auto_t *table = command ? nft_list(command) : NULL;
+                Error trouble = ERROR_NONE, zone_trouble = ERROR_NONE;
+                const bool has_zone = table && str_equals(tables.items[i], FIREWALLD) &&
+                                      update_zone(table, &firewall->bridges, &bridges, &zone_trouble) >= 0;
+                int r = update_table(table, openings, has_zone ? 0 : n_openings, &trouble);
+
+                if (r < 0)
+                        result = error_set(error, r, "cannot let containers through the table %s: %s", tables.items[i],
+                                           zone_trouble.text[0] ? zone_trouble.text : trouble.text);
+        }
+        string_list_swap(&firewall->bridges, &bridges);
+        return result;
+}
+
+/* ---- changes ---- */
+
+static void on_settled(uv_timer_t *timer) {
+        Firewall *firewall = timer->data;
+
+        firewall->changed(firewall->userdata);
 }
 
 /* What has changed does not matter, nor does it that some of it was dropped. */
 static void on_event(uv_poll_t *poll, int status, int events) {
-        FirewallWatch *watch = poll->data;
+        Firewall *firewall = poll->data;
         static char bytes[EVENTS_SIZE];
 
         (void)status;
         (void)events;
-        while (recv(watch->fd, bytes, sizeof(bytes), MSG_DONTWAIT) > 0 || errno == ENOBUFS)
+        while (recv(firewall->fd, bytes, sizeof(bytes), MSG_DONTWAIT) > 0 || errno == ENOBUFS)
                 ;
-        if (!uv_is_active((uv_handle_t *)&watch->timer))
-                (void)uv_timer_start(&watch->timer, on_settled, SETTLE_MSEC, 0);
+        if (!uv_is_active((uv_handle_t *)&firewall->timer))
+                (void)uv_timer_start(&firewall->timer, on_settled, SETTLE_MSEC, 0);
 }
 
-int firewall_watch_new(uv_loop_t *loop, void (*changed)(void *userdata), void *userdata, FirewallWatch **ret,
-                       Error *error) {
+int firewall_new(uv_loop_t *loop, void (*changed)(void *userdata), void *userdata, Firewall **ret, Error *error) {
         const struct sockaddr_nl address = {.nl_family = AF_NETLINK, .nl_groups = 1U << (NFNLGRP_NFTABLES - 1)};
-        FirewallWatch *watch = calloc(1, sizeof(*watch));
+        Firewall *firewall = calloc(1, sizeof(*firewall));
         int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
 
-        if (!watch || fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-            uv_poll_init(loop, &watch->poll, fd) < 0) {
-                int r = watch ? -errno : -ENOMEM;
+        if (!firewall || fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+            uv_poll_init(loop, &firewall->poll, fd) < 0) {
+                int r = firewall ? -errno : -ENOMEM;
 
                 if (fd >= 0)
                         (void)close(fd);
-                free(watch);
+                free(firewall);
                 return error_set_errno(error, r, "cannot watch for changes to the firewall's rules");
         }
-        watch->fd = fd;
-        watch->open = 2;
-        watch->changed = changed;
-        watch->userdata = userdata;
-        (void)uv_timer_init(loop, &watch->timer);
-        watch->poll.data = watch->timer.data = watch;
-        (void)uv_poll_start(&watch->poll, UV_READABLE, on_event);
-        *ret = watch;
+        firewall->fd = fd;
+        firewall->open = 2;
+        firewall->changed = changed;
+        firewall->userdata = userdata;
+        (void)uv_timer_init(loop, &firewall->timer);
+        firewall->poll.data = firewall->timer.data = firewall;
+        (void)uv_poll_start(&firewall->poll, UV_READABLE, on_event);
+        *ret = firewall;
         return 0;
 }
 
 static void on_closed(uv_handle_t *handle) {
-        FirewallWatch *watch = handle->data;
+        Firewall *firewall = handle->data;
 
-        if (--watch->open > 0)
+        if (--firewall->open > 0)
                 return;
-        (void)close(watch->fd);
-        free(watch);
+        (void)close(firewall->fd);
+        string_list_deinit(&firewall->bridges);
+        free(firewall);
 }
 
-FirewallWatch *firewall_watch_free(FirewallWatch *watch) {
-        if (!watch)
+Firewall *firewall_free(Firewall *firewall) {
+        if (!firewall)
                 return NULL;
-        uv_close((uv_handle_t *)&watch->poll, on_closed);
-        uv_close((uv_handle_t *)&watch->timer, on_closed);
+        uv_close((uv_handle_t *)&firewall->poll, on_closed);
+        uv_close((uv_handle_t *)&firewall->timer, on_closed);
         return NULL;
 }

@@ -1,27 +1,24 @@
 #pragma once
 /*
- * Rules of others. A packet has to pass all chains that hang at "forward", so that an accept in ours is no help where ufw,
- * firewalld, Docker or /etc/nftables.conf drop what they do not know. Two rules at the top of each such chain let the
- * containers' bridge through; what may reach it is for our own table to say. Marked by a comment, they are found again.
+ * The rules of others. A packet has to pass all chains at a hook, so an accept in our own table is no help where ufw,
+ * Docker or /etc/nftables.conf drop what they do not know. Such chains get rules of ours (firewall-plan.h), and
+ * firewalld is asked to trust the bridges.
  */
 #include <uv.h>
 
-#include "base/error.h"
+#include "containers/network/firewall-plan.h"
 
-/* Lets `bridge` through wherever it is not yet. Blocks for some milliseconds. The error is of the last chain that refused. */
-int firewall_open(const char *bridge, Error *error);
+typedef struct Firewall Firewall;
 
-/* Takes these rules away. */
-void firewall_close(const char *bridge);
+/* `changed` hears of each change of the rules, whoever makes it, a little later and once for many. */
+int firewall_new(uv_loop_t *loop, void (*changed)(void *userdata), void *userdata, Firewall **ret, Error *error);
 
-/* Whether our own table is there: `flush ruleset`, the first line of Debian's /etc/nftables.conf, takes it. */
-bool firewall_has_table(const char *table);
+/* The rules stay. The memory goes in a later turn. */
+Firewall *firewall_free(Firewall *firewall);
 
-/* Hears of each change of the rules, whoever makes it, a little later and once for many. */
-typedef struct FirewallWatch FirewallWatch;
+/* Lets these networks through, and takes away our rules for all others. Blocks for some milliseconds, and longer if
+ * firewalld has to be asked. The error is that of the last table that refused. */
+int firewall_update(Firewall *firewall, const FirewallOpening *openings, size_t n_openings, Error *error);
 
-int firewall_watch_new(uv_loop_t *loop, void (*changed)(void *userdata), void *userdata, FirewallWatch **ret,
-                       Error *error);
-
-/* The memory goes in a later turn. */
-FirewallWatch *firewall_watch_free(FirewallWatch *watch);
+/* Adds the names of our own tables: `flush ruleset`, the first line of Debian's /etc/nftables.conf, takes them away. */
+int firewall_list_own_tables(StringList *names);

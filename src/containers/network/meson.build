@@ -6,11 +6,12 @@ container_network_sources = files(
   'dns-forward.c',
   'dns-message.c',
   'dns-servers.c',
+  'firewall-plan.c',
   'firewall.c',
   'network.c',
+  'nft.c',
   'ports.c',
   'resolver.c',
-  'rules-apply.c',
   'rules.c',
   'subnet.c',
   'subnet6.c',
@@ -20,6 +21,7 @@ libcontainer_network = static_library('container-network', container_network_sou
                                       dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 container_network_dep = declare_dependency(link_with: libcontainer_network, dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 
-unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'dns-message', 'dns-servers', 'rules', 'subnet', 'subnet6']}]
+unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'dns-message', 'dns-servers', 'firewall-plan', 'rules', 'subnet', 'subnet6']}]
 fuzzers += [{'name': 'dns-message', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-servers', 'dependencies': [container_network_dep]}]
+fuzzers += [{'name': 'firewall-plan', 'dependencies': [container_network_dep]}]

@@ -13,6 +13,7 @@
 #include "base/map.h"
 #include "containers/network/conntrack.h"
 #include "containers/network/firewall.h"
+#include "containers/network/nft.h"
 #include "containers/network/ports.h"
 #include "containers/network/rules.h"
 #include "containers/network/subnet.h"
@@ -59,7 +60,8 @@ struct ContainerNetwork {
         size_t n_ports;
         bool no_router;
         bool store_at_gateway; /* of the first */
-        FirewallWatch *watch;
+        Firewall *firewall;    /* likewise */
+        char *trouble;         /* with it, as it was last noted */
         void (*note)(const char *text);
 };
 
@@ -131,7 +133,7 @@ static int apply_rules(ContainerNetwork *network, Error *error) {
         }
         if (rules_format(&input, &text) < 0 || !buffer_string(&text))
                 return -ENOMEM;
-        return rules_apply(buffer_string(&text), error);
+        return nft_apply(buffer_string(&text), error);
 }
 
 /* After these ports were published or withdrawn. */
@@ -142,24 +144,57 @@ static int apply_ports(ContainerNetwork *network, const NetworkPort *ports, size
         return r;
 }
 
-/* Others change rules, too: a firewall that is started or reloaded drops what it does not know, and may have taken ours
- * along. Our own changes come here as well, and then nothing is left to do. */
-static void restore_rules(ContainerNetwork *network) {
-        Error error = ERROR_NONE;
-        int r = firewall_has_table(network->table) ? 0 : apply_rules(network, &error);
+/* Says each trouble once, though it comes up again with each change of the rules. */
+static void note_trouble(ContainerNetwork *first, const Error *error) {
+        if (error->text[0] && !str_equals(error->text, first->trouble ?: ""))
+                first->note(error->text);
+        free(first->trouble);
+        first->trouble = strdup(error->text);
+}
 
-        if (r >= 0 && !network->internal)
-                r = firewall_open(network->bridge, &error);
-        if (r < 0)
+static FirewallOpening opening_of(const ContainerNetwork *network) {
+        return (FirewallOpening){.bridge = network->bridge,
+                                 .ipv6 = network->ipv6.gateway[0] != '\0',
+                                 .store = (network->first ?: network)->store_at_gateway};
+}
+
+void container_network_update_firewall(ContainerNetwork *first) {
+        _cleanup_free_ FirewallOpening *openings = NULL;
+        Error error = ERROR_NONE;
+        size_t n = 1;
+
+        list_foreach (&first->others, node)
+                n++;
+        openings = calloc(n, sizeof(*openings));
+        if (!openings)
+                return;
+        n = 0;
+        openings[n++] = opening_of(first);
+        list_foreach (&first->others, node)
+                openings[n++] = opening_of(container_of(node, ContainerNetwork, link));
+        (void)firewall_update(first->firewall, openings, n, &error);
+        note_trouble(first, &error);
+}
+
+static void restore_rules(ContainerNetwork *network, const StringList *tables) {
+        Error error = ERROR_NONE;
+
+        if (!string_list_contains(tables, network->table) && apply_rules(network, &error) < 0)
                 network->note(error.text);
 }
 
+/* Others change rules, too: a firewall that is started or reloaded drops what it does not know, and may have taken ours
+ * along. Our own changes come here as well, and then nothing is left to do. */
 static void on_rules_changed(void *userdata) {
+        _cleanup_string_list_ StringList tables = {0};
         ContainerNetwork *first = userdata;
 
-        restore_rules(first);
+        if (firewall_list_own_tables(&tables) < 0)
+                return;
+        restore_rules(first, &tables);
         list_foreach (&first->others, node)
-                restore_rules(container_of(node, ContainerNetwork, link));
+                restore_rules(container_of(node, ContainerNetwork, link), &tables);
+        container_network_update_firewall(first);
 }
 
 /* ---- bridge ---- */
@@ -236,9 +271,8 @@ static int choose_addresses(const NetworkSettings *settings, ContainerNetwork *n
 static void remove_rules(const ContainerNetwork *network) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        firewall_close(network->bridge);
         if (rules_format_removal(network->table, network->ipv6.gateway[0] != '\0', &text) >= 0 && buffer_string(&text))
-                (void)rules_apply(buffer_string(&text), NULL);
+                (void)nft_apply(buffer_string(&text), NULL);
 }
 
 /* All is as it was before; but where others have bridges by now, forwarding stays for them, and the machine no router. */
@@ -252,7 +286,7 @@ static void remove_bridge(const ContainerNetwork *network) {
         if (network->no_router && !none.no_router && file_write(FORWARDING, "0") >= 0 && mark)
                 (void)unlink(mark);
         if (none.no_router && rules_format(&none, &text) >= 0 && buffer_string(&text))
-                (void)rules_apply(buffer_string(&text), NULL);
+                (void)nft_apply(buffer_string(&text), NULL);
         (void)link_remove(network->bridge, NULL);
 }
 
@@ -304,12 +338,11 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
         if (r >= 0 && network->first)
                 list_append(&network->first->others, &network->link);
         else if (r >= 0)
-                r = firewall_watch_new(settings->loop, on_rules_changed, network, &network->watch, error);
+                r = firewall_new(settings->loop, on_rules_changed, network, &network->firewall, error);
         if (r < 0) {
                 container_network_free(network, network->first != NULL);
                 return error_prefix(error, r, "cannot make the containers' network");
         }
-        restore_rules(network); /* those of others that are there already */
         *ret = network;
         return 0;
 }
@@ -317,7 +350,9 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
 ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove) {
         if (!network)
                 return NULL;
-        network->watch = firewall_watch_free(network->watch);
+        if (remove && network->firewall)
+                (void)firewall_update(network->firewall, NULL, 0, NULL);
+        network->firewall = firewall_free(network->firewall);
         map_foreach (&network->members, entry)
                 member_free(entry->value);
         map_deinit(&network->members);
@@ -332,6 +367,7 @@ ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove)
         free(network->bridge_address);
         free(network->bridge);
         free(network->table);
+        free(network->trouble);
         free(network->directory);
         free(network);
         return NULL;

@@ -62,6 +62,9 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
 /* With `remove` the bridge and the rules go; else they stay for what runs. */
 ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove);
 
+/* Lets the networks that there are now through the rules of others. Call it after making or removing some. Trouble is noted. */
+void container_network_update_firewall(ContainerNetwork *first);
+
 const char *container_network_gateway(const ContainerNetwork *network);
 unsigned container_network_prefix(const ContainerNetwork *network);
 const char *container_network_subnet(const ContainerNetwork *network);

@@ -13,7 +13,7 @@
 #include "base/random.h"
 #include "containers/network/conntrack.h"
 #include "containers/network/dns-forward.h"
-#include "containers/network/rules.h"
+#include "containers/network/nft.h"
 #include "net/stream.h"
 #include "os/link.h"
 
@@ -330,7 +330,7 @@ static int listen_inside(void *userdata, Error *error) {
                        "    ip daddr " RESOLVER_ADDRESS " udp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n"
                        "    ip daddr " RESOLVER_ADDRESS " tcp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n  }\n}\n",
                        ntohs(udp.sin_port), ntohs(tcp.sin_port));
-        return rules_apply(rules, error);
+        return nft_apply(rules, error);
 }
 
 int resolver_new(uv_loop_t *loop, const char *network_namespace, const ResolverNames *names, void *owner,

@@ -26,6 +26,13 @@ static void format_no_router(Buffer *buffer) {
                                    "    drop\n  }\n");
 }
 
+static void format_store(const RulesInput *input, Buffer *buffer) {
+        (void)buffer_printf(buffer,
+                            "  chain store {\n    type nat hook prerouting priority dstnat + 1; policy accept;\n"
+                            "    iifname \"%s\" ip daddr %s tcp dport { %d, %d } dnat to 127.0.0.1\n  }\n",
+                            input->bridge, input->store_gateway, RULES_STORE_PORT, RULES_STORE_OLD_PORT);
+}
+
 static void format_internal(const RulesInput *input, Buffer *buffer) {
         (void)buffer_printf(buffer,
                             "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
@@ -43,9 +50,6 @@ static void format_bridge(const RulesInput *input, Buffer *buffer) {
         (void)buffer_append_string(
                 buffer, "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n");
         format_ports(input, buffer);
-        if (input->store_gateway)
-                (void)buffer_printf(buffer, "    iifname \"%s\" ip daddr %s tcp dport { 2379, 4001 } dnat to 127.0.0.1\n", input->bridge,
-                                    input->store_gateway);
         (void)buffer_append_string(buffer,
                                    "  }\n  chain output {\n    type nat hook output priority -100; policy accept;\n");
         format_ports(input, buffer);
@@ -74,6 +78,8 @@ int rules_format(const RulesInput *input, Buffer *buffer) {
                 format_internal(input, buffer);
         else if (input->bridge)
                 format_bridge(input, buffer);
+        if (input->store_gateway)
+                format_store(input, buffer);
         if (input->no_router)
                 format_no_router(buffer);
         (void)buffer_append_string(buffer, "}\n");

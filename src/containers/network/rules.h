@@ -2,9 +2,10 @@
 /* The nftables rules of a network of containers, as text for nft: each has a table of its own, made anew as a whole. A packet
  * between two networks meets the tables of both, and the second drops it. Pure. */
 #include "base/buffer.h"
-#include "base/error.h"
 
 #define RULES_TABLE "faering" /* of the network "bridge"; the names of others begin so, too */
+
+enum { RULES_STORE_PORT = 2379, RULES_STORE_OLD_PORT = 4001 };
 
 typedef struct PublishedPort {
         char address[16]; /* of the host; "0.0.0.0": all */
@@ -29,6 +30,3 @@ int rules_format(const RulesInput *input, Buffer *buffer);
 
 /* Takes the table away; with `ipv6` that one, too. */
 int rules_format_removal(const char *table, bool ipv6, Buffer *buffer);
-
-/* Gives `text` to the kernel by libnftables. -EIO with what nft says. */
-int rules_apply(const char *text, Error *error);

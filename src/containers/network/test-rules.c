@@ -24,8 +24,7 @@ static void test_rules_of_two_ports(void **state) {
                 "    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n  }\n"
                 "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n"
                 "    fib daddr type local tcp dport 8080 dnat to 172.17.0.2:80\n"
-                "    ip daddr 127.0.0.1 fib daddr type local udp dport 53 dnat to 172.17.0.3:5353\n"
-                "    iifname \"br\" ip daddr 172.17.0.1 tcp dport { 2379, 4001 } dnat to 127.0.0.1\n  }\n"
+                "    ip daddr 127.0.0.1 fib daddr type local udp dport 53 dnat to 172.17.0.3:5353\n  }\n"
                 "  chain output {\n    type nat hook output priority -100; policy accept;\n"
                 "    fib daddr type local tcp dport 8080 dnat to 172.17.0.2:80\n"
                 "    ip daddr 127.0.0.1 fib daddr type local udp dport 53 dnat to 172.17.0.3:5353\n  }\n"
@@ -35,7 +34,9 @@ static void test_rules_of_two_ports(void **state) {
                 "    ip saddr 172.17.0.0/16 oifname \"br\" ct status dnat masquerade\n  }\n"
                 "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
                 "    oifname \"br\" ct state established,related accept\n    oifname \"br\" ct status dnat accept\n"
-                "    iifname \"br\" accept\n    oifname \"br\" drop\n  }\n}\n");
+                "    iifname \"br\" accept\n    oifname \"br\" drop\n  }\n"
+                "  chain store {\n    type nat hook prerouting priority dstnat + 1; policy accept;\n"
+                "    iifname \"br\" ip daddr 172.17.0.1 tcp dport { 2379, 4001 } dnat to 127.0.0.1\n  }\n}\n");
 }
 
 static void test_a_machine_that_is_no_router_without_a_bridge(void **state) {
