@@ -77,19 +77,15 @@ static json_t *process_user(const ImageUser *user) {
                          "additionalGids", groups);
 }
 
-/* Of a user other than root the effective set is empty until a program with file capabilities fills it. */
-static json_t *process_capabilities(uint64_t chosen, uid_t uid) {
-        json_t *all = json_array(), *result;
+/* execve() takes them from a user other than root, except those that the program's file has. With no-new-privileges it
+ * gives only what was permitted before. */
+static json_t *process_capabilities(uint64_t chosen) {
+        _cleanup_json_ json_t *all = json_array();
 
         for (unsigned i = 0; i < CAPABILITY_COUNT; i++)
                 if (chosen >> i & 1)
                         (void)json_array_append_new(all, json_string(capability_name(i)));
-        if (uid == 0)
-                result = json_pack("{s:O, s:O, s:O}", "bounding", all, "effective", all, "permitted", all);
-        else
-                result = json_pack("{s:O}", "bounding", all);
-        json_decref(all);
-        return result;
+        return json_pack("{s:O, s:O, s:O}", "bounding", all, "effective", all, "permitted", all);
 }
 
 /* What is above our own hard limit cannot be given; the container then gets as much as there is. */
@@ -175,7 +171,7 @@ static int make_process(const BundleInput *input, uint64_t capabilities, json_t 
         process = json_pack("{s:b, s:o, s:o, s:o, s:s, s:o, s:O, s:b}", "terminal", spec->tty, "user",
                             process_user(input->user), "args", process_arguments(input), "env",
                             process_environment(input, NULL, spec->tty), "cwd", spec->directory ?: "/", "capabilities",
-                            process_capabilities(capabilities, input->user->uid), "rlimits", limits, "noNewPrivileges",
+                            process_capabilities(capabilities), "rlimits", limits, "noNewPrivileges",
                             spec->no_new_privileges);
         if (!process)
                 return -ENOMEM;
@@ -202,7 +198,7 @@ int bundle_exec_process(const BundleInput *input, const BundleExec *exec, json_t
                          process_user(input->user), "args", string_array(exec->command), "env",
                          process_environment(input, exec->environment, exec->tty), "cwd",
                          exec->directory ?: spec->directory ?: "/", "capabilities",
-                         process_capabilities(capabilities, input->user->uid), "rlimits", limits, "noNewPrivileges",
+                         process_capabilities(capabilities), "rlimits", limits, "noNewPrivileges",
                          spec->no_new_privileges);
         if (!*ret)
                 return -ENOMEM;

@@ -1,0 +1,48 @@
+"""What was asked for is what runs. `./check full` also puts these tests to the real dockerd, which shows that their values are right."""
+import json
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from dockerd import Dockerd
+from engines import Engine
+from stock import Docker
+
+
+@pytest.fixture(name="docker", scope="module", params=[Engine, pytest.param(Dockerd, marks=pytest.mark.full)], ids=["faering", "dockerd"])
+def client(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Docker]:
+    folder = tmp_path_factory.mktemp("asked")
+    with request.param(folder) as engine:
+        yield Docker(engine, folder)
+    shutil.rmtree(folder)
+
+
+@pytest.fixture(name="ours")
+def only_faering(docker: Docker) -> Docker:
+    """Where dockerd fails, or does less."""
+    if isinstance(docker.engine, Dockerd):
+        pytest.skip("this is more than dockerd does")
+    return docker
+
+
+def run(docker: Docker, *words: object) -> str:
+    return docker("run", "--rm", "--net", "none", *words)
+
+
+def on_host(docker: Docker, script: str) -> str:
+    done = docker.engine.run("env", "-C", str(docker.folder), "sh", "-ec", script)
+    assert done.returncode == 0, done.stderr
+    return done.stdout.strip()
+
+
+@pytest.mark.parametrize("more", [[], ["--security-opt", "no-new-privileges"]], ids=["plain", "no-new-privileges"])
+def test_a_users_command_has_its_file_capabilities_and_no_others(docker: Docker, more: list[str]) -> None:
+    on_host(docker, f"cp {shutil.which('busybox')} grep; setcap cap_net_raw+ep grep")
+    box = docker("run", "-d", "--net", "none", "-u", "1000", *more, "-v", f"{docker.folder}/grep:/grep", "bb", "sleep", "1000")
+    show = ["-E", "Cap(Prm|Eff|Amb)", "/proc/self/status"]
+    for words in (["run", "--rm", "--net", "none", "-u", "1000", *more, "--volumes-from", box, "bb"], ["exec", box]):
+        assert [int(value, 16) for value in docker(*words, "/grep", *show).split()[1::2]] == [0x2000, 0x2000, 0]
+        assert [int(value, 16) for value in docker(*words, "/bin/grep", *show).split()[1::2]] == [0, 0, 0]
+    docker("rm", "-f", box)
