@@ -46,3 +46,11 @@ def test_a_users_command_has_its_file_capabilities_and_no_others(docker: Docker,
         assert [int(value, 16) for value in docker(*words, "/grep", *show).split()[1::2]] == [0x2000, 0x2000, 0]
         assert [int(value, 16) for value in docker(*words, "/bin/grep", *show).split()[1::2]] == [0, 0, 0]
     docker("rm", "-f", box)
+
+
+@pytest.mark.parametrize("more", [[], ["--privileged"]], ids=["plain", "privileged"])
+def test_the_cgroup_namespace_is_the_one_that_was_asked_for(docker: Docker, more: list[str]) -> None:
+    usual = "private" if docker("info", "-f", "{{.CgroupVersion}}") == "2" else "host"
+    for asked in ("private", "host", ""):
+        lines = run(docker, *more, f"--cgroupns={asked}", "bb", "cat", "/proc/self/cgroup").splitlines()
+        assert all(line.endswith(":/") for line in lines) == ((asked or usual) == "private"), (asked, lines)

@@ -108,14 +108,6 @@ static void default_value(json_t *object, const char *key, json_t *value) {
                 json_decref(value);
 }
 
-/* As bundle.c decides it. */
-static bool has_own_groups(const Container *container) {
-        const Engine *engine = container->engine;
-
-        return engine->host.cgroup_namespaces && engine->host.cgroup_unified && !container->spec.cgroup_host &&
-               !container->spec.privileged;
-}
-
 static void complete(Container *container, const ImageConfig *image) {
         ContainerSpec *spec = &container->spec;
         json_t *config = container->config, *host = container->host_config, *log = json_object_get(host, "LogConfig");
@@ -143,7 +135,8 @@ static void complete(Container *container, const ImageConfig *image) {
         default_value(host, "NetworkMode", json_string("bridge"));
         if (str_equals(json_text(host, "NetworkMode"), "default"))
                 (void)json_object_set_new(host, "NetworkMode", json_string("bridge")); /* which clients compare it with */
-        default_value(host, "CgroupnsMode", json_string(has_own_groups(container) ? "private" : "host"));
+        default_value(host, "CgroupnsMode",
+                      json_string(bundle_has_cgroup_namespace(spec, &container->engine->host) ? "private" : "host"));
         default_value(host, "RestartPolicy", json_pack("{s:s, s:i}", "Name", "no", "MaximumRetryCount", 0));
         default_value(host, "LogConfig", json_pack("{s:s, s:{}}", "Type", "json-file", "Config"));
         if (log)

@@ -316,6 +316,11 @@ static void add_namespace(json_t *list, const char *type, const char *path) {
                                                : json_pack("{s:s}", "type", type));
 }
 
+/* As Docker: with version 2 unless it asks for the host's, with version 1 only if it asks. */
+bool bundle_has_cgroup_namespace(const ContainerSpec *spec, const BundleHost *host) {
+        return host->cgroup_namespaces && (spec->cgroup_private || (host->cgroup_unified && !spec->cgroup_host));
+}
+
 static json_t *make_namespaces(const BundleInput *input) {
         const ContainerSpec *spec = input->spec;
         json_t *list = json_array();
@@ -330,8 +335,7 @@ static json_t *make_namespaces(const BundleInput *input) {
         /* an engine without a bridge makes none for "none" */
         if (input->network_namespace || spec->network == NETWORK_NONE)
                 add_namespace(list, "network", input->network_namespace);
-        /* as Docker: its own view of the groups with version 2 only, unless it says otherwise */
-        if (input->host->cgroup_namespaces && input->host->cgroup_unified && !spec->cgroup_host && !spec->privileged)
+        if (bundle_has_cgroup_namespace(spec, input->host))
                 add_namespace(list, "cgroup", NULL);
         return list;
 }

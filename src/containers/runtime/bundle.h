@@ -48,6 +48,8 @@ typedef struct BundleInput {
 /* The caller owns the object. -EINVAL with `error`: the spec asks for what cannot be. */
 int bundle_config(const BundleInput *input, json_t **ret, Error *error);
 
+bool bundle_has_cgroup_namespace(const ContainerSpec *spec, const BundleHost *host);
+
 /* Docker's lists of paths that a container cannot see, and cannot change. New references. */
 json_t *bundle_masked_paths(void);
 json_t *bundle_read_only_paths(void);

@@ -266,6 +266,7 @@ static int parse_namespaces(const json_t *host, ContainerSpec *spec, Error *erro
         char **const owners[] = {&spec->pid_container, &spec->ipc_container, NULL, NULL};
 
         spec->ipc_shareable = str_equals(json_text(host, "IpcMode"), "shareable");
+        spec->cgroup_private = str_equals(json_text(host, "CgroupnsMode"), "private");
         spec->no_shm = str_equals(json_text(host, "IpcMode"), "none");
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
                 const char *mode = json_text(host, keys[i]);

@@ -115,7 +115,7 @@ typedef struct ContainerSpec {
         char *cgroup_parent; /* NULL: the engine's */
         StringList masked, read_only_paths;
         bool has_masked, has_read_only_paths; /* given, if only as none; else the engine's */
-        bool pid_host, ipc_host, uts_host, cgroup_host;
+        bool pid_host, ipc_host, uts_host, cgroup_host, cgroup_private;
         char *pid_container; /* whose processes it sees, too; NULL: its own */
         char *ipc_container; /* whose IPC namespace and /dev/shm it has; NULL: its own */
         bool ipc_shareable, no_shm;
