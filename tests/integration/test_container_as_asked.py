@@ -54,3 +54,11 @@ def test_the_cgroup_namespace_is_the_one_that_was_asked_for(docker: Docker, more
     for asked in ("private", "host", ""):
         lines = run(docker, *more, f"--cgroupns={asked}", "bb", "cat", "/proc/self/cgroup").splitlines()
         assert all(line.endswith(":/") for line in lines) == ((asked or usual) == "private"), (asked, lines)
+
+
+def test_ipc_host_needs_no_mqueue_folder_on_the_host(docker: Docker) -> None:
+    on_host(docker, "mount -t mqueue none /dev/mqueue; touch /dev/mqueue/asked; umount /dev/mqueue; rmdir /dev/mqueue; touch /dev/shm/shared")
+    try:
+        assert run(docker, "--ipc", "host", "bb", "ls", "/dev/mqueue/asked", "/dev/shm/shared")
+    finally:
+        on_host(docker, "mkdir /dev/mqueue; mount -t mqueue none /dev/mqueue; rm /dev/mqueue/asked; umount /dev/mqueue")

@@ -229,15 +229,12 @@ static void add_system_mounts(const BundleInput *input, json_t *mounts) {
         add_mount(mounts, "/sys", "sysfs", "sysfs", json_pack("[s,s,s,s]", "nosuid", "noexec", "nodev", mode));
         add_mount(mounts, "/sys/fs/cgroup", "cgroup", "cgroup",
                   json_pack("[s,s,s,s]", mode, "nosuid", "noexec", "nodev"));
-        if (spec->ipc_host) {
-                add_mount(mounts, "/dev/mqueue", "bind", "/dev/mqueue",
-                          json_pack("[s,s,s,s]", "rbind", "nosuid", "noexec", "nodev"));
+        /* it shows the queues of the IPC namespace, so also the host's */
+        add_mount(mounts, "/dev/mqueue", "mqueue", "mqueue", json_pack("[s,s,s]", "nosuid", "noexec", "nodev"));
+        if (spec->ipc_host)
                 add_mount(mounts, "/dev/shm", "bind", "/dev/shm",
                           json_pack("[s,s,s,s]", "rbind", "nosuid", "noexec", "nodev"));
-                return;
-        }
-        add_mount(mounts, "/dev/mqueue", "mqueue", "mqueue", json_pack("[s,s,s]", "nosuid", "noexec", "nodev"));
-        if (input->shared_memory)
+        else if (input->shared_memory)
                 add_mount(mounts, "/dev/shm", "bind", input->shared_memory,
                           json_pack("[s,s,s,s]", "bind", "nosuid", "noexec", "nodev"));
         else if (!spec->no_shm)
