@@ -62,3 +62,15 @@ def test_ipc_host_needs_no_mqueue_folder_on_the_host(docker: Docker) -> None:
         assert run(docker, "--ipc", "host", "bb", "ls", "/dev/mqueue/asked", "/dev/shm/shared")
     finally:
         on_host(docker, "mkdir /dev/mqueue; mount -t mqueue none /dev/mqueue; rm /dev/mqueue/asked; umount /dev/mqueue")
+
+
+def test_an_unlimited_ulimit_is_unlimited(docker: Docker) -> None:
+    box = docker("run", "-d", "--net", "none", "--ulimit", "cpu=-1", "bb", "sleep", "1000")
+    for words in (["exec", box, "grep", "cpu", "/proc/1/limits"], ["exec", box, "grep", "cpu", "/proc/self/limits"]):
+        assert docker(*words).split()[3:5] == ["unlimited", "unlimited"]
+    docker("rm", "-f", box)
+
+
+def test_a_ulimit_that_cannot_be_given_is_lowered_with_a_warning(ours: Docker) -> None:
+    done = ours.run("run", "--rm", "--net", "none", "--ulimit", "nofile=-1", "bb", "sh", "-c", "ulimit -n")
+    assert f"WARNING: The ulimit nofile is lowered to {int(done.stdout)}," in done.stderr

@@ -35,6 +35,7 @@ void api_container_create(ContainersApi *api, HttpRequest *request, const char *
         if (container->spec.memory == 0 && container->spec.no_oom_kill)
                 (void)string_list_add(&warnings, "OOM killer is disabled for the container, but no memory limit is "
                                                  "set, this can result in the system running out of resources.");
+        ulimits_warn(&container->spec, &api->engine->host.ceilings, &warnings);
         json_field_strings(&json, "Warnings", &warnings);
         json_end_object(&json);
         engine_save_new(container, api_call_with_body(request, 201, &text));

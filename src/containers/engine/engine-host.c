@@ -1,5 +1,6 @@
 /* What the host is like: cgroups, capabilities, and which OCI runtime works on it. */
 #include <errno.h>
+#include <linux/capability.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
@@ -82,6 +83,22 @@ static int look_at_cgroups(Engine *engine, Error *error) {
 
 /* ---- capabilities and limits ---- */
 
+/* Only CAP_SYS_RESOURCE in the first user namespace raises a hard limit, and open files end at fs.nr_open. */
+static void find_ceilings(uint64_t capabilities, UlimitCeilings *ret) {
+        _cleanup_buffer_ Buffer users = BUFFER_INIT, files = BUFFER_INIT;
+        const bool is_nested = file_read("/proc/self/uid_map", FILE_SMALL_MAX, &users, NULL) >= 0 &&
+                               !strstr(buffer_string(&users) ?: "", " 4294967295");
+        const bool may_raise = capabilities >> CAP_SYS_RESOURCE & 1 && !is_nested;
+
+        for (int i = 0; i < RLIM_NLIMITS; i++) {
+                struct rlimit limit;
+
+                ret->hard[i] = may_raise || getrlimit((__rlimit_resource_t)i, &limit) < 0 ? RLIM_INFINITY : limit.rlim_max;
+        }
+        if (may_raise && file_read("/proc/sys/fs/nr_open", FILE_SMALL_MAX, &files, NULL) >= 0)
+                (void)str_parse_u64(slice_trim(buffer_slice(&files)), UINT64_MAX, &ret->hard[RLIMIT_NOFILE]);
+}
+
 static int look_at_rights(Engine *engine, Error *error) {
         _cleanup_buffer_ Buffer status = BUFFER_INIT;
         const char *found;
@@ -91,12 +108,7 @@ static int look_at_rights(Engine *engine, Error *error) {
                 return r;
         found = strstr(buffer_string(&status) ?: "", "CapBnd:");
         engine->host.capability_bound = found ? strtoull(found + 7, NULL, 16) : 0;
-        for (int i = 0; i < RLIM_NLIMITS; i++) {
-                struct rlimit limit;
-
-                engine->host.hard_limits[i] =
-                        getrlimit((__rlimit_resource_t)i, &limit) < 0 ? RLIM_INFINITY : limit.rlim_max;
-        }
+        find_ceilings(engine->host.capability_bound, &engine->host.ceilings);
         return 0;
 }
 

@@ -301,7 +301,7 @@ static int write_process(Exec *exec, Error *error) {
         r = image_user_find(root_fd, exec->user ?: container->spec.user, &container->spec.group_add, user, error);
         if (r >= 0)
                 r = bundle_exec_process(&input, &what, &process, error);
-        text = r >= 0 ? json_dumps(process, 0) : NULL;
+        text = r >= 0 ? ulimits_dump_oci(process) : NULL;
         if (r >= 0)
                 r = text ? file_make_folder(exec->attach.directory, 0700, error) : -ENOMEM;
         return r < 0 ? r : file_replace(file, 0600, slice_from(text), false, error);

@@ -176,7 +176,7 @@ static size_t fill_mounts(const Container *container, BundleMount *mounts, char 
 }
 
 static int write_json(const char *path, const json_t *object, Error *error) {
-        _cleanup_free_ char *text = json_dumps(object, JSON_COMPACT);
+        _cleanup_free_ char *text = ulimits_dump_oci(object);
 
         return text ? file_replace(path, 0600, slice_from(text), false, error) : -ENOMEM;
 }

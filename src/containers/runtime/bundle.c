@@ -88,58 +88,6 @@ static json_t *process_capabilities(uint64_t chosen) {
         return json_pack("{s:O, s:O, s:O}", "bounding", all, "effective", all, "permitted", all);
 }
 
-/* What is above our own hard limit cannot be given; the container then gets as much as there is. */
-static json_t *one_limit(const char *name, int64_t soft, int64_t hard, uint64_t most) {
-        uint64_t s = soft < 0 ? UINT64_MAX : (uint64_t)soft, h = hard < 0 ? UINT64_MAX : (uint64_t)hard;
-
-        h = min_of(h, most);
-        s = min_of(s, h);
-        /* jansson's integers are signed; the runtime reads this as no limit */
-        return json_pack("{s:o, s:I, s:I}", "type", json_sprintf("RLIMIT_%s", name), "hard",
-                         (json_int_t)min_of(h, (uint64_t)INT64_MAX), "soft",
-                         (json_int_t)min_of(s, (uint64_t)INT64_MAX));
-}
-
-static void upper_case(const char *from, char *to, size_t size) {
-        size_t i = 0;
-
-        for (; from[i] && i + 1 < size; i++)
-                to[i] = from[i] >= 'a' && from[i] <= 'z' ? (char)(from[i] - 'a' + 'A') : from[i];
-        to[i] = '\0';
-}
-
-static int process_limits(const BundleInput *input, json_t **ret, Error *error) {
-        static const struct {
-                const char *name;
-                int resource;
-        } known[] = {
-                {"AS", RLIMIT_AS},           {"CORE", RLIMIT_CORE},         {"CPU", RLIMIT_CPU},
-                {"DATA", RLIMIT_DATA},       {"FSIZE", RLIMIT_FSIZE},       {"LOCKS", RLIMIT_LOCKS},
-                {"MEMLOCK", RLIMIT_MEMLOCK}, {"MSGQUEUE", RLIMIT_MSGQUEUE}, {"NICE", RLIMIT_NICE},
-                {"NOFILE", RLIMIT_NOFILE},   {"NPROC", RLIMIT_NPROC},       {"RSS", RLIMIT_RSS},
-                {"RTPRIO", RLIMIT_RTPRIO},   {"RTTIME", RLIMIT_RTTIME},     {"SIGPENDING", RLIMIT_SIGPENDING},
-                {"STACK", RLIMIT_STACK},
-        };
-        _cleanup_json_ json_t *array = json_array();
-
-        for (size_t i = 0; i < input->spec->n_limits; i++) {
-                const SpecLimit *limit = &input->spec->limits[i];
-                int resource = -1;
-                char name[32];
-
-                upper_case(limit->name, name, sizeof(name));
-                for (size_t k = 0; k < ARRAY_SIZE(known); k++)
-                        if (str_equals(known[k].name, name))
-                                resource = known[k].resource;
-                if (resource < 0)
-                        return error_set(error, -EINVAL, "invalid ulimit type: %.32s", limit->name);
-                (void)json_array_append_new(
-                        array, one_limit(name, limit->soft, limit->hard, input->host->hard_limits[resource]));
-        }
-        *ret = take_ptr(array);
-        return 0;
-}
-
 static json_t *process_arguments(const BundleInput *input) {
         json_t *array = json_array();
 
@@ -164,7 +112,7 @@ static int make_process(const BundleInput *input, uint64_t capabilities, json_t 
         const ContainerSpec *spec = input->spec;
         _cleanup_json_ json_t *limits = NULL;
         json_t *process;
-        int r = process_limits(input, &limits, error);
+        int r = ulimits_to_oci(spec, &input->host->ceilings, &limits, error);
 
         if (r < 0)
                 return r;
@@ -191,7 +139,7 @@ int bundle_exec_process(const BundleInput *input, const BundleExec *exec, json_t
                                   &capabilities, error);
 
         if (r >= 0)
-                r = process_limits(input, &limits, error);
+                r = ulimits_to_oci(spec, &input->host->ceilings, &limits, error);
         if (r < 0)
                 return r;
         *ret = json_pack("{s:b, s:o, s:o, s:o, s:s, s:o, s:O, s:b}", "terminal", exec->tty, "user",

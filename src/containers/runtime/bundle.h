@@ -1,11 +1,11 @@
 #pragma once
 /* The OCI bundle's config.json (OCI runtime-spec 1.0) of a container. Pure: everything it needs is given. */
 #include <jansson.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "base/error.h"
 #include "containers/runtime/spec.h"
+#include "containers/runtime/ulimits.h"
 #include "containers/runtime/user.h"
 
 typedef struct BundleMount {
@@ -24,7 +24,7 @@ typedef struct BundleHost {
         unsigned cpus;                      /* that the kernel knows, on or off */
         const char *apparmor;               /* the profile of containers; NULL: the kernel has no AppArmor */
         const char *init_program;           /* for --init; NULL: there is none */
-        uint64_t hard_limits[RLIM_NLIMITS]; /* our own, by RLIMIT_…: without CAP_SYS_RESOURCE none can be above */
+        UlimitCeilings ceilings;
 } BundleHost;
 
 typedef struct BundleInput {

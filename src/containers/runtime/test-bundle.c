@@ -22,7 +22,7 @@ static const BundleHost host = {
         .cpus = 2,
         .apparmor = "faering-default",
         .init_program = "/usr/bin/tini",
-        .hard_limits = {[RLIMIT_NOFILE] = 1024, [RLIMIT_CORE] = RLIM_INFINITY},
+        .ceilings = {{[RLIMIT_NOFILE] = 1024, [RLIMIT_CORE] = RLIM_INFINITY}},
 };
 
 static json_t *make(const json_t *body) {
