@@ -20,8 +20,7 @@ void api_container_create(ContainersApi *api, HttpRequest *request, const char *
         if (!body)
                 return;
         spec_respell(body);
-        if (!api->engine->host.block_weights)
-                spec_block_io_drop_weights(json_object_get(body, "HostConfig"), &warnings);
+        spec_discard_limits(json_object_get(body, "HostConfig"), api->engine->host.cgroup_abilities, &warnings);
         r = engine_create(api->engine, name && name[0] ? name : NULL, platform, body, &container, &error);
         json_decref(body);
         if (r < 0) {
@@ -138,8 +137,7 @@ void api_container_update(ContainersApi *api, HttpRequest *request, const char *
         _cleanup_string_list_ StringList warnings = {0};
         EngineCall *call;
 
-        if (!api->engine->host.block_weights)
-                spec_block_io_drop_weights(body, &warnings);
+        spec_discard_limits(body, api->engine->host.cgroup_abilities, &warnings);
         call = body ? call_with_warnings(request, &warnings) : NULL;
         if (call)
                 engine_update(container, body, call);

@@ -241,9 +241,6 @@ static int fill(Container *container, const char *name, const json_t *body, cons
         if (container->spec.apparmor && !str_equals(container->spec.apparmor, "unconfined") && !engine->host.apparmor)
                 return error_set(error, -EOPNOTSUPP, "apparmor=%.64s: this machine's kernel has no AppArmor",
                                  container->spec.apparmor);
-        if (container->spec.no_oom_kill && engine->host.cgroup_unified)
-                return error_set(error, -EOPNOTSUPP,
-                                 "OomKillDisable is not supported with version 2 of control groups");
         if (container->spec.network == NETWORK_BRIDGE && !engine->network)
                 return error_set(error, -EINVAL, "this engine runs without a bridge: use --network host or none");
         r = endpoints_parse(container, body, error);

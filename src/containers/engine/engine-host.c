@@ -35,13 +35,42 @@ static char *find_program(const char *name) {
 
 /* ---- cgroups ---- */
 
-static bool has_block_weights(bool unified) {
-        _cleanup_buffer_ Buffer controllers = BUFFER_INIT;
+static bool has_file(const char *folder, const char *name) {
+        _cleanup_free_ char *path = folder ? str_printf("%s/%s", folder, name) : NULL;
 
-        if (!unified)
-                return access("/sys/fs/cgroup/blkio/blkio.weight", F_OK) == 0;
-        return file_read("/sys/fs/cgroup/cgroup.controllers", FILE_SMALL_MAX, &controllers, NULL) >= 0 &&
-               strstr(buffer_string(&controllers) ?: "", "io");
+        return path && access(path, F_OK) == 0;
+}
+
+/* Version 2 names its controllers in one file. Version 1 has a folder for each, with a file for each ability. */
+static unsigned find_abilities(const Engine *engine) {
+        static const struct {
+                CgroupAbility ability;
+                const char *controller, *legacy_file;
+        } rows[] = {
+                {CGROUP_CAN_MEMORY, "memory", "memory/memory.limit_in_bytes"},
+                {CGROUP_CAN_SWAP, "memory", "memory/memory.memsw.limit_in_bytes"},
+                {CGROUP_CAN_SWAPPINESS, NULL, "memory/memory.swappiness"},
+                {CGROUP_CAN_SPARE_OOM, NULL, "memory/memory.oom_control"},
+                {CGROUP_CAN_PIDS, "pids", "pids/tasks"},
+                {CGROUP_CAN_CPU, "cpu", "cpu/cpu.shares"},
+                {CGROUP_CAN_CPUSET, "cpuset", "cpuset/tasks"},
+                {CGROUP_CAN_IO_WEIGHT, "io", "blkio/blkio.weight"},
+                {CGROUP_CAN_IO_RATE, "io", "blkio/blkio.throttle.read_bps_device"},
+        };
+        const char *memory = engine->cgroups.parts[CGROUP_MEMORY].path;
+        _cleanup_buffer_ Buffer controllers = BUFFER_INIT;
+        unsigned found = 0;
+
+        (void)file_read("/sys/fs/cgroup/cgroup.controllers", FILE_SMALL_MAX, &controllers, NULL);
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+                if (engine->host.cgroup_unified
+                            ? rows[i].controller && slice_find_word(slice_trim(buffer_slice(&controllers)), ' ',
+                                                                    slice_from(rows[i].controller)) >= 0
+                            : has_file("/sys/fs/cgroup", rows[i].legacy_file))
+                        found |= rows[i].ability;
+        if (has_file(memory, "memory.max") && !has_file(memory, "memory.swap.max"))
+                found &= ~(unsigned)CGROUP_CAN_SWAP;
+        return found;
 }
 
 static int look_at_cgroups(Engine *engine, Error *error) {
@@ -62,7 +91,6 @@ static int look_at_cgroups(Engine *engine, Error *error) {
         for (size_t i = 0; i < CGROUP_PARTS; i++)
                 legacy |= places.legacy[i].top != NULL;
         engine->host.cgroup_unified = places.unified.top && !legacy;
-        engine->host.block_weights = has_block_weights(engine->host.cgroup_unified);
         engine->host.cgroup_namespaces = access("/proc/self/ns/cgroup", F_OK) == 0;
         if (places.unified.top && legacy)
                 engine->hide = strdup(places.unified.top);
@@ -75,6 +103,7 @@ static int look_at_cgroups(Engine *engine, Error *error) {
                                  "no control group can be made below /sys/fs/cgroup: containers need them (is it "
                                  "mounted, and are "
                                  "we root?)");
+        engine->host.cgroup_abilities = find_abilities(engine);
         /* the shims have a group of their own: the end of ours is not theirs, nor that of another engine beside us */
         (void)snprintf(shims, sizeof(shims), "shims-%.8s", engine->id);
         r = cgroup_create(&engine->cgroups, shims, &engine->shim_group, error);

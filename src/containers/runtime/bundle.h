@@ -18,7 +18,7 @@ typedef struct BundleMount {
 typedef struct BundleHost {
         bool cgroup_unified; /* version 2 */
         bool cgroup_namespaces;
-        bool block_weights;
+        unsigned cgroup_abilities;          /* of CgroupAbility */
         uint64_t capability_bound;          /* of this process */
         unsigned kernel;                    /* 4.8 is 4 << 16 | 8 */
         unsigned cpus;                      /* that the kernel knows, on or off */

@@ -53,14 +53,3 @@ int spec_block_io_parse(const json_t *host_config, ContainerSpec *spec, Error *e
         }
         return r;
 }
-
-void spec_block_io_drop_weights(json_t *host_config, StringList *warnings) {
-        if (json_integer_value(json_object_get(host_config, "BlkioWeight")) > 0)
-                (void)string_list_add(warnings, "Your kernel does not support Block I/O weight or the cgroup is not "
-                                                "mounted. Weight discarded.");
-        if (json_array_size(json_object_get(host_config, "BlkioWeightDevice")) > 0)
-                (void)string_list_add(warnings, "Your kernel does not support Block I/O weight_device or the cgroup is "
-                                                "not mounted. Weight-device discarded.");
-        (void)json_object_del(host_config, "BlkioWeight");
-        (void)json_object_del(host_config, "BlkioWeightDevice");
-}

@@ -190,8 +190,23 @@ void spec_defaults_drop_host(json_t *host_config);
 
 int spec_block_io_parse(const json_t *host_config, ContainerSpec *spec, Error *error);
 
-/* For kernels without I/O weights: removes them from `host_config`, with a warning for each kind. */
-void spec_block_io_drop_weights(json_t *host_config, StringList *warnings);
+/* ---- spec-discard.c ---- */
+
+/* What the kernel's control groups can do. */
+typedef enum CgroupAbility {
+        CGROUP_CAN_MEMORY = 1 << 0,
+        CGROUP_CAN_SWAP = 1 << 1,
+        CGROUP_CAN_SWAPPINESS = 1 << 2,
+        CGROUP_CAN_SPARE_OOM = 1 << 3, /* --oom-kill-disable */
+        CGROUP_CAN_PIDS = 1 << 4,
+        CGROUP_CAN_CPU = 1 << 5,
+        CGROUP_CAN_CPUSET = 1 << 6,
+        CGROUP_CAN_IO_WEIGHT = 1 << 7,
+        CGROUP_CAN_IO_RATE = 1 << 8,
+} CgroupAbility;
+
+/* Removes the limits that need more than `abilities` from a HostConfig, or from an update, and adds a warning for each. */
+void spec_discard_limits(json_t *host_config, unsigned abilities, StringList *warnings);
 
 /* ---- spec-ports.c ---- */
 
