@@ -74,3 +74,39 @@ def test_an_unlimited_ulimit_is_unlimited(docker: Docker) -> None:
 def test_a_ulimit_that_cannot_be_given_is_lowered_with_a_warning(ours: Docker) -> None:
     done = ours.run("run", "--rm", "--net", "none", "--ulimit", "nofile=-1", "bb", "sh", "-c", "ulimit -n")
     assert f"WARNING: The ulimit nofile is lowered to {int(done.stdout)}," in done.stderr
+
+
+@pytest.fixture(name="tree")
+def tree_with_a_mount(docker: Docker) -> Iterator[Path]:
+    on_host(docker, "mkdir -p tree/disk; mount -t tmpfs none tree/disk; touch tree/disk/there")
+    yield docker.folder / "tree"
+    on_host(docker, "umount tree/disk")
+
+
+BELOW = "test -e /host/disk/there || echo hidden; touch /host/top 2>/dev/null && echo top; touch /host/disk/new 2>/dev/null && echo below; true"
+
+
+@pytest.mark.parametrize(("mount", "expected"), [
+    ("-v {}:/host:ro", ""),
+    ("-v {}:/host", "top below"),
+    ("--mount type=bind,src={},dst=/host,ro", ""),
+    ("--mount type=bind,src={},dst=/host,ro,bind-recursive=writable", "below"),
+    ("--mount type=bind,src={},dst=/host,ro,bind-recursive=readonly,bind-propagation=rprivate", ""),
+    ("--mount type=bind,src={},dst=/host,ro,bind-recursive=disabled", "hidden"),
+])
+def test_read_only_covers_the_file_systems_below(docker: Docker, tree: Path, mount: str, expected: str) -> None:
+    assert run(docker, *mount.format(tree).split(), "bb", "sh", "-c", BELOW).split() == expected.split()
+
+
+def test_a_writable_mount_within_a_read_only_bind_stays_writable(docker: Docker, tree: Path) -> None:
+    assert run(docker, "-v", f"{tree}:/host:ro", "--tmpfs", "/host/disk", "bb", "sh", "-c", BELOW).split() == ["hidden", "below"]
+
+
+def test_read_only_covers_only_the_top_for_clients_before_api_1_44(docker: Docker, tree: Path) -> None:
+    assert docker.engine.output("sh", "-c", BELOW, host={"NetworkMode": "none", "Binds": [f"{tree}:/host:ro"]}) == "below\n"
+
+
+def test_cp_does_not_write_below_a_read_only_bind(ours: Docker, tree: Path) -> None:
+    box = ours("create", "-v", f"{tree}:/host:ro", "bb", "true")
+    assert "read-only" in ours.fails("cp", "/etc/hostname", f"{box}:/host/disk/").lower()
+    ours("rm", box)

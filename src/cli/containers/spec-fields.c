@@ -22,6 +22,8 @@ static const Field mount_fields[] = {
         {"ro", FIELD_SWITCH, {"ReadOnly"}},
         {"consistency", FIELD_TEXT, {"Consistency"}},
         {"bind-propagation", FIELD_TEXT, {"BindOptions", "Propagation"}},
+        {"bind-recursive", FIELD_TEXT, {"BindOptions", "Recursive"}}, /* see translate_recursive() */
+        {"bind-nonrecursive", FIELD_SWITCH, {"BindOptions", "NonRecursive"}},
         {"volume-nocopy", FIELD_SWITCH, {"VolumeOptions", "NoCopy"}},
         {"volume-subpath", FIELD_TEXT, {"VolumeOptions", "Subpath"}},
         {"volume-label", FIELD_PAIR, {"VolumeOptions", "Labels"}},
@@ -110,6 +112,20 @@ int containers_secret_parse(const char *text, json_t *secret, Error *error) {
         return parse_fields("secret", text, fields, secret, error);
 }
 
+/* The API has one switch for each word of bind-recursive. */
+static int translate_recursive(json_t *options, const char *text, Error *error) {
+        static const char *const switches[] = {NULL, "NonRecursive", "ReadOnlyNonRecursive", "ReadOnlyForceRecursive"};
+        const char *word = json_string_value(json_object_get(options, "Recursive")) ?: "enabled";
+        const int which = slice_find_word(slice_from("enabled,disabled,writable,readonly"), ',', slice_from(word));
+
+        if (which < 0)
+                return error_set(error, -EINVAL,
+                                 "--mount \"%s\": bind-recursive must be enabled, disabled, writable or readonly",
+                                 text);
+        (void)json_object_del(options, "Recursive");
+        return switches[which] ? json_object_set_new(options, switches[which], json_true()) : 0;
+}
+
 int containers_mounts_build(const ContainersSpec *spec, json_t *host, Error *error) {
         _cleanup_free_ char *here = realpath(".", NULL);
 
@@ -118,6 +134,9 @@ int containers_mounts_build(const ContainersSpec *spec, json_t *host, Error *err
                 int r = parse_fields("mount", spec->mounts.items[i], mount_fields, mount, error);
                 const char *source = json_string_value(json_object_get(mount, "Source"));
 
+                if (r < 0)
+                        return r;
+                r = translate_recursive(json_object_get(mount, "BindOptions"), spec->mounts.items[i], error);
                 if (r < 0)
                         return r;
                 if (here && source && source[0] == '.')

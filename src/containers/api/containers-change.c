@@ -27,6 +27,8 @@ void api_container_create(ContainersApi *api, HttpRequest *request, const char *
                 api_fail_errno(request, r, &error);
                 return;
         }
+        if (api_minor_version(request) < 44)
+                container_leave_submounts_writable(container);
         json_begin_object(&json);
         json_field_string(&json, "Id", container->id);
         if (container->spec.network == NETWORK_HOST && container->spec.n_ports > 0)

@@ -21,6 +21,8 @@ static json_t *volumes_to_json(const Container *container) {
                                                              "Source", volume->source, "Destination", volume->target,
                                                              "ReadOnly", volume->read_only, "Anonymous",
                                                              volume->anonymous, "NoCopy", volume->no_copy, "Propagation", volume->propagation));
+                if (volume->submounts != SUBMOUNTS_ALIKE)
+                        (void)json_object_set_new(json_array_get(array, i), "Submounts", json_integer(volume->submounts));
         }
         return array;
 }
@@ -117,6 +119,18 @@ void container_save_finish(Container *container) {
         record_write_finish(container->saving);
 }
 
+/* 1e49889 drops the member when it writes the record, but keeps HostConfig. */
+static Submounts load_submounts(const json_t *item, const ContainerSpec *spec) {
+        const json_int_t stored = json_integer_value(json_object_get(item, "Submounts"));
+
+        if (stored > SUBMOUNTS_ALIKE && stored <= SUBMOUNTS_LEFT_OUT)
+                return (Submounts)stored;
+        for (size_t i = 0; i < spec->n_mounts; i++)
+                if (str_equals(spec->mounts[i].target, json_text(item, "Destination")))
+                        return spec->mounts[i].submounts;
+        return SUBMOUNTS_ALIKE;
+}
+
 static int load_volumes(const json_t *array, Container *container) {
         Error error;
         int r = 0;
@@ -136,6 +150,7 @@ static int load_volumes(const json_t *array, Container *container) {
                 if (r >= 0)
                         r = json_field_get_string(item, "Propagation", &volume->propagation, &error);
                 volume->read_only = json_is_true(json_object_get(item, "ReadOnly"));
+                volume->submounts = load_submounts(item, &container->spec);
                 volume->anonymous = json_is_true(json_object_get(item, "Anonymous"));
                 volume->no_copy = json_is_true(json_object_get(item, "NoCopy"));
                 if (r >= 0 && (!volume->source || !volume->target))

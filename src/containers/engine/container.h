@@ -38,6 +38,7 @@ typedef struct ContainerVolume {
         char *target;
         bool read_only, anonymous, no_copy;
         char *propagation;
+        Submounts submounts;
 } ContainerVolume;
 
 typedef struct Endpoint {

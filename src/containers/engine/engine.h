@@ -92,6 +92,9 @@ int engine_find(Engine *engine, const char *name, Container **ret, Error *error)
 int engine_create(Engine *engine, const char *name, const char *platform, const json_t *body, Container **ret,
                   Error *error);
 
+/* Before API 1.44, read-only meant only the topmost file system of a bind. Call it before engine_save_new(). */
+void container_leave_submounts_writable(Container *container);
+
 /* Must follow engine_create(). `call` (may be NULL) is done when the record is on disk, or when the container has been
  * removed because the record could not be written. */
 void engine_save_new(Container *container, EngineCall *call);

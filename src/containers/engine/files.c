@@ -169,7 +169,7 @@ static void on_done(uv_work_t *request, int status) {
         work_free(work);
 }
 
-static int add_mount(Work *work, const char *source, const char *target, bool read_only) {
+static int add_mount(Work *work, const char *source, const char *target, bool read_only, Submounts submounts) {
         int r = string_list_add(&work->texts, source);
 
         if (r >= 0)
@@ -177,6 +177,7 @@ static int add_mount(Work *work, const char *source, const char *target, bool re
         if (r >= 0)
                 work->mounts[work->n_mounts++] = (BundleMount){.source = work->texts.items[work->texts.length - 2],
                                                                .target = work->texts.items[work->texts.length - 1],
+                                                               .submounts = submounts,
                                                                .read_only = read_only};
         return r;
 }
@@ -217,7 +218,7 @@ static int prepare(Work *work, Error *error) {
                                          container->volumes[i].source, error);
         for (size_t i = 0; r >= 0 && i < container->n_volumes; i++)
                 r = add_mount(work, container->volumes[i].source, container->volumes[i].target,
-                              container->volumes[i].read_only);
+                              container->volumes[i].read_only, container->volumes[i].submounts);
         for (size_t i = 0; container->intermediate && r >= 0 && i < container->spec.n_mounts; i++)
                 r = string_list_add(&work->mounted, container->spec.mounts[i].target);
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(host_files); i++) {
@@ -228,7 +229,7 @@ static int prepare(Work *work, Error *error) {
                 if (source && !container->intermediate && str_equals(work->call->path ?: "", target ?: ""))
                         (void)mknod(source, S_IFREG | 0644, 0);
                 if (source && access(source, F_OK) == 0)
-                        r = target ? add_mount(work, source, target, false) : -ENOMEM;
+                        r = target ? add_mount(work, source, target, false, SUBMOUNTS_ALIKE) : -ENOMEM;
         }
         return r >= 0 && work->call->give ? find_owner(work, error) : r;
 }

@@ -154,6 +154,12 @@ static int write_host_files(Container *container, const StringList *links, Error
         return host_files_write(&files, error);
 }
 
+static bool is_folder(const char *path) {
+        struct stat info;
+
+        return stat(path, &info) >= 0 && S_ISDIR(info.st_mode);
+}
+
 static size_t fill_mounts(const Container *container, BundleMount *mounts, char *paths[static HOST_BINDS]) {
         static const char *const names[HOST_BINDS] = {"resolv.conf", "hostname", "hosts"};
         static const char *const targets[HOST_BINDS] = {"/etc/resolv.conf", "/etc/hostname", "/etc/hosts"};
@@ -171,6 +177,8 @@ static size_t fill_mounts(const Container *container, BundleMount *mounts, char 
                 mounts[n++] = (BundleMount){.source = container->volumes[i].source,
                                             .target = container->volumes[i].target,
                                             .propagation = container->volumes[i].propagation,
+                                            .is_folder = is_folder(container->volumes[i].source),
+                                            .submounts = container->volumes[i].submounts,
                                             .read_only = container->volumes[i].read_only};
         return n;
 }

@@ -182,6 +182,7 @@ static int take_volume(Container *container, const ContainerVolume *from, bool r
                                   .source = strdup(from->source),
                                   .target = strdup(from->target),
                                   .propagation = from->propagation ? strdup(from->propagation) : NULL,
+                                  .submounts = from->submounts,
                                   .read_only = from->read_only || read_only};
         return (from->name && !more->name) || !more->source || !more->target ? -ENOMEM : 0;
 }

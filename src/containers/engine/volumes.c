@@ -81,6 +81,7 @@ int container_make_volumes(Container *container, Error *error) {
                         continue;
                 container->n_volumes++;
                 volume->read_only = mount->read_only;
+                volume->submounts = mount->submounts;
                 volume->no_copy = mount->no_copy;
                 volume->target = strdup(mount->target);
                 volume->propagation = mount->propagation ? strdup(mount->propagation) : NULL;
@@ -90,6 +91,13 @@ int container_make_volumes(Container *container, Error *error) {
                                               : settle_volume(container->engine, mount, volume, error);
         }
         return r;
+}
+
+void container_leave_submounts_writable(Container *container) {
+        for (size_t i = 0; i < container->n_volumes; i++)
+                if (!container->volumes[i].name && container->volumes[i].read_only &&
+                    container->volumes[i].submounts == SUBMOUNTS_ALIKE)
+                        container->volumes[i].submounts = SUBMOUNTS_WRITABLE;
 }
 
 void container_emit_volumes(const Container *container, bool mounted) {

@@ -9,7 +9,7 @@
 
 #define PATH_DEFAULT "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-enum { CPU_PERIOD = 100000 };
+enum { CPU_PERIOD = 100000, KERNEL_WITH_RECURSIVE_RO = 5 << 16 | 12 };
 
 /* The init program lies here in a container with --init. */
 #define INIT_TARGET "/sbin/faering-container-init"
@@ -207,6 +207,19 @@ static void add_tmpfs(json_t *mounts, const SpecMount *mount) {
         add_mount(mounts, mount->target, "tmpfs", "tmpfs", options);
 }
 
+static void add_bind(json_t *mounts, const BundleMount *mount, const BundleHost *host) {
+        const bool alone = mount->submounts == SUBMOUNTS_LEFT_OUT;
+        const char *propagation = mount->propagation ?: "rprivate";
+        /* crun 1.8 binds recursively if the propagation is recursive, and fails on "rro" for a file */
+        json_t *options = json_pack("[s,s,s]", alone ? "bind" : "rbind", mount->read_only ? "ro" : "rw",
+                                    propagation + (alone && propagation[0] == 'r'));
+
+        if (mount->read_only && mount->is_folder && host->kernel >= KERNEL_WITH_RECURSIVE_RO &&
+            (mount->submounts == SUBMOUNTS_ALIKE || mount->submounts == SUBMOUNTS_READ_ONLY))
+                (void)json_array_append_new(options, json_string("rro"));
+        add_mount(mounts, mount->target, "bind", mount->source, options);
+}
+
 static size_t depth_of(const json_t *mount) {
         const char *path = json_text(mount, "destination");
         size_t depth = 0;
@@ -240,13 +253,8 @@ static json_t *make_mounts(const BundleInput *input) {
         for (size_t i = 0; i < input->spec->n_mounts; i++)
                 if (input->spec->mounts[i].kind == MOUNT_TMPFS)
                         add_tmpfs(own, &input->spec->mounts[i]);
-        for (size_t i = 0; i < input->n_mounts; i++) {
-                const BundleMount *mount = &input->mounts[i];
-
-                add_mount(own, mount->target, "bind", mount->source,
-                          json_pack("[s,s,s]", "rbind", mount->read_only ? "ro" : "rw",
-                                    mount->propagation ?: "rprivate"));
-        }
+        for (size_t i = 0; i < input->n_mounts; i++)
+                add_bind(own, &input->mounts[i], input->host);
         append_by_depth(mounts, own);
         if (input->spec->init)
                 add_mount(mounts, INIT_TARGET, "bind", input->host->init_program,
@@ -512,6 +520,10 @@ int bundle_config(const BundleInput *input, json_t **ret, Error *error) {
                 return error_set(
                         error, -EINVAL,
                         "--init needs an init program, and none is installed: install tini, dumb-init or catatonit");
+        for (size_t i = 0; i < input->n_mounts; i++)
+                if (input->mounts[i].submounts == SUBMOUNTS_READ_ONLY && input->host->kernel < KERNEL_WITH_RECURSIVE_RO)
+                        return error_set(error, -EINVAL, "bind-recursive=readonly at %.256s needs Linux 5.12 or later",
+                                         input->mounts[i].target);
         r = capability_choose(&spec->cap_add, &spec->cap_drop, spec->privileged, input->host->capability_bound,
                               &capabilities, error);
         if (r >= 0)

@@ -11,7 +11,8 @@
 typedef struct BundleMount {
         const char *source, *target; /* a bind */
         const char *propagation;     /* NULL: rprivate */
-        bool read_only;
+        Submounts submounts;
+        bool read_only, is_folder;
 } BundleMount;
 
 /* What the host is like. */

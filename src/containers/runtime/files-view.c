@@ -48,6 +48,7 @@ static int open_place(int root, const char *target, bool is_folder) {
 
 static int mount_one(int root, const BundleMount *mount_, Error *error) {
         _cleanup_close_ int place = -1;
+        struct mount_attr read_only = {.attr_set = MOUNT_ATTR_RDONLY};
         struct stat info;
         char target[64];
 
@@ -57,13 +58,17 @@ static int mount_one(int root, const BundleMount *mount_, Error *error) {
         if (place < 0)
                 return 0;
         (void)snprintf(target, sizeof(target), "/proc/self/fd/%d", place);
-        if (mount(mount_->source, target, NULL, MS_BIND | MS_REC, NULL) < 0)
+        if (mount(mount_->source, target, NULL, MS_BIND | (mount_->submounts == SUBMOUNTS_LEFT_OUT ? 0 : MS_REC),
+                  NULL) < 0)
                 return error_set_errno(error, -errno, "cannot access the volume at %s", mount_->target);
         if (!mount_->read_only)
                 return 0;
         (void)close(place);
         place = open_place(root, mount_->target, S_ISDIR(info.st_mode)); /* what is mounted there now */
         (void)snprintf(target, sizeof(target), "/proc/self/fd/%d", place);
+        if (mount_->submounts != SUBMOUNTS_WRITABLE &&
+            mount_setattr(place, "", AT_EMPTY_PATH | AT_RECURSIVE, &read_only, sizeof(read_only)) >= 0)
+                return 0;
         return place < 0 || mount(NULL, target, NULL, MS_BIND | MS_REMOUNT | MS_RDONLY, NULL) < 0
                        ? error_set_errno(error, -errno, "cannot access the volume at %s", mount_->target)
                        : 0;

@@ -79,7 +79,6 @@ static const struct {
 };
 
 static const char *const refused_mount[] = {"Cluster", "ImageOptions"};
-static const char *const refused_bind[] = {"NonRecursive", "ReadOnlyForceRecursive", "ReadOnlyNonRecursive"};
 static const char *const refused_tmpfs[] = {"Options"};
 static const char *const refused_endpoint[] = {"GwPriority"};
 
@@ -149,8 +148,6 @@ static int check_mount(const json_t *mount, Error *error) {
         const char *name = json_text(driver, "Name");
         int r = refuse_any(mount, refused_mount, ARRAY_SIZE(refused_mount), error);
 
-        if (r >= 0)
-                r = refuse_any(json_object_get(mount, "BindOptions"), refused_bind, ARRAY_SIZE(refused_bind), error);
         if (r >= 0 && name[0] && !str_equals(name, "local"))
                 r = refuse("DriverConfig", driver, error);
         return r < 0 ? r

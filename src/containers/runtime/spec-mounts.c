@@ -147,6 +147,21 @@ static int take_propagation(const json_t *options, SpecMount *mount, Error *erro
         return wanted[0] ? bind_mode(slice_from(wanted), mount, error) : 0;
 }
 
+static int take_submounts(const json_t *options, SpecMount *mount, Error *error) {
+        const bool writable = json_is_true(json_object_get(options, "ReadOnlyNonRecursive")),
+                   forced = json_is_true(json_object_get(options, "ReadOnlyForceRecursive"));
+
+        if (writable && forced)
+                return error_set(error, -EINVAL, "mount options conflict: ReadOnlyNonRecursive && ReadOnlyForceRecursive");
+        if (forced && !mount->read_only)
+                return error_set(error, -EINVAL, "mount options conflict: !ReadOnly && BindOptions.ReadOnlyForceRecursive");
+        mount->submounts = json_is_true(json_object_get(options, "NonRecursive")) ? SUBMOUNTS_LEFT_OUT
+                           : writable                                             ? SUBMOUNTS_WRITABLE
+                           : forced                                               ? SUBMOUNTS_READ_ONLY
+                                                                                  : SUBMOUNTS_ALIKE;
+        return 0;
+}
+
 /* size and mode; *ret is the text of the options */
 static int tmpfs_options(const json_t *options, char **ret) {
         json_int_t size = json_integer_value(json_object_get(options, "SizeBytes")),
@@ -196,6 +211,8 @@ static int parse_mount(const json_t *object, ContainerSpec *spec, Error *error) 
                                          "path must be absolute",
                                          mount->source);
                 r = take_propagation(json_object_get(object, "BindOptions"), mount, error);
+                if (r >= 0)
+                        r = take_submounts(json_object_get(object, "BindOptions"), mount, error);
         } else if (str_equals(type, "volume") || type[0] == '\0') {
                 mount->kind = MOUNT_VOLUME;
                 r = take_volume_options(json_object_get(object, "VolumeOptions"), mount, error);

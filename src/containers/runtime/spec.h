@@ -24,6 +24,14 @@ typedef enum MountKind {
         MOUNT_TMPFS,
 } MountKind;
 
+/* What becomes of the file systems that are mounted below a bind's source. */
+typedef enum Submounts {
+        SUBMOUNTS_ALIKE,     /* read-only if the bind is, where the kernel can do that */
+        SUBMOUNTS_WRITABLE,  /* as they are on the host */
+        SUBMOUNTS_READ_ONLY, /* or else the container does not start */
+        SUBMOUNTS_LEFT_OUT,
+} Submounts;
+
 typedef struct SpecMount {
         MountKind kind;
         char *source;      /* path of a bind; name of a volume, NULL: one of its own; NULL of a tmpfs */
@@ -34,6 +42,7 @@ typedef struct SpecMount {
         json_t *driver_options; /* likewise */
         char *subpath;          /* of a volume; NULL: all of it */
         char *mode;             /* as -v gave it, for inspect; NULL: none */
+        Submounts submounts;
         bool read_only;
         bool no_copy;    /* a new volume stays empty, whatever the image has there */
         bool must_exist; /* --mount type=bind: a missing source is an error */

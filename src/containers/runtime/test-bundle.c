@@ -19,6 +19,7 @@ static const BundleHost host = {
         .cgroup_unified = true,
         .cgroup_namespaces = true,
         .capability_bound = (1ULL << CAPABILITY_COUNT) - 1,
+        .kernel = 6 << 16 | 1,
         .cpus = 2,
         .apparmor = "faering-default",
         .init_program = "/usr/bin/tini",
@@ -28,7 +29,7 @@ static const BundleHost host = {
 static json_t *make(const json_t *body) {
         static const BundleMount mounts[] = {
                 {.source = "/c/hosts", .target = "/etc/hosts"},
-                {.source = "/v", .target = "/data", .propagation = "rslave", .read_only = true}};
+                {.source = "/v", .target = "/data", .propagation = "rslave", .read_only = true, .is_folder = true}};
         /* not this machine's own: who owns its /dev/null is no matter here */
         json_auto_t *devices =
                 json_pack("{s:[{s:s, s:s, s:i, s:i, s:i, s:i, s:i, s:s}]}", "nodes", "path", "/dev/nothing", "type",

@@ -169,7 +169,6 @@ static void test_what_is_not_carried_out_is_refused_by_name(void **state) {
                 {"{}", "{\"ToBeInventedInDocker40\":[\"x\"]}", "ToBeInventedInDocker40"},
                 {"{}", "{\"SecurityOpt\":[\"label=type:x\"]}", "SecurityOpt"},
                 {"{}", "{\"LogConfig\":{\"Config\":{\"tag\":\"{{.Other}}\"}}}", "tag"},
-                {"{}", "{\"Mounts\":[{\"BindOptions\":{\"NonRecursive\":true}}]}", "NonRecursive"},
                 {"{}", "{\"VolumeDriver\":\"foo\",\"Binds\":[\"a:/a\"]}", "VolumeDriver"},
         };
         /* what the docker CLI sends when nothing was said, and what asks for what there is */
