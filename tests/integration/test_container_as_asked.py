@@ -110,3 +110,28 @@ def test_cp_does_not_write_below_a_read_only_bind(ours: Docker, tree: Path) -> N
     box = ours("create", "-v", f"{tree}:/host:ro", "bb", "true")
     assert "read-only" in ours.fails("cp", "/etc/hostname", f"{box}:/host/disk/").lower()
     ours("rm", box)
+
+
+@pytest.fixture(name="rich", scope="module")
+def image_with_all_kinds_of_files(docker: Docker) -> str:
+    """Its archive is rich.tar."""
+    on_host(docker, f"""mkdir rich; cd rich; mkdir -p bin data/sub real work; cp {shutil.which('busybox')} bin/busybox
+        echo text >data/a; ln data/a data/b; mkfifo data/fifo; mknod data/null c 1 3; ln -s a data/link; echo 1 >file; echo 1 >real/file
+        cp data/a data/able; chown -h 12:34 data data/*; chmod 4711 data/able; setcap cap_net_raw+ep data/able; chmod 2750 data
+        ln -s /nowhere/deep dangling; ln -s real link; ln -s ../gone work/up
+        touch -h -d 2001-02-03 data/*; tar --xattrs --xattrs-include='*' --numeric-owner -cf ../rich.tar *""")
+    docker("import", "rich.tar", "rich")
+    return "rich"
+
+
+def test_a_new_volume_has_the_images_files_exactly_once_its_container_is_created(docker: Docker, rich: str) -> None:
+    box = docker("create", "-v", "exact:/data", rich, "true")
+    look = "stat -c '%u:%g %a' .; stat -c '%n %F %u:%g %a %h %t:%T %Y' *; getcap able; cat b"
+    assert on_host(docker, f"cd {docker('volume', 'inspect', '-f', '{{.Mountpoint}}', 'exact')}; {look}") == on_host(docker, f"cd rich/data; {look}")
+    docker("rm", box)
+    docker("volume", "rm", "exact")
+
+
+def test_a_volume_over_a_file_is_refused(docker: Docker, rich: str) -> None:
+    assert "cannot mount volume over existing file" in docker.fails("create", "--name", "over-file", "-v", "/file", rich, "true")
+    assert "over-file" not in docker("ps", "-a")

@@ -10,6 +10,7 @@
 #include "containers/engine/endpoints.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
+#include "containers/engine/volume-fill.h"
 #include "containers/image/manifest.h"
 #include "containers/runtime/json-fields.h"
 #include "os/file.h"
@@ -358,7 +359,7 @@ static void on_failed_removed(EngineCall *call, int r, const Error *error) {
         container_tell_calls(&failed->container->create_calls, failed->r, &failed->error);
 }
 
-static void on_new_saved(Container *container, int r, const Error *error) {
+static void finish_create(Container *container, int r, const Error *error) {
         FailedCreate *failed = r < 0 ? malloc(sizeof(*failed)) : NULL;
 
         if (!failed) {
@@ -367,6 +368,25 @@ static void on_new_saved(Container *container, int r, const Error *error) {
         }
         *failed = (FailedCreate){.removal.done = on_failed_removed, .container = container, .r = r, .error = *error};
         engine_remove(container, true, true, &failed->removal);
+}
+
+static void on_new_filled(Container *container, int r, const Error *error) {
+        finish_create(container, not_the_image(r), error);
+        container_let_go(container);
+}
+
+/* As in Docker, volumes are filled now: `docker cp` or another container may use them before this one starts. */
+static void on_new_saved(Container *container, int r, const Error *error) {
+        Error text = ERROR_NONE;
+
+        if (r < 0 || !volumes_want_filling(container)) {
+                finish_create(container, r, error);
+                return;
+        }
+        container->readers++;
+        r = volumes_fill(container, on_new_filled, &text);
+        if (r < 0)
+                on_new_filled(container, r, &text);
 }
 
 void engine_save_new(Container *container, EngineCall *call) {

@@ -95,8 +95,8 @@ int engine_create(Engine *engine, const char *name, const char *platform, const 
 /* Before API 1.44, read-only meant only the topmost file system of a bind. Call it before engine_save_new(). */
 void container_leave_submounts_writable(Container *container);
 
-/* Must follow engine_create(). `call` (may be NULL) is done when the record is on disk, or when the container has been
- * removed because the record could not be written. */
+/* Must follow engine_create(). `call` (may be NULL) is done when the record is on disk and new volumes have the image's
+ * files, or when the container has been removed because that failed. */
 void engine_save_new(Container *container, EngineCall *call);
 
 /* A container for one step of a build, which removes it; else the engine's next start does. */
@@ -151,6 +151,9 @@ int engine_check_name(const Engine *engine, const char *name, Error *error);
  * takes all of it down. */
 int container_mount(Container *container, Error *error); /* they may be mounted already */
 void container_unmount(Container *container);              /* unless someone reads them */
+
+/* The folders below its own changes, for rootfs_mount(). The caller frees. */
+int container_find_layers(const Container *container, char **ret, Error *error);
 
 /* The container of --network container:NAME, whose host name and name servers it shares; else itself. */
 const Container *container_network_owner(const Container *container);

@@ -18,25 +18,32 @@
 
 enum { HOST_BINDS = 3, RESOLV_MAX = 65536 };
 
-int container_mount(Container *container, Error *error) {
-        Engine *engine = container->engine;
-        _cleanup_free_ char *base = str_printf("%s/base", engine->settings->state_dir), *layers = NULL, *lower = NULL;
+int container_find_layers(const Container *container, char **ret, Error *error) {
+        const Engine *engine = container->engine;
+        _cleanup_free_ char *base = str_printf("%s/base", engine->settings->state_dir), *layers = NULL;
         Image *image;
+        int r = image_store_find(engine->images, container->image_id, &image, error);
+
+        if (r < 0)
+                return error_prefix(error, r, "the image of container %.12s is gone", container->id);
+        layers = image_lower_directories(engine->images, image);
+        r = base && layers ? rootfs_make_base(base, error) : -ENOMEM;
+        if (r < 0)
+                return r;
+        *ret = str_printf("%s%s%s", layers, layers[0] ? ":" : "", base);
+        return *ret ? 0 : -ENOMEM;
+}
+
+int container_mount(Container *container, Error *error) {
+        _cleanup_free_ char *lower = NULL;
         int r;
 
         if (container->mounted)
                 return 0;
-        r = image_store_find(engine->images, container->image_id, &image, error);
+        r = container_find_layers(container, &lower, error);
         if (r < 0)
-                return error_prefix(error, r, "the image of container %.12s is gone", container->id);
-        layers = image_lower_directories(engine->images, image);
-        lower = base && layers ? str_printf("%s%s%s", layers, layers[0] ? ":" : "", base) : NULL;
-        if (!lower)
-                return -ENOMEM;
-        r = rootfs_make_base(base, error);
-        if (r >= 0)
-                r = rootfs_mount(container->directory, lower, container->spec.auto_remove || container->intermediate,
-                                 error);
+                return r;
+        r = rootfs_mount(container->directory, lower, container->spec.auto_remove || container->intermediate, error);
         container->mounted = r >= 0;
         return r;
 }

@@ -66,7 +66,7 @@ static int prepare(Container *container, Error *error) {
                 r = container_mount(container, error);
         if (r < 0)
                 return r;
-        return volumes_want_filling(container) ? volumes_fill(container, on_filled) : launch(container, error);
+        return volumes_want_filling(container) ? volumes_fill(container, on_filled, error) : launch(container, error);
 }
 
 void engine_start(Container *container, EngineCall *call) {

@@ -1,16 +1,21 @@
 #include "containers/engine/volume-fill.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <sys/file.h>
 
 #include "containers/engine/engine.h"
 #include "containers/engine/volume-mount.h"
 #include "containers/runtime/copy-tree.h"
+#include "containers/runtime/rootfs.h"
 
 typedef struct Filling {
         uv_work_t work;
         Engine *engine;
         Container *container; /* only for the loop's thread; gone when the engine stops meanwhile */
-        char *root;
+        char *directory;
+        char *lower; /* NULL: the container's files are mounted */
         StringList names, places, volumes; /* the thread's own copies; place "": only to be mounted */
         void (*filled)(Container *container, int r, const Error *error);
         int r;
@@ -21,7 +26,8 @@ static void filling_free(Filling *filling) {
         string_list_deinit(&filling->places);
         string_list_deinit(&filling->volumes);
         string_list_deinit(&filling->names);
-        free(filling->root);
+        free(filling->directory);
+        free(filling->lower);
         free(filling);
 }
 
@@ -31,8 +37,11 @@ static bool takes_copy(const Container *container, const ContainerVolume *volume
         return container->started == 0 && volume->name && !volume->no_copy;
 }
 
+/* A volume on a device is mounted, and so filled, only at the start. */
 static bool wants_filling(const Container *container, const ContainerVolume *volume) {
-        return volume_needs_mount(volume) || (takes_copy(container, volume) && folder_is_empty(volume->source));
+        if (volume_needs_mount(volume))
+                return container->mounted;
+        return takes_copy(container, volume) && folder_is_empty(volume->source);
 }
 
 bool volumes_want_filling(const Container *container) {
@@ -42,16 +51,46 @@ bool volumes_want_filling(const Container *container) {
         return false;
 }
 
+static int fill_one(Filling *filling, size_t at) {
+        const char *volume = filling->volumes.items[at], *place = filling->places.items[at];
+        _cleanup_free_ char *root = str_printf("%s/merged", filling->directory);
+        _cleanup_close_ int lock = -1;
+        int r = root ? volume_mount(filling->engine->settings, filling->names.items[at], volume, &filling->error) : -ENOMEM;
+
+        if (r < 0 || !place[0])
+                return r;
+        lock = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* Compose creates the users of a volume at once */
+        while (lock >= 0 && folder_is_empty(volume) && flock(lock, LOCK_EX) < 0 && errno == EINTR)
+                ;
+        return folder_is_empty(volume) ? copy_tree(root, place, volume, &filling->error) : 0;
+}
+
+static void *fill_all(void *userdata) {
+        Filling *filling = userdata;
+
+        if (filling->lower && !strchr(filling->lower, ':'))
+                return NULL; /* the image has no layers */
+        if (filling->lower)
+                filling->r = rootfs_mount_image(filling->directory, filling->lower, &filling->error);
+        for (size_t i = 0; i < filling->places.length && filling->r >= 0; i++)
+                filling->r = fill_one(filling, i);
+        return NULL;
+}
+
 static void fill(uv_work_t *work) {
         Filling *filling = container_of(work, Filling, work);
+        pthread_t thread;
+        int r;
 
-        for (size_t i = 0; i < filling->places.length && filling->r >= 0; i++) {
-                filling->r = volume_mount(filling->engine->settings, filling->names.items[i], filling->volumes.items[i],
-                                          &filling->error);
-                if (filling->r >= 0 && filling->places.items[i][0] && folder_is_empty(filling->volumes.items[i]))
-                        filling->r = copy_tree(filling->root, filling->places.items[i], filling->volumes.items[i],
-                                               &filling->error);
+        if (!filling->lower) {
+                (void)fill_all(filling);
+                return;
         }
+        r = pthread_create(&thread, NULL, fill_all, filling); /* the pool's threads must keep their namespace */
+        if (r == 0)
+                (void)pthread_join(thread, NULL);
+        else
+                filling->r = error_set_errno(&filling->error, -r, "cannot start a thread");
 }
 
 static void on_filled(uv_work_t *work, int status) {
@@ -62,28 +101,28 @@ static void on_filled(uv_work_t *work, int status) {
         filling_free(filling);
 }
 
-int volumes_fill(Container *container, void (*filled)(Container *container, int r, const Error *error)) {
+int volumes_fill(Container *container, void (*filled)(Container *container, int r, const Error *error), Error *error) {
         _cleanup_(filling_freep) Filling *filling = calloc(1, sizeof(*filling));
-        int r = 0;
+        int r;
 
         if (!filling)
                 return -ENOMEM;
         filling->engine = container->engine;
         filling->container = container;
         filling->filled = filled;
-        filling->root = str_printf("%s/merged", container->directory);
-        for (size_t i = 0; r >= 0 && i < container->n_volumes; i++) {
-                if (!wants_filling(container, &container->volumes[i]))
-                        continue;
-                r = string_list_add(&filling->places,
-                                    takes_copy(container, &container->volumes[i]) ? container->volumes[i].target : "");
-                if (r >= 0)
-                        r = string_list_add(&filling->names, container->volumes[i].name);
-                if (r >= 0)
-                        r = string_list_add(&filling->volumes, container->volumes[i].source);
+        filling->directory = strdup(container->directory);
+        r = container->mounted ? 0 : container_find_layers(container, &filling->lower, error);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < container->n_volumes; i++) {
+                const ContainerVolume *volume = &container->volumes[i];
+
+                if (wants_filling(container, volume) &&
+                    (string_list_add(&filling->places, takes_copy(container, volume) ? volume->target : "") < 0 ||
+                     string_list_add(&filling->names, volume->name) < 0 || string_list_add(&filling->volumes, volume->source) < 0))
+                        return -ENOMEM;
         }
-        if (r >= 0)
-                r = filling->root ? uv_queue_work(container->engine->loop, &filling->work, fill, on_filled) : -ENOMEM;
+        r = filling->directory ? uv_queue_work(container->engine->loop, &filling->work, fill, on_filled) : -ENOMEM;
         if (r >= 0)
                 (void)take_ptr(filling);
         return r;

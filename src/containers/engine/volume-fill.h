@@ -1,9 +1,9 @@
 #pragma once
-/* Before a start, on another thread: volumes are mounted, and new ones get what the image has at their place. */
+/* An empty volume gets what the image has at its place: when its container is created, or else at the first start. A start also
+ * mounts the volumes that need it. */
 #include "containers/engine/container.h"
 
-/* Whether there is anything to do. Call with the files mounted. */
 bool volumes_want_filling(const Container *container);
 
-/* `filled` comes in a later turn, not when the engine stops meanwhile. -errno: it does not come. */
-int volumes_fill(Container *container, void (*filled)(Container *container, int r, const Error *error));
+/* Works on another thread. `filled` comes in a later turn, unless the engine stops. */
+int volumes_fill(Container *container, void (*filled)(Container *container, int r, const Error *error), Error *error);

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <stdio.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -91,6 +92,26 @@ int rootfs_mount(const char *directory, const char *lower, bool throwaway, Error
                         "cannot mount the container's files at %s/merged (the state directory must lie on a file "
                         "system that overlayfs can write to, as ext4 or xfs)",
                         directory);
+        return 0;
+}
+
+int rootfs_mount_image(const char *directory, const char *lower, Error *error) {
+        _cleanup_(layers_deinit) Layers layers = {.length = 0};
+        _cleanup_free_ char *target = str_printf("%s/merged", directory);
+        _cleanup_buffer_ Buffer options = BUFFER_INIT;
+        int r = target ? file_make_folder(target, 0755, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        if (unshare(CLONE_FS | CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
+                return error_set_errno(error, -errno, "cannot make a mount namespace to read the image");
+        r = open_layers(lower, &layers, &options, error);
+        if (r < 0)
+                return r;
+        if (buffer_length(&options) >= MOUNT_OPTIONS_MAX)
+                return error_set_errno(error, -EMFILE, "cannot mount the image's %zu layers", layers.length);
+        if (mount("overlay", target, "overlay", MS_RDONLY, buffer_string(&options)) < 0)
+                return error_set_errno(error, -errno, "cannot mount the image at %s", target);
         return 0;
 }
 

@@ -9,6 +9,10 @@
  * unmount a sync of the whole file system below. */
 int rootfs_mount(const char *directory, const char *lower, bool throwaway, Error *error);
 
+/* Mounts only `lower`, two directories or more, at DIRECTORY/merged. The calling thread gets a mount namespace of its own
+ * for that, and must end afterwards. Nobody else sees the mount, and its end syncs nothing. */
+int rootfs_mount_image(const char *directory, const char *lower, Error *error);
+
 /* Makes the layer that lies below every container's image: /.dockerenv, by which programs know that they are in a
  * container, and /etc/mtab. */
 int rootfs_make_base(const char *directory, Error *error);

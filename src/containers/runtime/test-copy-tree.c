@@ -70,6 +70,25 @@ static void test_files_folders_and_links_come_with_their_modes(void **state) {
         assert_int_equal(readlinkat(fd, "to/link", text, sizeof(text)), 11); /* not what it points to */
 }
 
+static void test_times_hard_links_and_fifos_come_too(void **state) {
+        static const struct timespec times[] = {{1000, 1}, {2000, 2}};
+        int fd = *(int *)*state;
+        struct stat first, second;
+
+        assert_int_equal(mkdirat(fd, "root/more", 0755), 0);
+        write_file(fd, "root/more/a", "text", 0600);
+        assert_int_equal(linkat(fd, "root/more/a", fd, "root/more/b", 0), 0);
+        assert_int_equal(mkfifoat(fd, "root/more/fifo", 0600), 0);
+        assert_int_equal(utimensat(fd, "root/more/a", times, 0), 0);
+        assert_int_equal(utimensat(fd, "root/more", times, 0), 0);
+        assert_int_equal(copy("/more"), 0);
+        assert_int_equal(fstatat(fd, "to/a", &first, 0) | fstatat(fd, "to/b", &second, 0), 0);
+        assert_true(first.st_ino == second.st_ino && first.st_mtim.tv_sec == 2000);
+        assert_int_equal(fstatat(fd, "to", &first, 0) | fstatat(fd, "to/fifo", &second, 0), 0);
+        assert_true(first.st_mtim.tv_sec == 2000 && S_ISFIFO(second.st_mode));
+        assert_int_equal(copy("/more/a"), -EINVAL);
+}
+
 static void test_a_place_that_is_a_link_leads_into_the_image(void **state) {
         int fd = *(int *)*state;
 
@@ -82,6 +101,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_absence_is_success),
                 cmocka_unit_test(test_files_folders_and_links_come_with_their_modes),
+                cmocka_unit_test(test_times_hard_links_and_fifos_come_too),
                 cmocka_unit_test(test_a_place_that_is_a_link_leads_into_the_image),
         };
 
