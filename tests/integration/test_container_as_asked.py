@@ -135,3 +135,16 @@ def test_a_new_volume_has_the_images_files_exactly_once_its_container_is_created
 def test_a_volume_over_a_file_is_refused(docker: Docker, rich: str) -> None:
     assert "cannot mount volume over existing file" in docker.fails("create", "--name", "over-file", "-v", "/file", rich, "true")
     assert "over-file" not in docker("ps", "-a")
+
+
+@pytest.mark.usefixtures("rich")
+@pytest.mark.parametrize(("volume", "place"), [("new", "/new"), ("./new/../other/", "/other"), ("/a/../b", "/b"), ("/link", "/real"),
+                                               ("/dangling", "/nowhere/deep"), ("/dangling/more", "/nowhere/deep/more"), ("/work/up", "/gone")])
+def test_a_volume_of_the_image_may_be_relative_or_behind_a_link(docker: Docker, volume: str, place: str) -> None:
+    image = docker("import", "-c", f"VOLUME {volume}", "-c", "WORKDIR /work", "rich.tar")
+    assert run(docker, image, "busybox", "awk", "/_data/ {print $5}", "/proc/self/mountinfo") == place
+
+
+@pytest.mark.parametrize("option", ["-w=/dangling", "--tmpfs=/dangling", "-v=/usr:/dangling:ro", "-v=/etc/hostname:/dangling/file:ro"])
+def test_other_places_may_be_behind_a_dangling_link(docker: Docker, rich: str, option: str) -> None:
+    assert run(docker, option, rich, "busybox", "stat", "-c", "%F", "/nowhere/deep") == "directory"

@@ -11,6 +11,7 @@
 #include "containers/runtime/host-devices.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-driver.h"
+#include "containers/runtime/place.h"
 #include "containers/runtime/rootfs.h"
 #include "os/file.h"
 
@@ -253,31 +254,25 @@ static int write_bundle(Container *container, const StringList *environment, Err
         return r;
 }
 
-/* Docker makes the working directory when the image has none. */
-static int make_working_directory(Container *container, Error *error) {
+/* Docker makes the working directory when the image has none. crun cannot make a mount point behind a dangling link. */
+static int make_places(Container *container, Error *error) {
+        const ContainerSpec *spec = &container->spec;
         _cleanup_free_ char *root = str_printf("%s/merged", container->directory);
         _cleanup_close_ int root_fd = root ? open(root, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-        Slice rest = slice_from(container->spec.directory ?: "/"), part;
-        _cleanup_buffer_ Buffer path = BUFFER_INIT;
+        int r;
 
         if (root_fd < 0)
                 return error_set_errno(error, root ? -errno : -ENOMEM, "cannot open the container's files");
-        while (slice_split(&rest, '/', &part)) {
-                _cleanup_close_ int parent = -1;
-                _cleanup_free_ char *name = slice_dup(part);
-
-                if (part.length == 0)
-                        continue;
-                parent = open_beneath(root_fd, buffer_length(&path) > 0 ? buffer_string(&path) : ".",
-                                      O_PATH | O_DIRECTORY);
-                (void)buffer_append_byte(&path, '/');
-                (void)buffer_append(&path, part.data, part.length);
-                if (parent < 0 || !name || buffer_failed(&path) || str_equals(name, ".") || str_equals(name, ".."))
-                        return 0; /* the runtime will say what is wrong with it */
-                if (mkdirat(parent, name, 0755) < 0 && errno != EEXIST)
-                        return error_set_errno(error, -errno, "cannot make the working directory %s",
-                                               container->spec.directory);
-        }
+        /* A mount may hide what is wrong here; if not, the runtime reports it. */
+        for (size_t i = 0; i < container->n_volumes; i++)
+                (void)place_make(root_fd, container->volumes[i].target,
+                                 PLACE_ONLY_BEHIND_LINKS | (is_folder(container->volumes[i].source) ? PLACE_FOLDER : PLACE_FILE));
+        for (size_t i = 0; i < spec->n_mounts; i++)
+                if (spec->mounts[i].kind == MOUNT_TMPFS)
+                        (void)place_make(root_fd, spec->mounts[i].target, PLACE_ONLY_BEHIND_LINKS);
+        r = place_make(root_fd, spec->directory ?: "/", PLACE_FOLDER);
+        if (r < 0 && r != -ENOTDIR && r != -ELOOP)
+                return error_set_errno(error, r, "cannot make the working directory %s", spec->directory);
         return 0;
 }
 
@@ -355,7 +350,7 @@ int container_prepare(Container *container, Error *error) {
         if (r >= 0)
                 r = write_host_files(container, &hosts, error);
         if (r >= 0)
-                r = make_working_directory(container, error);
+                r = make_places(container, error);
         if (r >= 0)
                 r = write_log_settings(container, error);
         if (r >= 0)

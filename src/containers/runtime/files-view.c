@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/buffer.h"
 #include "containers/image/layer.h"
+#include "containers/runtime/place.h"
 
 typedef struct Visit {
         const FilesView *view;
@@ -22,28 +22,9 @@ typedef struct Visit {
 
 /* The place of a mount, which is made when it is missing, as the runtime does at a start. */
 static int open_place(int root, const char *target, bool is_folder) {
-        Slice rest = slice_from(target), part;
-        _cleanup_buffer_ Buffer path = BUFFER_INIT;
+        int r = place_make(root, target, is_folder ? PLACE_FOLDER : PLACE_FILE);
 
-        while (slice_split(&rest, '/', &part)) {
-                _cleanup_free_ char *name = slice_dup(part);
-                _cleanup_close_ int parent = -1;
-
-                if (part.length == 0)
-                        continue;
-                parent =
-                        open_beneath(root, buffer_length(&path) > 0 ? buffer_string(&path) : ".", O_PATH | O_DIRECTORY);
-                if (!name || parent < 0)
-                        return name ? parent : -ENOMEM;
-                if (rest.data || is_folder) {
-                        if (mkdirat(parent, name, 0755) < 0 && errno != EEXIST)
-                                return -errno;
-                } else if (mknodat(parent, name, S_IFREG | 0644, 0) < 0 && errno != EEXIST) {
-                        return -errno;
-                }
-                (void)buffer_printf(&path, "/%s", name);
-        }
-        return buffer_string(&path) ? open_beneath(root, buffer_string(&path), O_PATH) : -ENOMEM;
+        return r < 0 ? r : open_beneath(root, target, O_PATH);
 }
 
 static int mount_one(int root, const BundleMount *mount_, Error *error) {

@@ -11,6 +11,7 @@ container_runtime_sources = files(
   'json-fields.c',
   'log-driver.c',
   'log-read.c',
+  'place.c',
   'rootfs.c',
   'seccomp-custom.c',
   'seccomp.c',
@@ -36,7 +37,7 @@ container_runtime_dep = declare_dependency(link_with: libcontainer_runtime, depe
 
 test_containers_dep = declare_dependency(compile_args: ['-DTEST_CONTAINERS="@0@/tests/containers"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'containers/runtime', 'dependencies': [container_runtime_dep, image_dep, test_containers_dep],
-                'names': ['bundle', 'copy-tree', 'host-files', 'log-read', 'seccomp', 'spec', 'spec-discard', 'ulimits', 'user']}]
+                'names': ['bundle', 'copy-tree', 'host-files', 'log-read', 'place', 'seccomp', 'spec', 'spec-discard', 'ulimits', 'user']}]
 fuzzers += [
   {'name': 'container-create', 'dependencies': [container_runtime_dep, image_dep]},
   {'name': 'container-log', 'dependencies': [container_runtime_dep]},

@@ -1,6 +1,7 @@
 #include <errno.h>
 
 #include "base/buffer.h"
+#include "containers/dockerfile/path.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 
@@ -46,15 +47,10 @@ bool spec_volume_name_is_valid(Slice name) {
         return name.length >= 2 && name.length <= 128;
 }
 
-static bool is_target(Slice path) {
-        Slice rest = path, part;
-
-        if (path.length < 2 || path.data[0] != '/')
-                return false;
-        while (slice_split(&rest, '/', &part))
-                if (slice_equals(part, slice_from("..")))
-                        return false;
-        return true;
+/* A path that is absolute and has no ".." stays as it was written, which is how records have it. */
+static char *clean_target(const char *path) {
+        return path[0] == '/' && slice_find_word(slice_from(path), '/', slice_from("..")) < 0 ? strdup(path)
+                                                                                              : path_resolve("/", path);
 }
 
 static int bind_mode(Slice mode, SpecMount *mount, Error *error) {
@@ -86,18 +82,19 @@ static int bind_mode(Slice mode, SpecMount *mount, Error *error) {
 /* `bind`: the whole value of -v, for the error; else NULL. */
 static int fill_target(SpecMount *mount, Slice target, const char *bind, Error *error) {
         static const char *const kinds[] = {[MOUNT_BIND] = "bind", [MOUNT_VOLUME] = "volume", [MOUNT_TMPFS] = "tmpfs"};
+        _cleanup_free_ char *given = slice_dup(target);
 
-        if (!is_target(target)) {
-                if (slice_equals(target, slice_from("/")))
-                        (void)error_set(error, -EINVAL, "invalid specification: destination can't be '/'");
-                else
-                        (void)error_set(error, -EINVAL, "invalid mount path: '%.*s' mount path must be absolute",
-                                        (int)target.length, target.data);
-                (void)error_prefix(error, -EINVAL, "invalid mount config for type \"%s\"", kinds[mount->kind]);
-                return bind ? error_prefix(error, -EINVAL, "invalid volume specification: '%.256s'", bind) : -EINVAL;
-        }
-        mount->target = slice_dup(target);
-        return mount->target ? 0 : -ENOMEM;
+        mount->target = given ? clean_target(given) : NULL;
+        if (!mount->target)
+                return -ENOMEM;
+        if (given[0] != '/')
+                (void)error_set(error, -EINVAL, "invalid mount path: '%s' mount path must be absolute", given);
+        else if (str_equals(mount->target, "/"))
+                (void)error_set(error, -EINVAL, "invalid specification: destination can't be '/'");
+        else
+                return 0;
+        (void)error_prefix(error, -EINVAL, "invalid mount config for type \"%s\"", kinds[mount->kind]);
+        return bind ? error_prefix(error, -EINVAL, "invalid volume specification: '%.256s'", bind) : -EINVAL;
 }
 
 /* "/host/path:/path", "name:/path:ro", "/path" */
@@ -224,10 +221,14 @@ static int parse_mount(const json_t *object, ContainerSpec *spec, Error *error) 
         return r < 0 ? r : fill_target(mount, slice_from(target), NULL, error);
 }
 
-static int add_volume(const char *target, ContainerSpec *spec, Error *error) {
+/* A relative VOLUME starts at the root, whatever the working directory is. */
+static int add_volume(const char *given, ContainerSpec *spec, Error *error) {
+        _cleanup_free_ char *target = clean_target(given);
         SpecMount *mount = NULL;
         int r;
 
+        if (!target)
+                return -ENOMEM;
         if (has_target(spec, target))
                 return 0;
         r = add_mount(spec, &mount, error);
