@@ -148,3 +148,12 @@ def test_a_volume_of_the_image_may_be_relative_or_behind_a_link(docker: Docker, 
 @pytest.mark.parametrize("option", ["-w=/dangling", "--tmpfs=/dangling", "-v=/usr:/dangling:ro", "-v=/etc/hostname:/dangling/file:ro"])
 def test_other_places_may_be_behind_a_dangling_link(docker: Docker, rich: str, option: str) -> None:
     assert run(docker, option, rich, "busybox", "stat", "-c", "%F", "/nowhere/deep") == "directory"
+
+
+@pytest.mark.parametrize(("user", "owner"), [("", "1234:2345"), ("app", "100:101"), ("root", "0:0")])
+def test_cp_a_keeps_owners_unless_the_container_names_a_user(docker: Docker, user: str, owner: str) -> None:
+    on_host(docker, "mkdir -p owned; touch owned/file; chown -R 1234:2345 owned")
+    box = docker("create", "--rm", "--net", "none", f"--user={user}", "bb", "stat", "-c", "%u:%g", "/plain/file", "/archive/file")
+    docker("cp", "owned", f"{box}:/plain")
+    docker("cp", "-a", "owned", f"{box}:/archive")
+    assert docker("start", "-a", box).split() == ["1234:2345", owner]

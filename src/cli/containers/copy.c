@@ -349,7 +349,7 @@ int containers_verb_cp(void *userdata, int argc, char **argv) {
         bool keep_owner = false, follow = false, quiet = false;
         const Option options[] = {
                 {"archive", 'a', OPTION_SWITCH, NULL, NULL,
-                 "keep owners when copying out; give files to the container's user when copying in", &keep_owner, NULL},
+                 "keep owners; a container that names a user gets the files as that user's", &keep_owner, NULL},
                 {"follow-link", 'L', OPTION_SWITCH, NULL, NULL, "copy what a symbolic link leads to", &follow, NULL},
                 {"quiet", 'q', OPTION_SWITCH, NULL, NULL, NULL, &quiet, NULL},
                 {0},

@@ -26,7 +26,7 @@ typedef struct Work {
         StringList texts;   /* of the mounts */
         StringList mounted; /* of a build's step, whose mounts leave no trace */
         StringList mount_points;
-        bool read_only;
+        bool read_only, give;
         uid_t uid;
         gid_t gid;
         int r;
@@ -107,7 +107,7 @@ static int visit(void *userdata, Error *error) {
         FilesCall *call = work->call;
         const TreeUnpack unpack = {.path = call->path,
                                    .keep_kinds = call->keep_kinds,
-                                   .give = call->give,
+                                   .give = work->give,
                                    .uid = work->uid,
                                    .gid = work->gid};
         int r;
@@ -231,7 +231,8 @@ static int prepare(Work *work, Error *error) {
                 if (source && access(source, F_OK) == 0)
                         r = target ? add_mount(work, source, target, false, SUBMOUNTS_ALIKE) : -ENOMEM;
         }
-        return r >= 0 && work->call->give ? find_owner(work, error) : r;
+        work->give = work->call->give && container->spec.user;
+        return r >= 0 && work->give ? find_owner(work, error) : r;
 }
 
 int files_start(Container *container, FilesCall *call, Error *error) {

@@ -29,7 +29,7 @@ struct FilesCall {
         char *path;      /* owned, as all below */
         int file;        /* -1: none */
         bool keep_kinds; /* PUT: a folder does not take the place of a file, nor a file that of a folder */
-        bool give;       /* PUT: what comes in belongs to the container's user */
+        bool give;       /* PUT: what comes in belongs to the container's user, if it names one */
 
         FileStat stat;
         StringList changes; /* "A/new", "C/changed", "D/gone", by path */
