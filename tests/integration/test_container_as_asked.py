@@ -19,12 +19,7 @@ def client(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFact
     shutil.rmtree(folder)
 
 
-@pytest.fixture(name="ours")
-def only_faering(docker: Docker) -> Docker:
-    """Where dockerd fails, or does less."""
-    if isinstance(docker.engine, Dockerd):
-        pytest.skip("this is more than dockerd does")
-    return docker
+ONLY_OURS = pytest.mark.parametrize("docker", [Engine], indirect=True, ids=["faering"])  # where dockerd fails, or does less
 
 
 def run(docker: Docker, *words: object) -> str:
@@ -71,8 +66,9 @@ def test_an_unlimited_ulimit_is_unlimited(docker: Docker) -> None:
     docker("rm", "-f", box)
 
 
-def test_a_ulimit_that_cannot_be_given_is_lowered_with_a_warning(ours: Docker) -> None:
-    done = ours.run("run", "--rm", "--net", "none", "--ulimit", "nofile=-1", "bb", "sh", "-c", "ulimit -n")
+@ONLY_OURS
+def test_a_ulimit_that_cannot_be_given_is_lowered_with_a_warning(docker: Docker) -> None:
+    done = docker.run("run", "--rm", "--net", "none", "--ulimit", "nofile=-1", "bb", "sh", "-c", "ulimit -n")
     assert f"WARNING: The ulimit nofile is lowered to {int(done.stdout)}," in done.stderr
 
 
@@ -106,10 +102,11 @@ def test_read_only_covers_only_the_top_for_clients_before_api_1_44(docker: Docke
     assert docker.engine.output("sh", "-c", BELOW, host={"NetworkMode": "none", "Binds": [f"{tree}:/host:ro"]}) == "below\n"
 
 
-def test_cp_does_not_write_below_a_read_only_bind(ours: Docker, tree: Path) -> None:
-    box = ours("create", "-v", f"{tree}:/host:ro", "bb", "true")
-    assert "read-only" in ours.fails("cp", "/etc/hostname", f"{box}:/host/disk/").lower()
-    ours("rm", box)
+@ONLY_OURS
+def test_cp_does_not_write_below_a_read_only_bind(docker: Docker, tree: Path) -> None:
+    box = docker("create", "-v", f"{tree}:/host:ro", "bb", "true")
+    assert "read-only" in docker.fails("cp", "/etc/hostname", f"{box}:/host/disk/").lower()
+    docker("rm", box)
 
 
 @pytest.fixture(name="rich", scope="module")

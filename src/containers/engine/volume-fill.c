@@ -54,14 +54,15 @@ bool volumes_want_filling(const Container *container) {
 static int fill_one(Filling *filling, size_t at) {
         const char *volume = filling->volumes.items[at], *place = filling->places.items[at];
         _cleanup_free_ char *root = str_printf("%s/merged", filling->directory);
+        _cleanup_free_ char *folder = str_printf("%s/volumes/%s", filling->engine->settings->state_dir, filling->names.items[at]);
         _cleanup_close_ int lock = -1;
-        int r = root ? volume_mount(filling->engine->settings, filling->names.items[at], volume, &filling->error) : -ENOMEM;
+        int r = root && folder ? volume_mount(filling->engine->settings, filling->names.items[at], volume, &filling->error) : -ENOMEM;
 
         if (r < 0 || !place[0])
                 return r;
-        lock = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* Compose creates the users of a volume at once */
-        while (lock >= 0 && folder_is_empty(volume) && flock(lock, LOCK_EX) < 0 && errno == EINTR)
-                ;
+        lock = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* Compose creates the users of a volume at once */
+        if (lock < 0 || flock(lock, LOCK_EX) < 0)
+                return error_set_errno(&filling->error, -errno, "cannot lock %s", folder);
         return folder_is_empty(volume) ? copy_tree(root, place, volume, &filling->error) : 0;
 }
 

@@ -130,7 +130,7 @@ static void test_what_is_wrong_is_named(void **state) {
                 {"{\"Image\":\"x\",\"Cmd\":[\"c\"],\"WorkingDir\":\"a\"}", NULL, "absolute", -EINVAL},
                 {"{\"Image\":\"x\",\"Cmd\":[\"c\"],\"StopSignal\":\"NO\"}", NULL, "NO", -EINVAL},
                 {"{\"Image\":\"x\",\"Cmd\":[\"c\"]}", "{\"Binds\":[\"/a:b\"]}", "absolute", -EINVAL},
-                {"{\"Image\":\"x\",\"Cmd\":[\"c\"]}", "{\"Binds\":[\"/a:/b/../..\"]}", "absolute", -EINVAL},
+                {"{\"Image\":\"x\",\"Cmd\":[\"c\"]}", "{\"Binds\":[\"/a:/b/../..\"]}", "destination can't be", -EINVAL},
                 {"{\"Image\":\"x\",\"Cmd\":[\"c\"]}", "{\"Binds\":[\"../a:/b\"]}", "volume name", -EINVAL},
                 {"{\"Image\":\"x\",\"Cmd\":[\"c\"]}", "{\"Binds\":[\"/a:/b\",\"/c:/b\"]}", "Duplicate", -EINVAL},
                 {"{\"Image\":\"x\",\"Cmd\":[\"c\"]}", "{\"PortBindings\":{\"0/tcp\":[]}}", "port", -EINVAL},
