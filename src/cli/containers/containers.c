@@ -154,6 +154,8 @@ int containers_complain(const ContainersGroup *group, const CliAnswer *answer) {
 }
 
 int containers_complain_unreachable(const ContainersGroup *group, const Error *error) {
+        if (group->asks_again)
+                return CLI_FAILED;
         cli_complain(group->program,
                      "Cannot connect to the engine: %s. Is faering-containers running? --host selects another address",
                      error->text);

@@ -26,6 +26,7 @@ typedef struct ContainersGroup {
         bool keeps_signals;  /* --sig-proxy=false */
         bool absent_is_fine; /* for containers_each() */
         bool passes_status;  /* the exit code is that of a command in a container */
+        bool asks_again;     /* an engine that cannot be reached is no failure, and is not reported */
         bool waited;         /* for the engine: has been said */
 } ContainersGroup;
 

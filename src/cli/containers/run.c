@@ -330,33 +330,60 @@ static int follow(ContainersGroup *group, ContainersStream *stream, ExitWait *wa
         return CONTAINERS_EXIT_ENGINE;
 }
 
+/* Attaches again and begins to wait. -ENOTCONN: the engine is away, or has cut a request off. -ESRCH: the container has
+ * ended with *ret_status. It attaches first, because a stream that is opened after the container's end would not end. */
+static int reconnect(ContainersGroup *group, const ContainersSpec *spec, const char *id, ContainersStream *stream,
+                     ExitWait *wait, int *ret_status) {
+        _cleanup_free_ char *target = str_printf("/containers/%s/attach?stderr=1&stdout=1&stream=1", id),
+                            *look = str_printf("/containers/%s/json", id);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        Error error = ERROR_NONE;
+        const json_t *state;
+
+        if (!target || !look)
+                return -ENOMEM;
+        if (containers_stream_open(stream, group, target, NULL, false, spec->tty) != 0)
+                return stream->status < 200 ? -ENOTCONN : -EPROTO; /* removed meanwhile: how it ended is not known */
+        if (containers_ask(group, "GET", look, NULL, &answer, &error) < 0)
+                return -ENOTCONN;
+        if (answer.status >= 400) {
+                (void)containers_complain(group, &answer);
+                return -EPROTO;
+        }
+        state = json_object_get(answer.json, "State");
+        if (!json_is_true(json_object_get(state, "Running"))) {
+                *ret_status = (int)(json_integer_value(json_object_get(state, "ExitCode")) & 0xff);
+                return -ESRCH;
+        }
+        if (wait_begin(group, wait, id, spec->remove ? "removed" : "not-running") >= 0)
+                return 0;
+        if (wait->r != -EBADMSG)
+                return -ENOTCONN;
+        cli_complain(group->program, "cannot wait for the container: %s", wait->text);
+        return -EPROTO;
+}
+
 /* Waits for the engine, and then for the container again; its output of that time is in its log. */
 static int follow_again(ContainersGroup *group, const ContainersSpec *spec, SignalProxy *proxy) {
-        _cleanup_free_ char *target = str_printf("/containers/%s/attach?stderr=1&stdout=1&stream=1", proxy->id),
-                            *look = str_printf("/containers/%s/json", proxy->id);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
-        const json_t *state;
-        ContainersStream stream;
-        ExitWait wait;
-        int code;
+        int code = CONTAINERS_EXIT_ENGINE, r;
 
         cli_complain(group->program, "lost the connection to the engine; the container keeps running. Waiting for the "
                                      "engine");
-        group->waited = proxy->alone = true;
-        code = target && look ? containers_request(group, "GET", look, NULL, &answer) : CLI_FAILED;
-        proxy->alone = false;
-        if (code != 0)
-                return CONTAINERS_EXIT_ENGINE; /* removed meanwhile: how it ended is not known */
-        state = json_object_get(answer.json, "State");
-        if (!json_is_true(json_object_get(state, "Running")))
-                return (int)(json_integer_value(json_object_get(state, "ExitCode")) & 0xff);
-        if (containers_stream_open(&stream, group, target, NULL, false, spec->tty) != 0)
-                return CONTAINERS_EXIT_ENGINE;
-        code = wait_begin(group, &wait, proxy->id, spec->remove ? "removed" : "not-running") < 0
-                       ? CONTAINERS_EXIT_ENGINE
-                       : follow(group, &stream, &wait);
-        wait_cancel(&wait);
-        containers_stream_close(&stream);
+        group->waited = group->asks_again = true;
+        do {
+                ContainersStream stream = {.group = group};
+                ExitWait wait = {0};
+
+                proxy->alone = true;
+                r = reconnect(group, spec, proxy->id, &stream, &wait, &code);
+                proxy->alone = r < 0;
+                if (r >= 0)
+                        code = follow(group, &stream, &wait);
+                wait_cancel(&wait);
+                containers_stream_close(&stream);
+                if (r == -ENOTCONN)
+                        containers_pause(group, CONTAINERS_PAUSE_MSEC);
+        } while (r == -ENOTCONN);
         return code;
 }
 
