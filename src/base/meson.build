@@ -11,6 +11,7 @@ base_sources = files(
   'machine-names.c',
   'map.c',
   'metrics-text.c',
+  'oom-score.c',
   'options.c',
   'pass-files.c',
   'process-figures.c',

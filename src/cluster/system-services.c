@@ -103,6 +103,7 @@ int system_start_keeper(Error *error) {
                                      "--property=RestartPreventExitStatus=2",
                                      "--property=RestartSec=1s",
                                      "--property=StartLimitIntervalSec=0",
+                                     "--property=OOMScoreAdjust=-900",
                                      program,
                                      "cluster",
                                      "keep",

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/oom-score.h"
 #include "base/version.h"
 #include "containers/engine/dependents.h"
 #include "containers/server.h"
@@ -128,6 +129,7 @@ static int run(const ContainersSettings *settings, char **argv) {
         (void)signal(SIGHUP, SIG_IGN); /* until the next life listens to it */
         if (api_sockets_hand_over(&program.sockets, program.kept) < 0)
                 log_warning("clients are disconnected, and containers that have mounted the API's socket need a restart");
+        oom_score_unprotect(); /* an earlier version would pass the score on to containers */
         (void)execvp(argv[0], argv);
         log_error("cannot execute %s: %s", argv[0], strerror(errno));
         return EXIT_FAILED;
@@ -164,5 +166,6 @@ int main(int argc, char **argv) {
         (void)umask(022);              /* files that containers see have the modes they are given */
         (void)signal(SIGPIPE, SIG_IGN);
         (void)signal(SIGHUP, SIG_IGN); /* until it is listened to */
+        oom_score_protect();           /* a reload does not apply the unit's setting; shims inherit it */
         return run(&settings, argv);
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/oom-score.h"
 #include "base/version.h"
 #include "cluster/rules/authority.h"
 #include "cluster/rules/paths.h"
@@ -48,6 +49,7 @@ static void on_ready_to_execute(void *userdata) {
         }
         (void)signal(SIGHUP, SIG_IGN); /* until the next life listens to it */
         (void)signal(SIGUSR1, SIG_IGN);
+        oom_score_unprotect(); /* an earlier version would pass the score on to units */
         (void)execvp(program->argv[0], program->argv);
         (void)execv("/proc/self/exe", program->argv);
         log_error("cannot execute %s: %s", program->argv[0], strerror(errno));
@@ -265,5 +267,6 @@ int main(int argc, char **argv) {
         (void)signal(SIGPIPE, SIG_IGN);
         (void)signal(SIGHUP, SIG_IGN); /* until it is listened to */
         (void)signal(SIGUSR1, SIG_IGN);
+        oom_score_protect(); /* a reload does not apply the unit's setting */
         return run(argc, argv, &settings);
 }

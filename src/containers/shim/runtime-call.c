@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/oom-score.h"
 
 /* crun refuses to work where version 2 of the cgroups lies, with controllers, beside version 1. In a mount namespace
  * without it, it sees version 1 alone. Unmounts still come through from outside, so that no container's root stays
@@ -71,6 +72,7 @@ int runtime_call_exec(const RuntimeCall *call) {
                 r = place_fds(call->fds);
         if (r < 0)
                 return r;
+        oom_score_reset(); /* the container inherits it from the runtime */
         (void)sigemptyset(&none);
         (void)sigprocmask(SIG_SETMASK, &none, NULL);
         (void)signal(SIGPIPE, SIG_DFL);

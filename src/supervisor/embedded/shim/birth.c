@@ -11,6 +11,7 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
+#include "base/oom-score.h"
 #include "os/file.h"
 #include "os/process-child.h"
 #include "supervisor/embedded/shim/shim.h"
@@ -122,6 +123,7 @@ _Noreturn void birth_of_shim(const SpawnRequest *request, ProcessTitle title) {
         };
 
         (void)sigaction(SIGCHLD, &standard, NULL); /* its children are not reaped before they are looked at */
+        oom_score_reset(); /* a unit does not inherit the protection of its supervisor */
         (void)setsid();
         (void)prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); /* before there is a child: what that one leaves behind comes here, too */
         if (!has_child)
@@ -133,7 +135,7 @@ _Noreturn void birth_of_shim(const SpawnRequest *request, ProcessTitle title) {
                 (void)madvise(child_stack, sizeof(child_stack), MADV_DONTNEED); /* there are as many shims as units */
         }
         /* what is short of memory can do without a unit, but not without knowing how it ended; not its child's: only from here on */
-        (void)file_write("/proc/self/oom_score_adj", "-900");
+        (void)file_write("/proc/self/oom_score_adj", OOM_SCORE_OF_DAEMONS);
         unit_shim_run(&shim, &options);
         _exit(EXIT_SUCCESS);
 }
