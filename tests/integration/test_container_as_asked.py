@@ -1,13 +1,13 @@
 """What was asked for is what runs. `./check full` also puts these tests to the real dockerd, which shows that their values are right."""
 import json
 import shutil
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from dockerd import Dockerd
 from engines import Engine
+from hosts import wait_until
 from stock import Docker
 
 
@@ -154,3 +154,41 @@ def test_cp_a_keeps_owners_unless_the_container_names_a_user(docker: Docker, use
     docker("cp", "owned", f"{box}:/plain")
     docker("cp", "-a", "owned", f"{box}:/archive")
     assert docker("start", "-a", box).split() == ["1234:2345", owner]
+
+
+def log_options(**options: object) -> list[str]:
+    return [f"--log-opt={name.replace('_', '-')}={value}" for name, value in options.items()]
+
+
+def test_compressed_parts_of_a_log_are_read_like_the_others(docker: Docker) -> None:
+    box = docker("run", "-d", "--net", "none", *log_options(compress="true", max_size="20.5 kB", max_file=4), "bb", "seq", "3000")
+    docker("wait", box)
+    log = Path(docker.inspect(box)["LogPath"])
+    parts = [f"{log.name}{suffix}" for suffix in ("", ".1.gz", ".2.gz", ".3.gz")]
+    wait_until("the parts are compressed", lambda: sorted(path.name for path in log.parent.glob(f"{log.name}*") if "settings" not in path.name) == parts)
+    lines = docker("logs", box).split()
+    assert len(lines) > 750 and lines == [str(number) for number in range(3001 - len(lines), 3001)]
+    for tail in (1, 400, 700, 3000):
+        assert docker("logs", "--tail", tail, box).split() == lines[-tail:]
+    docker("rm", box)
+
+
+def test_a_log_may_have_many_parts(docker: Docker) -> None:
+    box = docker("run", "-d", "--net", "none", *log_options(max_size="1", max_file=150), "bb", "seq", "140")
+    docker("wait", box)
+    assert docker("logs", box).split() == [str(number) for number in range(1, 141)]
+    docker("rm", box)
+
+
+def test_patterns_choose_the_attributes_of_log_lines(docker: Docker) -> None:
+    options = log_options(labels_regex=r"^(?:com|org)\.[\w]+\d$", env_regex="(?i)^app_", mode="non-blocking", max_buffer_size="4m")
+    box = docker("run", "-d", "--net", "none", *options, "-l", "com.a1=x", "-l", "com.ad=y", "-e", "APP_A=1", "-e", "NO_APP_B=2", "bb", "echo", "line")
+    docker("wait", box)
+    assert json.loads(Path(docker.inspect(box)["LogPath"]).read_text(encoding="utf-8"))["attrs"] == {"com.a1": "x", "APP_A": "1"}
+    docker("rm", box)
+
+
+@pytest.mark.parametrize("options", [{"compress": "maybe"}, {"max_buffer_size": "1m"}, {"env_regex": "("}, {"max_size": "1.2.3m"}], ids=str)
+def test_wrong_log_options_are_refused_unless_there_is_no_log(docker: Docker, options: dict) -> None:
+    docker.fails("run", "--rm", "--net", "none", *log_options(**options), "bb", "true", code=125)
+    docker("rm", docker.engine.create("true", host={"LogConfig": {"Type": "none", "Config": {"gelf-address": "x", **options}}}))

@@ -482,7 +482,8 @@ static int build_log(const ContainersSpec *spec, json_t *host) {
         static const char *const drivers[] = {"", "json-file", "local", "journald", "syslog", "none", NULL};
         static const char *const known[] = {
                 "max-size",       "max-file",        "tag",           "labels", "env", "mode",
-                "syslog-address", "syslog-facility", "syslog-format", NULL};
+                "syslog-address", "syslog-facility", "syslog-format", "compress", "labels-regex", "env-regex",
+                "max-buffer-size", NULL};
         const char *driver = spec->log_driver ?: "", *key;
         json_t *options = NULL, *value;
         void *next;

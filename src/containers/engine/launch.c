@@ -331,6 +331,7 @@ int container_start_shim(Container *container, const ShimLinkEvents *events, Err
                 .stdin_once = spec->stdin_once,
                 .log_bytes = spec->log_bytes,
                 .log_files = spec->log_files,
+                .log_compress = spec->log_compress,
                 .cgroup_fds = engine->shim_fds,
                 .n_cgroup_fds = engine->n_shim_fds,
         };

@@ -1,11 +1,16 @@
 #include "containers/runtime/log-driver.h"
 
+#include <ctype.h>
 #include <errno.h>
+#include <regex.h>
 
 #include "containers/runtime/json-fields.h"
 #include "net/url.h"
 
-enum { SHORT_ID_LENGTH = 12, SYSLOG_PORT = 514 };
+enum { SHORT_ID_LENGTH = 12, PATTERN_MAX = 1024, SYSLOG_PORT = 514 };
+
+#define TRUE_WORDS "1,t,T,true,True,TRUE" /* as Go reads them */
+#define FALSE_WORDS "0,f,F,false,False,FALSE"
 
 #define add_setting(to, ...) ((void)buffer_printf(to, __VA_ARGS__), (void)buffer_append_byte(to, '\0'))
 
@@ -14,10 +19,33 @@ static int find_word(const char *list, Slice word) {
         return slice_find_word(slice_from(list), ',', word);
 }
 
+bool log_driver_compresses(const json_t *config) {
+        return find_word(TRUE_WORDS, slice_from(json_text(json_object_get(config, "Config"), "compress"))) >= 0;
+}
+
+int log_size_parse(const char *text, uint64_t *ret) {
+        const char *unit = text + strspn(text, "0123456789.");
+        _cleanup_free_ char *one = str_printf("1%s", unit + (*unit == ' '));
+        uint64_t factor;
+        char *end;
+        const double number = strtod(text, &end);
+
+        if (!one || unit == text || end != unit || (*unit == ' ' && !isalpha((unsigned char)unit[1])) ||
+            str_parse_size(slice_from(one), &factor) < 0)
+                return -EINVAL;
+        if (number * (double)factor >= 0x1p64)
+                return -ERANGE;
+        *ret = (uint64_t)(number * (double)factor);
+        return 0;
+}
+
 static int check_names(const char *driver, json_t *options, Error *error) {
-        static const char common[] = "max-size,max-file,tag,labels,env,mode",
+        static const char common[] =
+                "max-size,max-file,compress,tag,labels,labels-regex,env,env-regex,mode,max-buffer-size",
                           of_syslog[] = ",syslog-address,syslog-facility,syslog-format";
         const char *key, *more = str_equals(driver, "syslog") ? of_syslog : "", *mode = json_text(options, "mode");
+        const char *compress = json_text(options, "compress"), *buffer = json_text(options, "max-buffer-size");
+        uint64_t bytes;
         json_t *value;
 
         if (driver[0] && find_word("json-file,local,journald,syslog,none", slice_from(driver)) < 0)
@@ -29,6 +57,13 @@ static int check_names(const char *driver, json_t *options, Error *error) {
                                          driver[0] ? driver : "json-file");
         if (mode[0] && find_word("blocking,non-blocking", slice_from(mode)) < 0)
                 return error_set(error, -EINVAL, "log option mode \"%.64s\" must be blocking or non-blocking", mode);
+        if (compress[0] && find_word(TRUE_WORDS "," FALSE_WORDS, slice_from(compress)) < 0)
+                return error_set(error, -EINVAL, "log option compress \"%.64s\" must be true or false", compress);
+        if (buffer[0] && !str_equals(mode, "non-blocking"))
+                return error_set(error, -EINVAL,
+                                 "logger: max-buffer-size option is only supported with 'mode=non-blocking'");
+        if (buffer[0] && log_size_parse(buffer, &bytes) < 0)
+                return error_set(error, -EINVAL, "log option max-buffer-size \"%.64s\" is not a size", buffer);
         return 0;
 }
 
@@ -59,19 +94,78 @@ static int expand_tag(const char *tag, const LogSubject *subject, Buffer *to, Er
         return buffer_failed(to);
 }
 
-static void add_attributes(const json_t *options, const LogSubject *subject, Buffer *to) {
+/* Which labels, or variables, go into each line: those of a list, and those that a pattern matches. */
+typedef struct Choice {
+        const char *names;
+        regex_t pattern;
+        bool has_pattern;
+} Choice;
+
+static void choice_deinit(Choice *choice) {
+        if (choice->has_pattern)
+                regfree(&choice->pattern);
+}
+
+/* Docker's patterns are Go's. glibc knows what is common of them, except a leading (?i), (?: and \d. */
+static int choice_init(Choice *choice, const json_t *options, const char *list, const char *option, Error *error) {
+        const char *given = json_text(options, option);
+        const bool any_case = str_starts_with(given, "(?i)");
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        bool in_brackets = false;
+
+        choice->names = json_text(options, list);
+        if (!given[0])
+                return 0;
+        for (const char *at = given + (any_case ? strlen("(?i)") : 0); *at; at++) {
+                if (at[0] == '\\' && at[1] == 'd') {
+                        (void)buffer_append_string(&text, in_brackets ? "0-9" : "[0-9]");
+                        at++;
+                } else if (at[0] == '\\' && at[1] == 'w' && in_brackets) {
+                        (void)buffer_append_string(&text, "[:alnum:]_");
+                        at++;
+                } else if (at[0] == '\\' && at[1]) {
+                        (void)buffer_append(&text, at++, 2);
+                } else {
+                        (void)buffer_append_byte(&text, *at);
+                        in_brackets = *at == '[' || (in_brackets && *at != ']');
+                        at += str_starts_with(at, "(?:") ? 2 : 0;
+                }
+        }
+        choice->has_pattern =
+                strlen(given) <= PATTERN_MAX && regcomp(&choice->pattern, buffer_string(&text) ?: "",
+                                                        REG_EXTENDED | REG_NOSUB | (any_case ? REG_ICASE : 0)) == 0;
+        if (!choice->has_pattern)
+                return error_set(error, -EINVAL,
+                                 "log option %s \"%.128s\" is not a regular expression that this engine reads: "
+                                 "use the extended POSIX syntax",
+                                 option, given);
+        return 0;
+}
+
+static bool is_chosen(const Choice *choice, const char *name) {
+        return find_word(choice->names, slice_from(name)) >= 0 ||
+               (choice->has_pattern && regexec(&choice->pattern, name, 0, NULL, 0) == 0);
+}
+
+static int add_attributes(const json_t *options, const LogSubject *subject, Buffer *to, Error *error) {
+        _cleanup_(choice_deinit) Choice labels = {0}, variables = {0};
         const char *key;
         json_t *value;
 
+        if (choice_init(&labels, options, "labels", "labels-regex", error) < 0 ||
+            choice_init(&variables, options, "env", "env-regex", error) < 0)
+                return -EINVAL;
         json_object_foreach ((json_t *)(uintptr_t)subject->labels, key, value)
-                if (find_word(json_text(options, "labels"), slice_from(key)) >= 0)
+                if (is_chosen(&labels, key))
                         add_setting(to, "attribute=%s=%s", key, json_string_value(value) ?: "");
         for (size_t i = 0; i < subject->environment->length; i++) {
                 const char *variable = subject->environment->items[i];
+                _cleanup_free_ char *name = strndup(variable, strcspn(variable, "="));
 
-                if (find_word(json_text(options, "env"), (Slice){variable, strcspn(variable, "=")}) >= 0)
+                if (name && is_chosen(&variables, name))
                         add_setting(to, "attribute=%s", variable);
         }
+        return 0;
 }
 
 static int add_address(const char *address, Buffer *to, Error *error) {
@@ -130,14 +224,19 @@ int log_driver_settings(const json_t *config, const LogSubject *subject, Buffer 
         json_t *options = json_object_get(config, "Config");
         const char *driver = json_text(config, "Type"), *pattern = json_text(options, "tag"), *tag;
         _cleanup_buffer_ Buffer expanded = BUFFER_INIT;
-        int r = check_names(driver, options, error);
+        int r;
 
+        if (str_equals(driver, "none"))
+                return 0; /* Compose files switch a service's log off and leave its options */
+        r = check_names(driver, options, error);
         if (r >= 0)
                 r = expand_tag(pattern[0] ? pattern : "{{.ID}}", subject, &expanded, error);
         if (r < 0)
                 return r;
         tag = buffer_string(&expanded) ?: "";
-        add_attributes(options, subject, to);
+        r = add_attributes(options, subject, to, error);
+        if (r < 0)
+                return r;
         if (str_equals(driver, "journald"))
                 add_journald(subject, tag, to);
         else if (str_equals(driver, "syslog"))

@@ -17,3 +17,8 @@ typedef struct LogSubject {
 /* `config`: Docker's LogConfig. Appends nothing for a plain log file. -EOPNOTSUPP, -EINVAL. */
 int log_driver_settings(const json_t *config, const LogSubject *subject, Buffer *to, Error *error);
 int log_driver_check(const json_t *config, Error *error);
+
+bool log_driver_compresses(const json_t *config);
+
+/* "10m", "1.5 GB". -EINVAL, -ERANGE. */
+int log_size_parse(const char *text, uint64_t *ret);

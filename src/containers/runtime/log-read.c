@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <zlib.h>
 
 #include "containers/shim/protocol.h"
 
@@ -73,20 +74,96 @@ int log_entry_parse(Slice line, json_t **ret_json, LogEntry *ret) {
 
 /* ---- files ---- */
 
-static int open_files(LogReader *reader) {
+/* A compressed part is complete only once the plain one is gone. */
+static int open_part(int directory, unsigned number, LogPart *ret) {
         char name[32];
 
-        for (int i = LOG_FILES_READ_MAX - 1; i >= 0; i--) {
-                int fd;
+        for (int compressed = 0; compressed <= (number > 0); compressed++) {
+                (void)snprintf(name, sizeof(name), number ? SHIM_LOG ".%u%s" : SHIM_LOG, number, compressed ? ".gz" : "");
+                *ret = (LogPart){.fd = openat(directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW), .compressed = compressed};
+                if (ret->fd >= 0 || errno != ENOENT)
+                        break;
+        }
+        return ret->fd < 0 ? -errno : 0;
+}
 
-                (void)snprintf(name, sizeof(name), i ? SHIM_LOG ".%d" : SHIM_LOG, i);
-                fd = openat(reader->directory, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-                if (fd >= 0)
-                        reader->files[reader->n_files++] = fd;
-                else if (errno != ENOENT)
-                        return -errno;
+/* While the shim moves the files up, one number is missing. */
+static unsigned count_parts(int directory) {
+        unsigned count = 0;
+        LogPart part;
+
+        for (unsigned number = 0; number < count + 2 && number < LOG_FILES_MAX; number++)
+                if (open_part(directory, number, &part) >= 0) {
+                        (void)close(part.fd);
+                        count = number + 1;
+                }
+        return count;
+}
+
+static int open_files(LogReader *reader) {
+        const unsigned count = count_parts(reader->directory) + 1; /* they may have moved up meanwhile */
+
+        reader->files = calloc(count, sizeof(*reader->files));
+        if (!reader->files)
+                return -ENOMEM;
+        for (unsigned number = count; number-- > 0;) {
+                int r = open_part(reader->directory, number, &reader->files[reader->n_files]);
+
+                if (r < 0 && r != -ENOENT)
+                        return r;
+                reader->n_files += r >= 0;
         }
         return 0;
+}
+
+static void stop_unpacking(LogReader *reader) {
+        if (reader->unpacking)
+                (void)gzclose(take_ptr(reader->unpacking));
+}
+
+static void close_files(LogReader *reader) {
+        stop_unpacking(reader);
+        for (size_t i = 0; i < reader->n_files; i++)
+                (void)close(reader->files[i].fd);
+        reader->n_files = reader->at = 0;
+}
+
+/* The next bytes of the file `at`. A damaged compressed file ends where the damage is. */
+static ssize_t read_piece(LogReader *reader, void *room) {
+        const LogPart *part = &reader->files[reader->at];
+        ssize_t n;
+
+        if (!part->compressed) {
+                n = read(part->fd, room, LOG_READ_PIECE);
+                return n < 0 ? -errno : n;
+        }
+        if (!reader->unpacking) {
+                _cleanup_close_ int copy = fcntl(part->fd, F_DUPFD_CLOEXEC, 0);
+
+                if (copy < 0 || lseek(copy, 0, SEEK_SET) < 0)
+                        return -errno;
+                reader->unpacking = gzdopen(copy, "r");
+                if (!reader->unpacking)
+                        return -ENOMEM;
+                (void)take_fd(copy);
+        }
+        n = gzread(reader->unpacking, room, LOG_READ_PIECE);
+        return max_of(n, (ssize_t)0);
+}
+
+/* As seek_back() for the compressed file `at`, which can only be read forwards. */
+static int skip_forward(LogReader *reader, uint64_t *lines) {
+        char piece[LOG_READ_PIECE];
+        uint64_t count = 0;
+        ssize_t n;
+
+        while ((n = read_piece(reader, piece)) > 0)
+                for (const char *at = piece; (at = memchr(at, '\n', (size_t)(piece + n - at))); at++)
+                        count++;
+        stop_unpacking(reader);
+        reader->skipped = count - min_of(count, *lines);
+        *lines -= count - reader->skipped;
+        return n < 0 ? (int)n : reader->skipped > 0;
 }
 
 /* Goes back over `lines` line ends; *ret is where the line behind them begins. Counts down. */
@@ -119,14 +196,16 @@ static int seek_tail(LogReader *reader, uint64_t tail) {
         uint64_t lines = tail;
 
         for (size_t i = reader->n_files; i-- > 0;) {
-                off_t start;
-                int r = seek_back(reader->files[i], &lines, &start);
+                const LogPart *part = &reader->files[i];
+                off_t start = 0;
+                int r;
 
+                reader->at = i;
+                r = part->compressed ? skip_forward(reader, &lines) : seek_back(part->fd, &lines, &start);
                 if (r < 0)
                         return r;
-                if (lseek(reader->files[i], start, SEEK_SET) < 0)
+                if (lseek(part->fd, start, SEEK_SET) < 0)
                         return -errno;
-                reader->at = i;
                 if (r > 0 || lines == 0)
                         return 0;
         }
@@ -149,8 +228,8 @@ int log_reader_open(LogReader *reader, const char *directory, uint64_t tail, Err
 }
 
 void log_reader_close(LogReader *reader) {
-        for (size_t i = 0; i < reader->n_files; i++)
-                (void)close(reader->files[i]);
+        close_files(reader);
+        free(reader->files);
         if (reader->directory >= 0)
                 (void)close(reader->directory);
         buffer_deinit(&reader->pending);
@@ -164,16 +243,13 @@ static bool follow_rotation(LogReader *reader) {
 
         if (fd < 0)
                 return false;
-        if (reader->n_files > 0 && fstat(reader->files[reader->at], &own) >= 0 && fstat(fd, &now) >= 0 &&
+        if (reader->n_files > 0 && fstat(reader->files[reader->at].fd, &own) >= 0 && fstat(fd, &now) >= 0 &&
             own.st_ino == now.st_ino) {
                 (void)close(fd);
                 return false;
         }
-        for (size_t i = 0; i < reader->n_files; i++)
-                (void)close(reader->files[i]);
-        reader->files[0] = fd;
-        reader->n_files = 1;
-        reader->at = 0;
+        close_files(reader);
+        reader->files[reader->n_files++] = (LogPart){.fd = fd};
         return true;
 }
 
@@ -184,7 +260,10 @@ static void give_lines(LogReader *reader, void (*line)(void *userdata, Slice lin
 
                 if (!end)
                         return;
-                line(userdata, (Slice){start, (size_t)(end - start)});
+                if (reader->skipped > 0)
+                        reader->skipped--;
+                else
+                        line(userdata, (Slice){start, (size_t)(end - start)});
                 buffer_consume(&reader->pending, (size_t)(end - start) + 1);
         }
 }
@@ -197,15 +276,16 @@ int log_reader_step(LogReader *reader, void (*line)(void *userdata, Slice line),
                 buffer_clear(&reader->pending); /* a line that is none of ours: passed over */
                 return 1;
         }
-        n = reader->n_files > 0 ? read(reader->files[reader->at], room, LOG_READ_PIECE) : 0;
+        n = reader->n_files > 0 ? read_piece(reader, room) : 0;
         if (n < 0)
-                return -errno;
+                return (int)n;
         if (n > 0) {
                 buffer_commit(&reader->pending, (size_t)n);
                 give_lines(reader, line, userdata);
                 return 1;
         }
         if (reader->n_files > 0 && reader->at + 1 < reader->n_files) {
+                stop_unpacking(reader);
                 reader->at++;
                 return 1;
         }

@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "base/str.h"
 
-enum { LOG_FILES_READ_MAX = 101, LOG_READ_PIECE = 65536, LOG_ENTRY_MAX = 262144 };
+enum { LOG_FILES_MAX = 10000, LOG_READ_PIECE = 65536, LOG_ENTRY_MAX = 262144 };
 
 typedef struct LogEntry {
         bool is_error;
@@ -27,9 +27,16 @@ int log_time_parse(const char *text, WallUsec *ret);
 /* A moment as clients write it: "1795329455", "1795329455.775985824", or as above. -EINVAL. */
 int log_moment_parse(const char *text, WallUsec *ret);
 
+typedef struct LogPart {
+        int fd;
+        bool compressed;
+} LogPart;
+
 typedef struct LogReader {
         int directory;
-        int files[LOG_FILES_READ_MAX]; /* oldest first */
+        LogPart *files;             /* oldest first */
+        struct gzFile_s *unpacking; /* of the file `at`, if that is compressed */
+        uint64_t skipped;           /* lines of it that lie before the wanted tail */
         size_t n_files, at;
         Buffer pending; /* not a whole line yet */
 } LogReader;

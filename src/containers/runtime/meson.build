@@ -30,7 +30,7 @@ container_runtime_sources = files(
   'user.c',
   'volume-options.c',
 )
-container_runtime_dependencies = [os_dep, shim_dep, net_dep, image_dep, jansson, dependency('libarchive')]
+container_runtime_dependencies = [os_dep, shim_dep, net_dep, image_dep, jansson, dependency('libarchive'), dependency('zlib')]
 libcontainer_runtime = static_library('container-runtime', container_runtime_sources, include_directories: source_root,
                                       dependencies: container_runtime_dependencies)
 container_runtime_dep = declare_dependency(link_with: libcontainer_runtime, dependencies: container_runtime_dependencies)

@@ -189,6 +189,8 @@ int shim_link_launch(uv_loop_t *loop, const ShimLaunch *launch, const ShimLinkEv
         add_argument(argv, &n, "--exec", launch->exec);
         add_argument(argv, &n, "--log-bytes", log_bytes);
         add_argument(argv, &n, "--log-files", log_files);
+        if (launch->log_compress)
+                argv[n++] = "--log-compress";
         if (launch->tty)
                 argv[n++] = "--tty";
         if (launch->open_stdin)

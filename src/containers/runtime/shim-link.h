@@ -29,6 +29,7 @@ typedef struct ShimLaunch {
         const char *exec;                /* file of the process in `directory`; NULL: the container itself */
         bool tty, open_stdin, stdin_once;
         uint64_t log_bytes, log_files;
+        bool log_compress;
         const int *cgroup_fds; /* the shim's own group */
         size_t n_cgroup_fds;
 } ShimLaunch;

@@ -5,13 +5,14 @@
 #include <stdio.h>
 
 #include "containers/runtime/json-fields.h"
+#include "containers/runtime/log-driver.h"
+#include "containers/runtime/log-read.h"
 #include "containers/runtime/seccomp.h"
 
 enum {
         SHM_DEFAULT = 64 * 1024 * 1024,
         LOG_BYTES_DEFAULT = 10 * 1024 * 1024,
         LOG_FILES_DEFAULT = 2,
-        LOG_FILES_MAX = 100,
         MEMORY_MIN = 6 * 1024 * 1024
 };
 
@@ -491,7 +492,8 @@ static int parse_log(const json_t *host, ContainerSpec *spec, Error *error) {
                 spec->log_files = 0;
                 return 0;
         }
-        if (size[0] && (str_parse_size(slice_from(size), &spec->log_bytes) < 0 || spec->log_bytes == 0))
+        spec->log_compress = log_driver_compresses(log);
+        if (size[0] && (log_size_parse(size, &spec->log_bytes) < 0 || spec->log_bytes == 0))
                 return error_set(error, -EINVAL, "log option max-size \"%.64s\" is not a size", size);
         if (files[0] && (str_parse_u64(slice_from(files), LOG_FILES_MAX, &spec->log_files) < 0 || spec->log_files == 0))
                 return error_set(error, -EINVAL, "log option max-file \"%.64s\" must be a number from 1 to %d", files,

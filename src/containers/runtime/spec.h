@@ -152,6 +152,7 @@ typedef struct ContainerSpec {
         RestartPolicy restart;
         int64_t restart_max;
         uint64_t log_bytes, log_files;
+        bool log_compress;
 } ContainerSpec;
 
 void container_spec_deinit(ContainerSpec *spec);

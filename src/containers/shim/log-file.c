@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/json-write.h"
+#include "base/oom-score.h"
 
 static int open_file(LogFile *log) {
         struct stat info;
@@ -21,7 +23,7 @@ static int open_file(LogFile *log) {
 int log_file_open(LogFile *log, int directory, const char *name, uint64_t max_bytes, unsigned files, Error *error) {
         int r;
 
-        *log = (LogFile){.directory = directory, .fd = -1, .max_bytes = max_bytes, .files = files > 0 ? files : 1};
+        *log = (LogFile){.directory = directory, .fd = -1, .compressor = -1, .max_bytes = max_bytes, .files = files > 0 ? files : 1};
         (void)snprintf(log->name, sizeof(log->name), "%s", name);
         r = log_forward_init(&log->forward, directory, error);
         if (r < 0)
@@ -30,23 +32,60 @@ int log_file_open(LogFile *log, int directory, const char *name, uint64_t max_by
         return r < 0 ? error_set_errno(error, r, "cannot open the log") : 0;
 }
 
+enum { PART_NAME_MAX = 64 };
+
+static const char *part_name(const LogFile *log, unsigned number, const char *suffix, char name[static PART_NAME_MAX]) {
+        if (number == 0)
+                return log->name;
+        (void)snprintf(name, PART_NAME_MAX, "%s.%u%s", log->name, number, suffix);
+        return name;
+}
+
+/* In a process of its own, so that the container's output goes on. If it fails, the part stays as it is. */
+static void start_compressor(LogFile *log) {
+        char name[PART_NAME_MAX];
+        int ends[2];
+
+        if (pipe2(ends, O_CLOEXEC) < 0)
+                return;
+        if (fork() == 0) {
+                oom_score_reset();
+                if (fchdir(log->directory) >= 0 && dup2(ends[1], STDOUT_FILENO) >= 0)
+                        (void)execlp("gzip", "gzip", "-1", "-f", part_name(log, 1, "", name), (char *)NULL);
+                _exit(127);
+        }
+        (void)close(ends[1]);
+        log->compressor = ends[0];
+}
+
+static void wait_for_compressor(LogFile *log) {
+        char byte;
+
+        if (log->compressor < 0)
+                return;
+        while (read(log->compressor, &byte, 1) < 0 && errno == EINTR)
+                ;
+        (void)close(take_fd(log->compressor));
+}
+
 /* The oldest goes, the others move up; with one file it begins anew. */
 static int rotate(LogFile *log) {
-        char from[48], to[48];
+        static const char *const suffixes[] = {".gz", ""};
+        char from[PART_NAME_MAX], to[PART_NAME_MAX];
+        int r;
 
-        (void)close(log->fd);
-        log->fd = -1;
-        for (unsigned i = log->files - 1; i > 0; i--) {
-                (void)snprintf(to, sizeof(to), "%s.%u", log->name, i);
-                if (i == 1)
-                        (void)snprintf(from, sizeof(from), "%s", log->name);
-                else
-                        (void)snprintf(from, sizeof(from), "%s.%u", log->name, i - 1);
-                (void)renameat(log->directory, from, log->directory, to);
-        }
-        if (log->files == 1)
-                (void)unlinkat(log->directory, log->name, 0);
-        return open_file(log);
+        (void)close(take_fd(log->fd));
+        wait_for_compressor(log);
+        for (size_t k = 0; k < ARRAY_SIZE(suffixes); k++)
+                (void)unlinkat(log->directory, part_name(log, log->files - 1, suffixes[k], from), 0);
+        for (unsigned i = log->files - 1; i > 0; i--)
+                for (size_t k = i == 1; k < ARRAY_SIZE(suffixes); k++)
+                        (void)renameat(log->directory, part_name(log, i - 1, suffixes[k], from), log->directory,
+                                       part_name(log, i, suffixes[k], to));
+        r = open_file(log);
+        if (log->compress && log->files > 1)
+                start_compressor(log);
+        return r;
 }
 
 static void write_attributes(JsonWriter *json, const StringList *attributes) {
@@ -133,6 +172,7 @@ void log_file_close(LogFile *log, WallUsec now) {
                         (void)flush_pending(log, i, now);
                 buffer_deinit(&log->pending[i]);
         }
+        wait_for_compressor(log);
         buffer_deinit(&log->line);
         log_forward_deinit(&log->forward);
         if (log->fd >= 0)

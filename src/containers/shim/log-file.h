@@ -3,7 +3,7 @@
  * Writes a container's log as Docker's json-file driver does: one JSON object a line,
  * {"log":"text\n","stream":"stdout","time":"2006-01-02T15:04:05.000000000Z"}. A line over LOG_PIECE_MAX bytes is
  * given in pieces, all but the last without a line end. Over `max_bytes` the file becomes NAME.1, that NAME.2, … up
- * to `files` of them.
+ * to `files` of them. With `compress`, gzip turns NAME.1 into NAME.1.gz meanwhile; that is complete once NAME.1 is gone.
  */
 #include "base/buffer.h"
 #include "base/clock.h"
@@ -19,6 +19,8 @@ typedef struct LogFile {
         int fd;
         uint64_t size, max_bytes;
         unsigned files;
+        bool compress;  /* set it after log_file_open() */
+        int compressor; /* a pipe that ends when gzip does; -1: none runs */
         Buffer pending[LOG_STREAMS]; /* a line's beginning */
         Buffer line;
         LogForward forward;

@@ -35,6 +35,7 @@ static int parse(int argc, char **argv, ShimOptions *o, StringList *arguments, E
                 {"stdin-once", 0, OPTION_SWITCH, NULL, NULL, "close it after the first client", &o->stdin_once, NULL},
                 {"log-bytes", 0, OPTION_U64, "N", NULL, "maximum size of a log file; 0: no limit", &o->log_bytes, NULL},
                 {"log-files", 0, OPTION_U64, "N", NULL, "most log files; 0: no log", &o->log_files, NULL},
+                {"log-compress", 0, OPTION_SWITCH, NULL, NULL, "compress older log files", &o->log_compress, NULL},
                 {"help", 0, OPTION_SWITCH, NULL, NULL, "print this", &o->help, NULL},
                 {0},
         };

@@ -68,6 +68,7 @@ int shim_init(Shim *shim, const ShimOptions *options, Error *error) {
                 return 0;
         r = log_file_open(&shim->log, shim->directory, SHIM_LOG, options->log_bytes, (unsigned)options->log_files,
                           error);
+        shim->log.compress = options->log_compress;
         shim->has_log = r >= 0;
         return r;
 }

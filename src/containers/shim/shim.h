@@ -29,7 +29,7 @@ typedef struct ShimOptions {
         char *exec; /* file with the process to execute in the container; NULL: the shim of the container itself */
         bool tty, open_stdin, stdin_once;
         uint64_t log_bytes, log_files; /* log_files 0: no log */
-        bool help;
+        bool log_compress, help;
 } ShimOptions;
 
 typedef enum ShimStage {
