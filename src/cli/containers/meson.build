@@ -8,6 +8,7 @@ cli_sources += files(
   'copy.c',
   'credentials.c',
   'diff.c',
+  'env-file.c',
   'events.c',
   'go-types.c',
   'human.c',

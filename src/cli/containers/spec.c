@@ -2,13 +2,15 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/ether.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cli/containers/env-file.h"
 #include "os/file.h"
 
-enum { ENVIRONMENT_LINE_MAX = 65536, PORT_RANGE_MAX = 1024 };
+enum { ENVIRONMENT_FILE_MAX = 16 << 20, PORT_RANGE_MAX = 1024 };
 
 void containers_spec_deinit(ContainersSpec *spec) {
         char *strings[] = {spec->name,        spec->host_name,     spec->user,          spec->directory,
@@ -186,28 +188,29 @@ static int append_variable(json_t *array, const char *text) {
         return pair ? json_array_append_new(array, json_string(pair)) : -1;
 }
 
+/* It may be a pipe, which file_read() does not wait for. */
 static int read_environment_file(json_t *array, const char *path, Error *error) {
-        char *line = NULL;
-        FILE *file = fopen(path, "re");
-        size_t size = 0;
-        ssize_t length;
-        int r = 0;
+        _cleanup_buffer_ Buffer bytes = BUFFER_INIT_LIMIT(ENVIRONMENT_FILE_MAX);
+        _cleanup_string_list_ StringList variables = {0};
+        _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
+        char piece[4096];
+        ssize_t n;
+        int r;
 
-        if (!file)
+        if (fd < 0)
                 return error_set_errno(error, -errno, "--env-file: cannot open %s", path);
-        while (r == 0 && (length = getline(&line, &size, file)) >= 0) {
-                char *text = line + strspn(line, " \t");
-
-                line[strcspn(line, "\r\n")] = '\0';
-                if (length > ENVIRONMENT_LINE_MAX)
-                        r = error_set(error, -EINVAL, "--env-file: a line of %s is longer than %d bytes", path,
-                                      ENVIRONMENT_LINE_MAX);
-                else if (*text && *text != '#' && append_variable(array, text) < 0)
-                        r = error_set(error, -EINVAL, "--env-file: a line of %s is not UTF-8", path);
-        }
-        free(line);
-        (void)fclose(file);
-        return r;
+        while ((n = read(fd, piece, sizeof(piece))) > 0)
+                if (buffer_append(&bytes, piece, (size_t)n) < 0)
+                        return error_set(error, -EINVAL, "--env-file: %s is longer than %d bytes", path, ENVIRONMENT_FILE_MAX);
+        if (n < 0)
+                return error_set_errno(error, -errno, "--env-file: cannot read %s", path);
+        r = env_file_parse(buffer_slice(&bytes), &variables, error);
+        if (r < 0)
+                return error_prefix(error, r, "--env-file %s", path);
+        for (size_t i = 0; i < variables.length; i++)
+                if (append_variable(array, variables.items[i]) < 0)
+                        return error_set(error, -EINVAL, "--env-file %s: the value of $%s is not UTF-8", path, variables.items[i]);
+        return 0;
 }
 
 int containers_environment_build(const StringList *files, const StringList *variables, json_t **ret, Error *error) {
