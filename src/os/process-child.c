@@ -103,7 +103,7 @@ static int set_oom_score(int score) {
                 return -errno;
         r = write_all(fd, at, (size_t)(text + sizeof(text) - at));
         (void)close(fd);
-        return r;
+        return r == -EACCES ? 0 : r; /* as systemd: without CAP_SYS_RESOURCE the unit runs with the score that it has */
 }
 
 static rlim_t lesser(rlim_t a, rlim_t b) {
