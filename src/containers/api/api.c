@@ -249,3 +249,12 @@ int api_filters(HttpRequest *request, const char *const *known, json_t **ret) {
         api_fail_errno(request, r, &error);
         return r;
 }
+
+unsigned api_minor_version(HttpRequest *request) {
+        Slice path = http_request_path(request);
+        unsigned minor = 0;
+
+        for (size_t i = 4; i < path.length && path.data[i] >= '0' && path.data[i] <= '9' && minor < 1000; i++)
+                minor = 10 * minor + (unsigned)(path.data[i] - '0');
+        return path.length > 4 && strncmp(path.data, "/v1.", 4) == 0 ? minor : API_MINOR_VERSION;
+}

@@ -1,7 +1,8 @@
-/* GET /containers/ID/json */
+/* A container as inspect shows it, and the parts of that which the list has too. */
 #include <stdio.h>
 
 #include "containers/api/handlers.h"
+#include "containers/api/sizes.h"
 #include "containers/engine/endpoints.h"
 #include "containers/engine/health.h"
 #include "containers/engine/networks.h"
@@ -343,6 +344,17 @@ static void write_host_config(JsonWriter *json, const Container *container) {
         api_write_json(json, "HostConfig", host);
 }
 
+void api_write_sizes(JsonWriter *json, const Container *container, const Sizes *sizes) {
+        _cleanup_free_ char *written = str_printf("%s/upper", container->directory);
+        uint64_t size = written ? sizes_get(sizes, written) : 0;
+        Image *image;
+
+        json_field_u64(json, "SizeRw", size);
+        if (image_store_find(container->engine->images, container->image_id, &image, NULL) >= 0)
+                size += image->size;
+        json_field_u64(json, "SizeRootFs", size);
+}
+
 void api_write_container(JsonWriter *json, const Container *container, const Sizes *sizes) {
         _cleanup_json_ json_t *config = json_copy(container->config);
 
@@ -359,19 +371,4 @@ void api_write_container(JsonWriter *json, const Container *container, const Siz
         json_key(json, "NetworkSettings");
         api_write_network_settings(json, container, false);
         json_end_object(json);
-}
-
-void api_container_inspect(ContainersApi *api, HttpRequest *request, const char *argument) {
-        Container *container = api_container(api, request, argument);
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        JsonWriter json = json_writer(&text);
-
-        if (!container)
-                return;
-        if (api_query_bool(request, "size", false)) {
-                api_answer_with_sizes(api->engine, request, &container, 1, true);
-                return;
-        }
-        api_write_container(&json, container, NULL);
-        api_respond_json(request, 200, &text);
 }

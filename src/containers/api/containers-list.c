@@ -1,4 +1,4 @@
-/* GET /containers/json */
+/* GET /containers/json and /containers/ID/json */
 #include <stdio.h>
 
 #include "containers/api/container-filter.h"
@@ -125,17 +125,6 @@ static void write_ports(JsonWriter *json, const Container *container) {
         json_end_array(json);
 }
 
-void api_write_sizes(JsonWriter *json, const Container *container, const Sizes *sizes) {
-        _cleanup_free_ char *written = str_printf("%s/upper", container->directory);
-        uint64_t size = written ? sizes_get(sizes, written) : 0;
-        Image *image;
-
-        json_field_u64(json, "SizeRw", size);
-        if (image_store_find(container->engine->images, container->image_id, &image, NULL) >= 0)
-                size += image->size;
-        json_field_u64(json, "SizeRootFs", size);
-}
-
 void api_write_container_row(JsonWriter *json, const Container *container, const Sizes *sizes) {
         _cleanup_free_ char *name = str_printf("/%s", container->name);
         char status[96];
@@ -220,7 +209,8 @@ static void on_measured(void *userdata, Sizes *sizes) {
         free(list);
 }
 
-void api_answer_with_sizes(Engine *engine, HttpRequest *request, Container *const *found, size_t count, bool inspects) {
+/* Measures the containers, and answers with their list, or with `inspects` with the details of the one. */
+static void api_answer_with_sizes(Engine *engine, HttpRequest *request, Container *const *found, size_t count, bool inspects) {
         SizedList *list = calloc(1, sizeof(*list));
         _cleanup_string_list_ StringList paths = {0};
         int r = list ? 0 : -ENOMEM;
@@ -282,5 +272,20 @@ void api_containers_list(ContainersApi *api, HttpRequest *request, const char *a
         for (size_t i = 0; i < count; i++)
                 api_write_container_row(&json, list[i], NULL);
         json_end_array(&json);
+        api_respond_json(request, 200, &text);
+}
+
+void api_container_inspect(ContainersApi *api, HttpRequest *request, const char *argument) {
+        Container *container = api_container(api, request, argument);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        JsonWriter json = json_writer(&text);
+
+        if (!container)
+                return;
+        if (api_query_bool(request, "size", false)) {
+                api_answer_with_sizes(api->engine, request, &container, 1, true);
+                return;
+        }
+        api_write_container(&json, container, NULL);
         api_respond_json(request, 200, &text);
 }

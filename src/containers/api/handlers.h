@@ -123,9 +123,6 @@ void api_write_container_row(JsonWriter *json, const Container *container, const
 /* The answer of inspect; `sizes` likewise. */
 void api_write_container(JsonWriter *json, const Container *container, const Sizes *sizes);
 
-/* Measures the containers, and answers with their list, or with `inspects` with the details of the one. */
-void api_answer_with_sizes(Engine *engine, HttpRequest *request, Container *const *found, size_t count, bool inspects);
-
 /* A volume; with `sizes` those of its files and how many containers have it. */
 void api_write_volume(JsonWriter *json, const Engine *engine, const char *name, const Sizes *sizes);
 

@@ -103,15 +103,6 @@ static const Route routes[] = {
         {"DELETE", "/volumes/*", api_volume_remove, NULL},
 };
 
-unsigned api_minor_version(HttpRequest *request) {
-        Slice path = http_request_path(request);
-        unsigned minor = 0;
-
-        for (size_t i = 4; i < path.length && path.data[i] >= '0' && path.data[i] <= '9' && minor < 1000; i++)
-                minor = 10 * minor + (unsigned)(path.data[i] - '0');
-        return path.length > 4 && strncmp(path.data, "/v1.", 4) == 0 ? minor : API_MINOR_VERSION;
-}
-
 static bool is_of_swarm(Slice path) {
         static const char *const first[] = {"swarm", "nodes", "services", "tasks", "secrets", "configs"};
         Slice rest = path, part;

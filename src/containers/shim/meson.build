@@ -7,6 +7,7 @@ shim_sources = files(
   'shim-clients.c',
   'shim-stage.c',
   'shim-streams.c',
+  'shim-tell.c',
   'shim.c',
 )
 libshim = static_library('shim', shim_sources, include_directories: source_root, dependencies: base_dep)

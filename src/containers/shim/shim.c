@@ -149,13 +149,6 @@ static bool has_unsent(const Shim *shim) {
         return false;
 }
 
-bool shim_has_engine(const Shim *shim) {
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
-                if (shim->clients[i].fd >= 0 && shim->clients[i].control)
-                        return true;
-        return false;
-}
-
 static void linger(Shim *shim) {
         struct pollfd polls[POLL_ALL];
         Usec now;

@@ -112,6 +112,9 @@ void shim_accept(Shim *shim);
 void shim_client_close(Shim *shim, ShimClient *client);
 void shim_client_read(Shim *shim, ShimClient *client);
 void shim_client_flush(Shim *shim, ShimClient *client);
+
+/* ---- shim-tell.c ---- */
+
 void shim_tell(ShimClient *client, ShimFrame type, const void *payload, size_t length);
 
 /* To all control connections. */
