@@ -39,6 +39,7 @@ struct HttpListener {
         void *data;
         bool is_pipe;
         bool tls;
+        bool has_waiting; /* libuv holds a connection for us, and polls the socket no more until we accept it */
 };
 
 HttpServer *http_server_new(uv_loop_t *loop, const HttpServerOps *ops, void *userdata, const HttpServerLimits *limits) {
@@ -121,8 +122,16 @@ void http_server_close(HttpServer *server, void (*closed)(void *userdata), void 
         stream_gate_close(&server->gate, on_handle_closed);
 }
 
+static void on_connection(uv_stream_t *handle, int status);
+
 void http_server_connection_ended(HttpServer *server) {
         server->connection_count--;
+        list_foreach(&server->listeners, node) {
+                HttpListener *listener = container_of(node, HttpListener, link);
+
+                if (listener->has_waiting && !uv_is_closing(&listener->uv.handle))
+                        on_connection(&listener->uv.stream, 0);
+        }
         http_server_settle(server);
 }
 
@@ -304,6 +313,9 @@ static void on_connection(uv_stream_t *handle, int status) {
         Stream *stream;
 
         if (status < 0 || server->closing)
+                return;
+        listener->has_waiting = server->limits.queues_connections && server->connection_count >= server->limits.connections;
+        if (listener->has_waiting)
                 return;
         stream = malloc(sizeof(*stream));
         if (!stream)

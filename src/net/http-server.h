@@ -23,6 +23,7 @@ typedef struct HttpServerLimits {
         size_t head_bytes;       /* request line and fields; answered 431 above */
         uint64_t body_bytes;     /* of a gathered body, on a server without HttpServerOps.body_limit; answered 413 above */
         size_t connections;      /* answered 503 and closed above */
+        bool queues_connections; /* instead, they wait to be accepted until another has ended */
         size_t pipelined_bytes;  /* read ahead while an answer is due; then reading stops */
         size_t output_bytes;     /* a streamed answer that lags behind by more is cut off: the connection closes */
         size_t output_total;     /* of whole answers that wait for all clients together: above, a large one is answered 503 */

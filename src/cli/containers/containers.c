@@ -96,6 +96,8 @@ const Verb containers_verbs[] = {
 
 /* ---- requests ---- */
 
+enum { ANSWER_MAX = 1 << 30 }; /* the list of all containers that an engine can have */
+
 bool containers_in_unit(void) {
         /* the second is there for what stops a unit: with the engine that went before, nothing is left to wait for */
         return getenv("INVOCATION_ID") && !getenv("SERVICE_RESULT") && !isatty(STDIN_FILENO);
@@ -127,6 +129,7 @@ int containers_ask(ContainersGroup *group, const char *method, const char *targe
                 .url = &group->endpoint,
                 .method = method,
                 .target = target,
+                .body_limit = ANSWER_MAX,
                 .headers = body ? "Content-Type: application/json\r\n" : NULL,
                 .body = text                         ? slice_from(text)
                         : str_equals(method, "POST") ? slice_from("")

@@ -9,7 +9,7 @@
 enum {
         DEPTH_MAX = 32,      /* of blocks and brackets */
         VARIABLES_MAX = 32,  /* at one time */
-        ARGUMENTS_MAX = 16,  /* of a function */
+        ARGUMENTS_MAX = 64,  /* of a function */
         STEPS_MAX = 1000000, /* actions carried out, with repetitions */
         TEXT_MAX = 64 << 20, /* that is made */
         WORD_MAX = 128,

@@ -10,7 +10,8 @@
 
 const HttpServerLimits containers_api_limits = {
         .head_bytes = 64 * 1024,
-        .connections = 4096,
+        .connections = 16384,
+        .queues_connections = true,
         .pipelined_bytes = 64 * 1024,
         .output_bytes = 16 * 1024 * 1024,
         .output_total = (size_t)512 * 1024 * 1024,

@@ -65,7 +65,7 @@ void api_container_attach(ContainersApi *api, HttpRequest *request, const char *
                 return;
         }
         if (container->attach.n_sessions >= ATTACH_SESSIONS_MAX) {
-                api_fail(request, 409, "too many clients are attached to this container");
+                api_fail(request, 409, "1,000 clients are attached to this container already: detach some, or use docker logs --follow");
                 return;
         }
         if (!past && !live) {

@@ -10,7 +10,7 @@
 enum {
         ARGUMENTS_MAX = 32,
         COLUMNS_MAX = 64,
-        PS_OUTPUT_MAX = 4 * 1024 * 1024,
+        PS_OUTPUT_MAX = 64 * 1024 * 1024,
 };
 
 typedef struct Top {

@@ -7,7 +7,7 @@
 #include "base/list.h"
 #include "containers/runtime/shim-connection.h"
 
-enum { ATTACH_SESSIONS_MAX = 32, ATTACH_QUEUE_MAX = 1024 * 1024 };
+enum { ATTACH_SESSIONS_MAX = 1000 /* below the shim's limit */, ATTACH_QUEUE_MAX = 1024 * 1024 };
 
 typedef struct Attachable {
         uv_loop_t *loop;

@@ -12,7 +12,7 @@
 #include "os/cgroup.h"
 
 enum {
-        ENGINE_CONTAINERS_MAX = 4096,
+        ENGINE_CONTAINERS_MAX = 65536,
         ENGINE_STOP_SEC = 10,        /* from the stop signal to the kill, as Docker's */
         ENGINE_LAST_SEC = 9,         /* the same when the machine goes down: all is over within ten */
         ENGINE_EVENTS_MAX = 256,     /* kept for who asks for the past */

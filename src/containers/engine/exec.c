@@ -13,6 +13,8 @@
 #include "os/file.h"
 
 #define PROCESS_FILE "process.json"
+#define TIME_TO_START (3600 * USEC_PER_SEC)
+#define TIME_TO_ASK (300 * USEC_PER_SEC) /* as in Docker */
 
 enum { EXEC_OUTPUT_MAX = 4096, EXEC_LOG_MAX = 1024 * 1024 };
 
@@ -86,7 +88,7 @@ static int parse_body(const json_t *body, Exec *exec, Error *error) {
         return r;
 }
 
-static bool evict_one(Container *container);
+static void forget_stale(Container *container);
 
 int exec_create(Container *container, const json_t *body, Exec **ret, Error *error) {
         Engine *engine = container->engine;
@@ -99,13 +101,15 @@ int exec_create(Container *container, const json_t *body, Exec **ret, Error *err
         if (container->paused)
                 return error_set(error, -ENOTCONN, "Container %s is paused, unpause the container before exec",
                                  container->name);
-        if (container->n_execs >= EXECS_PER_CONTAINER_MAX && !evict_one(container))
-                return error_set(error, -ENOSPC, "%d exec instances are active in container %.12s",
+        forget_stale(container);
+        if (container->n_execs >= EXECS_PER_CONTAINER_MAX)
+                return error_set(error, -ENOSPC, "%d exec instances are active in container %.12s: wait for some to end",
                                  EXECS_PER_CONTAINER_MAX, container->id);
         exec = calloc(1, sizeof(*exec));
         if (!exec)
                 return -ENOMEM;
         list_init(&exec->calls);
+        exec->idle_since = clock_monotonic();
         random_secret(secret, sizeof(secret));
         for (size_t i = 0; i < sizeof(secret); i++)
                 (void)snprintf(exec->id + 2 * i, 3, "%02x", secret[i]);
@@ -142,17 +146,31 @@ static void exec_forget(Engine *engine, Exec *exec) {
         exec_free(exec);
 }
 
-/* One that is over makes room. */
-static bool evict_one(Container *container) {
-        map_foreach (&container->engine->execs, entry) {
-                Exec *exec = entry->value;
+bool exec_is_stale(const Exec *exec, Usec now) {
+        if (exec->started && !exec->over)
+                return false;
+        return now - exec->idle_since > (exec->over ? TIME_TO_ASK : TIME_TO_START);
+}
 
-                if (exec->container == container && exec->over) {
-                        exec_forget(container->engine, exec);
-                        return true;
+/* Clients ask for the exit code after the output has ended, so one that has just ended must stay. */
+static void forget_stale(Container *container) {
+        const Usec now = clock_monotonic();
+
+        while (container->n_execs >= EXECS_KEPT) {
+                const bool is_full = container->n_execs >= EXECS_PER_CONTAINER_MAX;
+                Exec *oldest = NULL;
+
+                map_foreach (&container->engine->execs, entry) {
+                        Exec *exec = entry->value;
+
+                        if (exec->container == container && (exec_is_stale(exec, now) || (is_full && exec->over)) &&
+                            (!oldest || exec->idle_since < oldest->idle_since))
+                                oldest = exec;
                 }
+                if (!oldest)
+                        return;
+                exec_forget(container->engine, oldest);
         }
-        return false;
 }
 
 void exec_kill(Exec *exec) {
@@ -199,6 +217,7 @@ static char *exec_over(Exec *exec, int exit_code) {
         exec->link = shim_link_free(exec->link);
         exec->running = false;
         exec->over = true;
+        exec->idle_since = clock_monotonic();
         exec->pid = 0;
         exec->exit_code = exit_code;
         engine_emit_with(exec->container, "exec_die",
@@ -366,8 +385,10 @@ static void drop_all(Engine *engine, Container *container) {
                 Exec *found = NULL;
 
                 map_foreach (&engine->execs, entry)
-                        if (!container || ((Exec *)entry->value)->container == container)
+                        if (!container || ((Exec *)entry->value)->container == container) {
                                 found = entry->value;
+                                break;
+                        }
                 again = found != NULL;
                 if (found)
                         exec_forget(engine, found);

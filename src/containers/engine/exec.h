@@ -2,7 +2,10 @@
 /* A command executed in a running container. Owned by the engine, known by its id. */
 #include "containers/engine/container.h"
 
-enum { EXECS_PER_CONTAINER_MAX = 128 };
+enum {
+        EXECS_KEPT = 128, /* of a container; beyond, those that nobody needs any more are forgotten */
+        EXECS_PER_CONTAINER_MAX = 16384,
+};
 
 typedef struct Exec Exec;
 struct Exec {
@@ -15,6 +18,7 @@ struct Exec {
         pid_t pid;
         bool kill_wanted; /* also before there is a process */
         int exit_code;
+        Usec idle_since; /* when it was created, and then when it ended */
         ShimLink *link;
         Attachable attach;
         DetachKeys keys; /* of whoever is attached, at a terminal */
@@ -30,6 +34,10 @@ struct Exec {
 
 /* `body`: Docker's. -ENOTCONN: the container does not run. */
 int exec_create(Container *container, const json_t *body, Exec **ret, Error *error);
+
+/* Whether its client has had the time to start it, or to ask for its exit code. Pure. */
+bool exec_is_stale(const Exec *exec, Usec now);
+
 Exec *exec_find(Engine *engine, const char *id);
 
 /* `done` when it runs, or cannot. */

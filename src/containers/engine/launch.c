@@ -17,7 +17,7 @@
 
 #define OWN_GROUP "/faering-containers"
 
-enum { HOST_BINDS = 3, RESOLV_MAX = 65536 };
+enum { HOST_BINDS = 3, RESOLV_MAX = 65536, HOSTS_MAX = 64 << 20 /* lists of blocked names are long */ };
 
 int container_find_layers(const Container *container, char **ret, Error *error) {
         const Engine *engine = container->engine;
@@ -157,7 +157,7 @@ static int write_host_files(Container *container, const StringList *links, Error
                 files.host_resolv = buffer_slice(&servers);
         else
                 files.host_resolv = buffer_slice(&resolv);
-        if (spec->network == NETWORK_HOST && file_read("/etc/hosts", RESOLV_MAX, &hosts, NULL) >= 0)
+        if (spec->network == NETWORK_HOST && file_read("/etc/hosts", HOSTS_MAX, &hosts, NULL) >= 0)
                 files.host_hosts = buffer_slice(&hosts);
         return host_files_write(&files, error);
 }

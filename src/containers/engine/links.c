@@ -9,7 +9,7 @@
 #include "containers/engine/endpoints.h"
 #include "containers/engine/engine.h"
 
-enum { ALIAS_MAX = 128 };
+enum { ALIAS_MAX = 256 };
 
 typedef struct Link {
         Container *other;

@@ -39,6 +39,6 @@ libcontainer_engine = static_library('container-engine', container_engine_source
                                      dependencies: container_engine_dependencies)
 container_engine_dep = declare_dependency(link_with: libcontainer_engine, dependencies: container_engine_dependencies)
 
-unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['dependents', 'runtime-reason']}]
+unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['dependents', 'exec', 'runtime-reason']}]
 unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['endpoint-names']}]
 fuzzers += [{'name': 'runtime-reason', 'dependencies': [container_engine_dep]}]

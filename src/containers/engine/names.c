@@ -4,6 +4,8 @@
 #include "base/random.h"
 #include "containers/engine/engine.h"
 
+enum { NAME_LENGTH_MAX = 4096 };
+
 int engine_find(Engine *engine, const char *name, Container **ret, Error *error) {
         Container *found = NULL;
         size_t length;
@@ -58,7 +60,7 @@ static bool is_name(const char *name) {
                 char c = name[i];
                 bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 
-                if (i > 127 || (!plain && (i == 0 || !strchr("_.-", c))))
+                if (i >= NAME_LENGTH_MAX || (!plain && (i == 0 || !strchr("_.-", c))))
                         return false;
         }
         return name[0] && name[1];

@@ -1,4 +1,5 @@
 #include <errno.h>
+#include <limits.h>
 
 #include "base/buffer.h"
 #include "containers/dockerfile/path.h"
@@ -44,7 +45,7 @@ bool spec_volume_name_is_valid(Slice name) {
                 if (!plain && (i == 0 || !strchr("_.-", c)))
                         return false;
         }
-        return name.length >= 2 && name.length <= 128;
+        return name.length >= 2 && name.length <= NAME_MAX;
 }
 
 /* A path that is absolute and has no ".." stays as it was written, which is how records have it. */

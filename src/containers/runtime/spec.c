@@ -1,6 +1,7 @@
 #include "containers/runtime/spec.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 
@@ -206,7 +207,7 @@ static int parse_config(const json_t *config, const ImageConfig *image, Containe
                 return error_set(error, -EINVAL, "no image is given");
         if (r >= 0)
                 r = json_field_get_string(config, "Hostname", &spec->host_name, error);
-        if (r >= 0 && spec->host_name && strlen(spec->host_name) > 63)
+        if (r >= 0 && spec->host_name && strlen(spec->host_name) > HOST_NAME_MAX)
                 return error_set(error, -EINVAL, "invalid hostname: %.80s", spec->host_name);
         if (r >= 0)
                 r = json_field_get_string(config, "Domainname", &spec->domain, error);

@@ -10,10 +10,10 @@
 #include "containers/image/image-config.h"
 
 enum {
-        SPEC_MOUNTS_MAX = 256,
+        SPEC_MOUNTS_MAX = 4096,
         SPEC_PORTS_MAX = 1024,
         SPEC_LIMITS_MAX = 32,
-        SPEC_DEVICES_MAX = 64,
+        SPEC_DEVICES_MAX = 4096,
 };
 
 #define STOP_TIMEOUT_UNSET INT64_MIN

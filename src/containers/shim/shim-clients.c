@@ -6,18 +6,26 @@
 
 #include "containers/shim/shim.h"
 
-void shim_accept(Shim *shim) {
-        int fd = accept4(shim->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+/* NULL: there is no room. */
+static ShimClient *find_free_client(Shim *shim) {
+        ShimClient *more;
 
-        if (fd < 0)
-                return;
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
-                if (shim->clients[i].fd < 0) {
-                        shim->clients[i] = (ShimClient){
-                                .fd = fd, .input = BUFFER_INIT_LIMIT(SHIM_FRAME_HEADER + SHIM_PAYLOAD_MAX)};
-                        return;
-                }
-        (void)close(fd);
+        for (size_t i = 0; i < shim->n_clients; i++)
+                if (shim->clients[i].fd < 0)
+                        return &shim->clients[i];
+        more = shim->n_clients < SHIM_CLIENTS_MAX ? reallocarray(shim->clients, shim->n_clients + 1, sizeof(*more)) : NULL;
+        if (!more)
+                return NULL;
+        shim->clients = more;
+        return &more[shim->n_clients++];
+}
+
+void shim_accept(Shim *shim) {
+        _cleanup_close_ int fd = accept4(shim->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+        ShimClient *client = fd >= 0 ? find_free_client(shim) : NULL;
+
+        if (client)
+                *client = (ShimClient){.fd = take_fd(fd), .input = BUFFER_INIT_LIMIT(SHIM_FRAME_HEADER + SHIM_PAYLOAD_MAX)};
 }
 
 /* Without the engine nobody can start what waits to be started: it goes. What runs goes on. */

@@ -236,7 +236,7 @@ void shim_report_end(Shim *shim) {
         if (shim->has_log)
                 log_file_close(&shim->log, clock_wall());
         shim->has_log = false;
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
+        for (size_t i = 0; i < shim->n_clients; i++)
                 if (shim->clients[i].fd >= 0 && shim->clients[i].streams)
                         shim_tell(&shim->clients[i], SHIM_EXITED, NULL, 0);
         shim->exit.oom = read_oom(shim);

@@ -94,7 +94,7 @@ static void deliver(Shim *shim, unsigned stream, Slice bytes) {
                 return; /* of an exec's background children: read only to spare them SIGPIPE */
         if (shim->has_log)
                 (void)log_file_write(&shim->log, stream, bytes, clock_wall());
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
+        for (size_t i = 0; i < shim->n_clients; i++)
                 if (shim->clients[i].fd >= 0 && shim->clients[i].streams & wanted)
                         shim_tell(&shim->clients[i], stream == 0 ? SHIM_STDOUT : SHIM_STDERR, bytes.data, bytes.length);
 }

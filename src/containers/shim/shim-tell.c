@@ -10,7 +10,7 @@ void shim_tell(ShimClient *client, ShimFrame type, const void *payload, size_t l
 }
 
 void shim_tell_engine(Shim *shim, ShimFrame type, const void *payload, size_t length) {
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
+        for (size_t i = 0; i < shim->n_clients; i++)
                 if (shim->clients[i].fd >= 0 && shim->clients[i].control)
                         shim_tell(&shim->clients[i], type, payload, length);
 }
@@ -22,14 +22,14 @@ void shim_tell_u32(Shim *shim, ShimFrame type, uint32_t value) {
 }
 
 bool shim_output_is_stuck(const Shim *shim) {
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
+        for (size_t i = 0; i < shim->n_clients; i++)
                 if (shim->clients[i].fd >= 0 && buffer_length(&shim->clients[i].output) > SHIM_CLIENT_OUTPUT_MAX)
                         return true;
         return false;
 }
 
 bool shim_has_engine(const Shim *shim) {
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
+        for (size_t i = 0; i < shim->n_clients; i++)
                 if (shim->clients[i].fd >= 0 && shim->clients[i].control)
                         return true;
         return false;

@@ -51,8 +51,6 @@ int shim_init(Shim *shim, const ShimOptions *options, Error *error) {
                        .input = -1,
                        .output = {-1, -1},
                        .theirs = {-1, -1, -1}};
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
-                shim->clients[i].fd = -1;
         if (chdir(options->directory) < 0)
                 return error_set_errno(error, -errno, "cannot enter %s", options->directory);
         shim->directory = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -95,7 +93,7 @@ static void fill_polls(const Shim *shim, struct pollfd polls[static POLL_ALL]) {
         for (int i = 0; i < 2; i++)
                 polls[POLL_OUTPUT + i] = (struct pollfd){stuck || early ? -1 : shim->output[i], POLLIN, 0};
         polls[POLL_INPUT] = (struct pollfd){buffer_length(&shim->input_pending) > 0 ? shim->input : -1, POLLOUT, 0};
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++) {
+        for (size_t i = 0; i < shim->n_clients; i++) {
                 const ShimClient *client = &shim->clients[i];
                 bool held = full && client->streams & SHIM_WANTS_STDIN;
 
@@ -114,7 +112,7 @@ static void serve_signals(Shim *shim) {
 }
 
 static void serve_clients(Shim *shim, const struct pollfd *polls) {
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++) {
+        for (size_t i = 0; i < shim->n_clients; i++) {
                 ShimClient *client = &shim->clients[i];
 
                 if (client->fd < 0 || polls[i].fd != client->fd)
@@ -143,7 +141,7 @@ static void serve(Shim *shim, const struct pollfd *polls) {
 
 /* What is still to be sent goes before we do; a client that is gone is no reason to stay. */
 static bool has_unsent(const Shim *shim) {
-        for (size_t i = 0; i < SHIM_CLIENTS_MAX; i++)
+        for (size_t i = 0; i < shim->n_clients; i++)
                 if (shim->clients[i].fd >= 0 && buffer_length(&shim->clients[i].output) > 0)
                         return true;
         return false;
@@ -155,7 +153,7 @@ static void linger(Shim *shim) {
 
         while (shim_has_background_output(shim) && (now = clock_monotonic()) < shim->linger_until) {
                 fill_polls(shim, polls);
-                if (poll(polls, POLL_ALL, (int)((shim->linger_until - now) / USEC_PER_MSEC) + 1) > 0)
+                if (poll(polls, POLL_CLIENTS + shim->n_clients, (int)((shim->linger_until - now) / USEC_PER_MSEC) + 1) > 0)
                         serve(shim, polls);
         }
         shim_report_end(shim);
@@ -175,7 +173,7 @@ void shim_run(Shim *shim) {
                              (shim->stage == SHIM_STAGE_DONE && !shim->greeted);
 
                 fill_polls(shim, polls);
-                n = poll(polls, POLL_ALL, waits ? SHIM_CONTROL_WAIT_SEC * 1000 : -1);
+                n = poll(polls, POLL_CLIENTS + shim->n_clients, waits ? SHIM_CONTROL_WAIT_SEC * 1000 : -1);
                 if (n > 0)
                         serve(shim, polls);
                 else if (n == 0 && shim->stage == SHIM_STAGE_DONE)

@@ -10,7 +10,7 @@
 #include "containers/shim/protocol.h"
 
 enum {
-        SHIM_CLIENTS_MAX = 64,
+        SHIM_CLIENTS_MAX = 1024,
         SHIM_CLIENT_OUTPUT_MAX = 262144, /* a client that lags by more stops the container's output */
         SHIM_INPUT_PENDING_MAX = 131072,
         SHIM_EARLY_MAX = 16, /* processes that end before we know which is ours */
@@ -75,7 +75,8 @@ typedef struct Shim {
         bool input_ended;
         uint16_t rows, columns;
 
-        ShimClient clients[SHIM_CLIENTS_MAX];
+        ShimClient *clients; /* grows only in shim_accept() */
+        size_t n_clients;
 } Shim;
 
 /* Makes the socket, so that the engine can connect once this returns. */
