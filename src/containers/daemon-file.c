@@ -129,7 +129,8 @@ static int read_file(const char *path, ContainersSettings *settings, Error *erro
         if (r < 0)
                 return error_prefix(error, r, "%s", path);
         json_object_foreach (file, key, value)
-                if (!str_equals(key, "insecure-registries") && !str_equals(key, "registry-mirrors"))
+                if (!str_equals(key, "insecure-registries") && !str_equals(key, "registry-mirrors") &&
+                    !str_equals(key, "proxies"))
                         log_warning("%s: \"%.64s\" has no effect on this engine", path, key);
         return 0;
 }
@@ -138,11 +139,18 @@ int daemon_file_read(ContainersSettings *settings, Error *error) {
         static const char path[] = REGISTRY_CONFIG_DIRECTORY "/daemon.json";
         Error trouble = ERROR_NONE;
 
-        if (settings->config_file) {
-                registry_config_use_file(settings->config_file);
+        if (settings->config_file)
                 return read_file(settings->config_file, settings, error);
-        }
         if (access(path, F_OK) == 0 && read_file(path, settings, &trouble) < 0)
                 log_warning("%s; starting without the rest of that file", trouble.text);
         return 0;
+}
+
+void daemon_file_use_registries(const ContainersSettings *settings) {
+        _cleanup_registry_config_ RegistryConfig config = {0};
+        Error error = ERROR_NONE;
+
+        registry_config_use(&settings->registries, settings->config_file);
+        if (registry_config_read(&config, NULL) >= 0 && registry_config_check(&config, &error) < 0)
+                log_warning("daemon.json: %s. That entry has no effect", error.text);
 }

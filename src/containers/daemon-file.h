@@ -6,3 +6,6 @@
 /* Fills in what `settings` do not say yet. Keys without effect are logged. An absent or damaged file is an error only
  * when --config-file names it: the default one may be dockerd's. */
 int daemon_file_read(ContainersSettings *settings, Error *error);
+
+/* Makes the flags and the file count for all transfers, and logs an entry that is not valid. Borrows `settings` for good. */
+void daemon_file_use_registries(const ContainersSettings *settings);

@@ -11,6 +11,7 @@
 #include "base/oom-score.h"
 #include "base/version.h"
 #include "containers/engine/dependents.h"
+#include "containers/daemon-file.h"
 #include "containers/server.h"
 #include "daemon/activation.h"
 #include "daemon/service-manager.h"
@@ -162,6 +163,7 @@ int main(int argc, char **argv) {
         }
         if (settings.debug)
                 log_set_level(LOG_LEVEL_DEBUG);
+        daemon_file_use_registries(&settings);
         (void)mallopt(M_ARENA_MAX, 1); /* an arena for each thread would keep what that thread once needed */
         (void)umask(022);              /* files that containers see have the modes they are given */
         (void)signal(SIGPIPE, SIG_IGN);

@@ -12,7 +12,7 @@
 #define SHIM_INSTALLED "/usr/libexec/faering/faering-shim"
 #define CLUSTER_FOLDER "/etc/faering/cluster/" /* where "faering cluster" keeps this machine's certificate */
 
-enum { OPTIONS_COUNT = 26, LISTEN_MAX = 16, PORT_PLAIN = 2375, PORT_TLS = 2376 };
+enum { OPTIONS_COUNT = 40, LISTEN_MAX = 16, PORT_PLAIN = 2375, PORT_TLS = 2376 };
 
 const TlsFlagNames containers_store_tls_names = {"--store-cert-file", "--store-key-file", "--store-ca-file"};
 const TlsFlagNames containers_tls_names = {"--tlscert", "--tlskey", "--tlscacert"};
@@ -69,6 +69,16 @@ static const Option *containers_options(ContainersSettings *s) {
                  "ID of this machine (default: the one in /etc/machine-id)", &s->machine_id, NULL},
                 {"config-file", 0, OPTION_STRING, "FILE", "FAERING_CONTAINERS_CONFIG_FILE",
                  "settings in Docker's format (default: /etc/docker/daemon.json)", &s->config_file, NULL},
+                {"insecure-registry", 0, OPTION_LIST, "HOST", NULL,
+                 "registry or network that may do without verified TLS; may be repeated", &s->registries.insecure, NULL},
+                {"registry-mirror", 0, OPTION_LIST, "URL", NULL, "mirror of docker.io; may be repeated",
+                 &s->registries.mirrors, NULL},
+                {"http-proxy", 0, OPTION_STRING, "URL", NULL, "proxy for registries at http:// (default: $HTTP_PROXY)",
+                 &s->registries.proxies.http, NULL},
+                {"https-proxy", 0, OPTION_STRING, "URL", NULL, "proxy for registries at https:// (default: $HTTPS_PROXY)",
+                 &s->registries.proxies.https, NULL},
+                {"no-proxy", 0, OPTION_STRING, "LIST", NULL, "hosts and networks that need no proxy (default: $NO_PROXY)",
+                 &s->registries.proxies.exceptions, NULL},
                 {"debug", 0, OPTION_SWITCH, NULL, NULL, "log more", &s->debug, NULL},
                 {"version", 0, OPTION_SWITCH, NULL, NULL, "print the version", &s->version, NULL},
                 {"help", 0, OPTION_SWITCH, NULL, NULL, "print this help", &s->help, NULL},
@@ -99,6 +109,7 @@ void containers_settings_deinit(ContainersSettings *s) {
         tls_flags_deinit(&s->tls);
         string_list_deinit(&s->listen);
         string_list_deinit(&s->file_hosts);
+        registry_config_deinit(&s->registries);
         json_decref(s->defaults);
         free(s->config_file);
         free(s->listen_urls);
@@ -217,7 +228,9 @@ static int settle(ContainersSettings *s, Error *error) {
                 return -ENOMEM;
         if (s->state_dir[0] != '/' || s->run_dir[0] != '/')
                 return error_set(error, -EINVAL, "--state-dir and --run-dir must be absolute paths");
-        r = tls_flags_check(&s->store_tls, &containers_store_tls_names, error);
+        r = registry_config_check(&s->registries, error);
+        if (r >= 0)
+                r = tls_flags_check(&s->store_tls, &containers_store_tls_names, error);
         if (r >= 0)
                 r = parse_listen(s, error);
         if (r >= 0 && s->store[0])

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "base/options.h"
+#include "containers/image/registry-config.h"
 #include "daemon/tls-flags.h"
 
 typedef struct ContainersSettings {
@@ -20,6 +21,7 @@ typedef struct ContainersSettings {
         StringList file_hosts;
         json_t *defaults; /* see EngineSettings */
         unsigned mtu;
+        RegistryConfig registries; /* the flags only */
         bool no_network;
         bool store_at_gateway;
         bool uses_tls, verifies_clients; /* of the API at tcp:// addresses */

@@ -1,6 +1,7 @@
-/* Tokens and tag lists of a registry. The first line is the Link header, the rest is the body. */
+/* Tokens, refusals and tag lists of a registry. The first line is a header's value, the rest is the body. */
 #include <assert.h>
 
+#include "base/encode.h"
 #include "containers/image/registry-answer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
@@ -10,6 +11,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         _cleanup_string_list_ StringList tags = {0};
         Slice body = {(const char *)bytes, length}, header, query;
         Error error = ERROR_NONE;
+        RegistryReason reason;
+        uint64_t first;
 
         if (!slice_split(&body, '\n', &header))
                 return 0;
@@ -18,7 +21,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         else
                 assert(*token && !strpbrk(token, "\r\n"));
 
+        registry_answer_reason(403, body, &reason);
+        assert(*reason.text && utf8_is_valid(slice_from(reason.text)) && !strpbrk(reason.text, "\r\n\033"));
+
         link = slice_dup(header);
+        (void)registry_answer_range(link ?: "", &first);
         if (!link || registry_answer_tags(body, link, &tags, &query) < 0 || query.length == 0)
                 return 0;
         assert(tags.length > 0); /* else paging would never end */

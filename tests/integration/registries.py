@@ -161,7 +161,7 @@ class Handler(BaseHTTPRequestHandler):
         """Who has no token is told how to get one."""
         if name not in CHALLENGES or self.headers.get("Authorization", "").startswith(right):
             return False
-        self.answer(401, b"", *[("WWW-Authenticate", challenge) for challenge in CHALLENGES[name]])
+        self.answer(401, b"", *[("WWW-Authenticate", challenge.replace(f"127.0.0.1:{PORT}", self.headers["Host"])) for challenge in CHALLENGES[name]])
         return True
 
     def blob(self, name: str, body: bytes) -> None:

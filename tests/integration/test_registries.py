@@ -36,6 +36,7 @@ def engine_and_registry(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tu
     host = f"""
         ip link add lan type bridge; ip addr add 10.1.0.1/24 dev lan; ip addr add 10.2.0.1/24 dev lan; ip link set lan up
         mkdir -p /run/etc /run/work; mount -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work overlay /etc
+        rm -f /etc/hosts; echo 127.0.0.1 localhost registry-1.docker.io > /etc/hosts
         mkdir -p /etc/docker/certs.d/10.1.0.1:{PRIVATE}; cp {authority.cert} /etc/docker/certs.d/10.1.0.1:{PRIVATE}/ca.crt
         echo '{{"insecure-registries": ["10.2.0.0/16"], "registry-mirrors": ["https://10.1.0.1:{PRIVATE}/"]}}' > /etc/docker/daemon.json"""
     with Engine(folder, "--no-bridge", host=host) as engine:
@@ -70,7 +71,7 @@ def test_the_variant_that_every_processor_has_is_chosen(place: tuple[Engine, Pat
 
 def test_tokens_of_docker_login(place: tuple[Engine, Path]):
     assert "Downloaded" in pull(place[0], f"127.0.0.1:{PLAIN}/identity", username="<token>", identitytoken="secret")
-    assert "refused with 401" in pull(place[0], f"127.0.0.1:{PLAIN}/no-scope", identitytoken="wrong")
+    assert "answered 401 to the log-in" in pull(place[0], f"127.0.0.1:{PLAIN}/no-scope", identitytoken="wrong")
     assert "Downloaded" in pull(place[0], f"127.0.0.1:{PLAIN}/registry-token", registrytoken="given")
 
 

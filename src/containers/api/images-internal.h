@@ -18,5 +18,5 @@ char *images_join_name(const char *repository, const char *tag);
 void images_write_progress(Buffer *to, const char *id, const char *status, uint64_t current, uint64_t total);
 void images_write_failure(Buffer *to, const char *message, int code);
 
-/* X-Registry-Auth and X-Registry-Config: base64 of JSON; NULL: none that can be read. */
+/* X-Registry-Auth and X-Registry-Config: base64 of JSON, normalized as in image/login.h; NULL: none that can be read. */
 json_t *images_read_header(HttpRequest *request, const char *name);

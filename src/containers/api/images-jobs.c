@@ -16,6 +16,7 @@
 #include "containers/image/image-pull.h"
 #include "containers/image/image-push.h"
 #include "containers/image/image-save.h"
+#include "containers/image/login.h"
 #include "containers/image/reference.h"
 #include "net/http-file.h"
 
@@ -432,10 +433,16 @@ static void on_asked(void *userdata, int r, const Error *error, Image *image) {
 
         (void)image;
         one->job = NULL;
-        if (one->request && r == -EACCES)
-                http_respond(one_detach(one), 401, JSON_HEADER,
-                             slice_from("{\"message\":\"unauthorized: incorrect username or password\"}\n"));
-        else if (one->request && (r < 0 || !one->answer)) {
+        if (one->request && r == -EACCES) {
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+                JsonWriter writer = json_writer(&text);
+
+                json_begin_object(&writer);
+                json_field_string(&writer, "message", error->text);
+                json_end_object(&writer);
+                (void)buffer_append_byte(&text, '\n');
+                images_respond_json(one_detach(one), 401, &text);
+        } else if (one->request && (r < 0 || !one->answer)) {
                 one_fail(one, r < 0 ? r : -ENOMEM, error);
                 return;
         } else if (one->request)
@@ -458,7 +465,8 @@ void images_api_distribution(ImagesApi *api, HttpRequest *request, const char *n
 
 void images_api_login(ImagesApi *api, HttpRequest *request, const char *name) {
         Slice body = http_request_body(request);
-        json_t *credentials = json_loadb(body.data ?: "", body.length, 0, NULL);
+        json_auto_t *sent = json_loadb(body.data ?: "", body.length, 0, NULL);
+        json_t *credentials = login_normalize(sent);
         const RegistryOptions options = credentials_of(credentials);
         ImageRequest *one = one_new(api, request);
         Error error = ERROR_NONE;

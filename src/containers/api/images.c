@@ -9,6 +9,7 @@
 #include "base/map.h"
 #include "containers/api/filters.h"
 #include "containers/api/images-internal.h"
+#include "containers/image/login.h"
 #include "containers/image/manifest.h"
 #include "containers/image/reference.h"
 
@@ -98,10 +99,12 @@ void images_write_failure(Buffer *to, const char *message, int code) {
 json_t *images_read_header(HttpRequest *request, const char *name) {
         Slice header = http_request_header(request, name);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        json_auto_t *sent = NULL;
 
         if (!header.data || decode_base64(&text, BASE64_URL, header) < 0)
                 return NULL;
-        return json_loadb(buffer_data(&text) ?: "", buffer_length(&text), 0, NULL);
+        sent = json_loadb(buffer_data(&text) ?: "", buffer_length(&text), 0, NULL);
+        return str_equals(name, "X-Registry-Config") ? login_normalize_all(sent) : login_normalize(sent);
 }
 
 /* ---- listing ---- */

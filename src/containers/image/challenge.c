@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <strings.h>
 
+#include "net/url.h"
+
 static void skip_blanks(Slice *rest) {
         while (rest->length > 0 && (rest->data[0] == ' ' || rest->data[0] == '\t' || rest->data[0] == ',')) {
                 rest->data++;
@@ -104,4 +106,54 @@ int challenge_parse(Slice header, Challenge *ret) {
         result.basic = !result.realm[0];
         *ret = result;
         return 0;
+}
+
+static void add_field(Buffer *to, const char *name, Slice value) {
+        if (value.length == 0)
+                return;
+        (void)buffer_printf(to, "%s%s=", buffer_length(to) > 0 ? "&" : "", name);
+        (void)url_encode(to, URL_SEGMENT, value);
+}
+
+/* Our own scope is first, and is all that dockerd asks for. A log-in has none: some registries name one there that nobody is given. */
+static int list_scopes(const Challenge *challenge, const ChallengeWish *wish, Buffer *to) {
+        Slice rest = slice_from(challenge->scope), scope;
+        size_t length;
+
+        if (!wish->repository[0])
+                return 0;
+        (void)buffer_printf(to, "repository:%s:", wish->repository);
+        length = buffer_length(to);
+        (void)buffer_append_string(to, wish->pushes ? "pull,push" : "pull");
+        while (!buffer_failed(to) && slice_split(&rest, ' ', &scope))
+                if (scope.length > 0 && (scope.length < length || memcmp(scope.data, buffer_data(to), length) != 0))
+                        (void)buffer_printf(to, " %.*s", (int)scope.length, scope.data);
+        return buffer_failed(to);
+}
+
+int challenge_format_request(const Challenge *challenge, const ChallengeWish *wish, Buffer *url, Buffer *form) {
+        _cleanup_buffer_ Buffer query = BUFFER_INIT, scopes = BUFFER_INIT;
+        Slice rest, scope;
+
+        if (list_scopes(challenge, wish, &scopes) < 0)
+                return -ENOMEM;
+        (void)buffer_append_string(url, challenge->realm);
+        if (wish->identity_token) {
+                (void)buffer_append_string(form, "grant_type=refresh_token&client_id=faering");
+                add_field(form, "refresh_token", slice_from(wish->identity_token));
+                add_field(form, "service", slice_from(challenge->service));
+                add_field(form, "scope", buffer_slice(&scopes));
+                return buffer_failed(url) ?: buffer_failed(form);
+        }
+        add_field(&query, "service", slice_from(challenge->service));
+        add_field(&query, "account", slice_from(wish->username ?: ""));
+        if (!wish->repository[0]) {
+                add_field(&query, "client_id", slice_from("faering"));
+                add_field(&query, "offline_token", slice_from("true"));
+        }
+        for (rest = buffer_slice(&scopes); rest.length > 0 && slice_split(&rest, ' ', &scope);)
+                add_field(&query, "scope", scope);
+        (void)buffer_append_byte(url, strchr(challenge->realm, '?') ? '&' : '?');
+        (void)buffer_append(url, buffer_data(&query), buffer_length(&query));
+        return buffer_failed(&query) ?: buffer_failed(url);
 }

@@ -6,77 +6,59 @@
 
 #include "base/cleanup.h"
 #include "base/str.h"
+#include "containers/image/exchange.h"
 #include "containers/image/libcurl.h"
+#include "containers/image/manifest.h"
+#include "containers/image/registry-config.h"
 #include "os/file.h"
 
-#define SIZE_MAX_BYTES ((curl_off_t)64 << 30)
-
-enum { REDIRECTS_MAX = 10, CONNECT_SECONDS = 30, SILENCE_SECONDS = 60 };
+enum { SILENCE_SECONDS = 600 }; /* a server may make the file before it answers */
 
 typedef struct Download {
         int file;
-        int failure; /* of writing */
+        uint64_t current, total;
         int (*progress)(void *userdata, uint64_t current, uint64_t total);
         void *userdata;
 } Download;
 
-static size_t on_bytes(char *bytes, size_t size, size_t count, void *userdata) {
-        Download *download = userdata;
+static int on_bytes(Exchange *exchange, Slice bytes, Error *error) {
+        Download *download = exchange->userdata;
+        int r;
 
-        download->failure = file_write_all(download->file, (Slice){bytes, size * count});
-        return download->failure < 0 ? 0 : size * count;
+        if (download->current == 0)
+                (void)str_parse_u64(slice_from(exchange_header(exchange, "Content-Length", 0)), UINT64_MAX,
+                                    &download->total);
+        download->current += bytes.length;
+        r = download->current > MANIFEST_LAYER_SIZE_MAX ? -EFBIG : file_write_all(download->file, bytes);
+        return r < 0 ? error_set_errno(error, r, "cannot keep the file") : 0;
 }
 
-static int on_tick(void *userdata, curl_off_t total, curl_off_t current, curl_off_t up_total, curl_off_t up) {
-        Download *download = userdata;
+static bool is_cancelled(void *userdata) {
+        const Download *download = userdata;
 
-        (void)up_total;
-        (void)up;
-        return current > SIZE_MAX_BYTES ||
-               download->progress(download->userdata, (uint64_t)current, (uint64_t)total) < 0;
+        return download->progress(download->userdata, download->current, download->total) < 0;
 }
 
 static int fetch(Download *download, const char *url, Error *error) {
-        const int loaded = libcurl_load(error);
-        CURL *curl = loaded < 0 ? NULL : libcurl.easy_init();
-        char reason[CURL_ERROR_SIZE] = "";
-        curl_off_t modified = -1;
-        CURLcode code;
-        long status = 0;
+        _cleanup_registry_config_ RegistryConfig config = {0};
+        _cleanup_(exchange_client_deinit)
+                ExchangeClient client = {.proxies = &config.proxies, .cancelled = is_cancelled, .userdata = download};
+        Exchange exchange = {.may_downgrade = true,
+                             .answer_seconds = SILENCE_SECONDS,
+                             .pause_seconds = SILENCE_SECONDS,
+                             .take = on_bytes,
+                             .userdata = download};
+        time_t modified;
+        int r;
 
-        if (loaded < 0)
-                return loaded;
-        if (!curl)
-                return -ENOMEM;
-        (void)libcurl.easy_setopt(curl, CURLOPT_URL, url);
-        (void)libcurl.easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION);
-        (void)libcurl.easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-        (void)libcurl.easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-        (void)libcurl.easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
-        (void)libcurl.easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
-        (void)libcurl.easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_SECONDS);
-        (void)libcurl.easy_setopt(curl, CURLOPT_FAILONERROR, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_FILETIME, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_ERRORBUFFER, reason);
-        (void)libcurl.easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
-        (void)libcurl.easy_setopt(curl, CURLOPT_WRITEDATA, download);
-        (void)libcurl.easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_tick);
-        (void)libcurl.easy_setopt(curl, CURLOPT_XFERINFODATA, download);
-        code = libcurl.easy_perform(curl);
-        (void)libcurl.easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-        (void)libcurl.easy_getinfo(curl, CURLINFO_FILETIME_T, &modified);
-        libcurl.easy_cleanup(curl);
-        if (download->failure < 0)
-                return error_set_errno(error, download->failure, "cannot keep %s", url);
-        if (code != CURLE_OK)
-                return error_set(error, status >= 400 ? -ENOENT : -EHOSTUNREACH, "cannot fetch %s: %s", url,
-                                 reason[0] ? reason : libcurl.easy_strerror(code));
-        if (futimens(download->file, (const struct timespec[]){{.tv_sec = max_of(modified, (curl_off_t)0)},
-                                                               {.tv_sec = max_of(modified, (curl_off_t)0)}}) < 0)
+        (void)registry_config_read(&config, NULL); /* the engine has warned of a damaged file at its start */
+        r = exchange_run(&client, &exchange, url, error);
+        if (r < 0)
+                return error_prefix(error, r, "cannot fetch %s", url);
+        if (!exchange_succeeded(&exchange))
+                return error_set(error, -ENOENT, "cannot fetch %s: the server answered %ld", url, exchange.status);
+        modified = max_of(libcurl.getdate(exchange_header(&exchange, "Last-Modified", 0), NULL), (time_t)0);
+        if (futimens(download->file, (const struct timespec[]){{.tv_sec = modified}, {.tv_sec = modified}}) < 0)
                 return error_set_errno(error, -errno, "cannot keep %s", url);
         return 0;
 }

@@ -131,6 +131,13 @@ void image_job_say(ImageJob *job, const char *id, const char *status, uint64_t c
         (void)uv_async_send(&job->wake);
 }
 
+void image_job_say_retry(void *job, unsigned seconds, const char *reason) {
+        _cleanup_free_ char *text = str_printf("Retrying in %u second%s: %s", seconds, seconds == 1 ? "" : "s", reason);
+
+        if (text)
+                image_job_say(job, "", text, 0, 0);
+}
+
 /* ---- layers ---- */
 
 static bool is_cancelled(void *job) {

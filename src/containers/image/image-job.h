@@ -44,6 +44,9 @@ ImageStore *image_job_store(const ImageJob *job);
 bool image_job_is_cancelled(ImageJob *job);
 void image_job_say(ImageJob *job, const char *id, const char *status, uint64_t current, uint64_t total);
 
+/* Says why a transfer pauses; fits RegistryOptions.retrying. */
+void image_job_say_retry(void *job, unsigned seconds, const char *reason);
+
 /* Waits for a turn to transfer the layer that the progress calls `id`, and says so. The caller ends the turn, also after -ECANCELED. */
 int image_job_take_turn(ImageJob *job, LayerTurn *turn, const char *key, const char *id, Error *error);
 

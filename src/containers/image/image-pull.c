@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "containers/image/manifest.h"
 #include "containers/image/parallel.h"
 #include "containers/image/reference.h"
@@ -14,8 +15,13 @@ enum {
         SHORT_ID_LENGTH = 12,
         REDIRECTS_TO_PLATFORM_MAX = 2,
         PEER_CONNECT_SEC = 1, /* a peer is near, or has just died */
-        REGISTRY_ATTEMPTS = 5,
+        PRESENT_CONNECT_SEC = 15, /* if the image is here: its unit should start soon, but two name servers may be down */
 };
+
+typedef struct Fetched {
+        char id[DIGEST_TEXT_MAX], manifest[DIGEST_TEXT_MAX];
+        char named[DIGEST_TEXT_MAX]; /* what the name stands for: the manifest, or a list with it */
+} Fetched;
 
 /* What the thread works on. */
 typedef struct Pull {
@@ -25,14 +31,12 @@ typedef struct Pull {
         PeerCertificates certificates;
         char *username, *password, *identity_token, *registry_token;
         char present[DIGEST_TEXT_MAX]; /* manifest of the image that has this name now; "": none */
+        char present_id[DIGEST_TEXT_MAX];
+        Fetched *known; /* the images of this repository and platform that are here */
+        size_t n_known, known_capacity;
         char platform[PLATFORM_TEXT_MAX]; /* "": this machine's */
         bool all_tags;
 } Pull;
-
-typedef struct Fetched {
-        char id[DIGEST_TEXT_MAX], manifest[DIGEST_TEXT_MAX];
-        char named[DIGEST_TEXT_MAX]; /* what the name stands for: the manifest, or a list with it */
-} Fetched;
 
 /* One attempt at one place. */
 typedef struct Fetch {
@@ -54,6 +58,7 @@ static void pull_free(void *input) {
         Pull *pull = input;
 
         string_list_deinit(&pull->peers);
+        free(pull->known);
         free(pull->username);
         free(pull->password);
         free(pull->identity_token);
@@ -79,7 +84,8 @@ static void on_progress(void *userdata, uint64_t current, uint64_t total) {
         image_job_say(fetch->job, fetch->part, "Downloading", current, total);
 }
 
-static int fetch_blob_from(Fetch *fetch, Registry *registry, const ManifestPart *part, bool tell, Error *error) {
+/* -EAGAIN: it came in several parts, which do not fit together. */
+static int fetch_blob_once(Fetch *fetch, Registry *registry, const ManifestPart *part, bool tell, Error *error) {
         _cleanup_content_writer_ ContentWriter writer = {.fd = -1};
         char digest[DIGEST_TEXT_MAX];
         int r = content_write_begin(&writer, fetch->content, part->size, error);
@@ -87,8 +93,20 @@ static int fetch_blob_from(Fetch *fetch, Registry *registry, const ManifestPart 
         if (r >= 0)
                 r = registry_get_blob(registry, fetch->repository, part->digest, part->size, &writer,
                                       tell ? on_progress : NULL, fetch, error);
-        if (r >= 0)
+        if (r >= 0) {
+                const bool is_resumed = r > 0;
+
                 r = content_write_end(&writer, part->digest, digest, error);
+                r = r == -EBADMSG && is_resumed ? -EAGAIN : r;
+        }
+        return r;
+}
+
+static int fetch_blob_from(Fetch *fetch, Registry *registry, const ManifestPart *part, bool tell, Error *error) {
+        int r = fetch_blob_once(fetch, registry, part, tell, error);
+
+        if (r == -EAGAIN)
+                r = fetch_blob_once(fetch, registry, part, tell, error);
         return r < 0 ? error_prefix(error, r, "%s", part->digest) : 0;
 }
 
@@ -161,11 +179,9 @@ static int fetch_manifest(Fetch *fetch, const char *reference, Buffer *text, Man
         for (int step = 0; step < REDIRECTS_TO_PLATFORM_MAX; step++) {
                 int r;
 
-                buffer_clear(text);
                 r = registry_get_manifest(fetch->registry, fetch->repository, wanted, text, error);
                 if (r == -ENOENT)
-                        return error_set(error, r, "manifest for %s not found: manifest unknown: manifest unknown",
-                                         fetch->name);
+                        return error_prefix(error, r, "manifest for %s not found", fetch->name);
                 if (r >= 0)
                         r = manifest_parse(buffer_slice(text),
                                            fetch->platform[0] ? fetch->platform : manifest_platform(), "linux", ret,
@@ -183,17 +199,22 @@ static int fetch_manifest(Fetch *fetch, const char *reference, Buffer *text, Man
         return error_set(error, -EBADMSG, "a list of manifests names a list");
 }
 
+static void say_pulling(const Fetch *fetch, const char *reference) {
+        _cleanup_free_ char *text = str_printf("%s: Pulling from %s", reference, fetch->repository);
+
+        image_job_say(fetch->job, "", text ?: "", 0, 0);
+}
+
 static int fetch_image(Fetch *fetch, const char *reference, Fetched *ret, Error *error) {
         _cleanup_image_config_ ImageConfig config = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT, config_text = BUFFER_INIT;
-        _cleanup_free_ char *first = str_printf("%s: Pulling from %s", reference, fetch->repository);
         Manifest manifest;
         int r;
 
         r = fetch_manifest(fetch, reference, &text, &manifest, ret->named, error);
         if (r < 0)
                 return r;
-        image_job_say(fetch->job, "", first ?: "", 0, 0);
+        say_pulling(fetch, reference);
         memcpy(ret->id, manifest.config.digest, sizeof(ret->id));
         if (str_equals(manifest.digest, fetch->present)) {
                 memcpy(ret->manifest, manifest.digest, sizeof(manifest.digest));
@@ -230,19 +251,19 @@ static int peer_new(ImageJob *job, const Pull *pull, const char *url, Registry *
         _cleanup_buffer_ Buffer authorities = BUFFER_INIT;
         RegistryOptions options = {.url = url,
                                    .space = pull->reference.host,
-                                   .direct = true,
-                                   .cert_file = pull->certificates.cert_file,
-                                   .key_file = pull->certificates.key_file,
-                                   .connect_seconds = PEER_CONNECT_SEC,
-                                   .cancelled = is_cancelled,
-                                   .userdata = job};
+                                   .is_peer = true,
+                                   .client = {.cert_file = pull->certificates.cert_file,
+                                              .key_file = pull->certificates.key_file,
+                                              .connect_seconds = PEER_CONNECT_SEC,
+                                              .cancelled = is_cancelled,
+                                              .userdata = job}};
 
         if (pull->certificates.ca_file && str_starts_with(url, "https:")) {
                 int r = file_read(pull->certificates.ca_file, FILE_SMALL_MAX, &authorities, error);
 
                 if (r < 0)
                         return r;
-                options.authorities = buffer_string(&authorities);
+                options.client.authorities = buffer_string(&authorities);
         }
         return registry_new(&options, ret, error);
 }
@@ -281,6 +302,22 @@ typedef struct Attempt {
         StringList *tags;
 } Attempt;
 
+/* 1: the name stands for an image that is here. Docker Hub counts each GET of a manifest against a quota. */
+static int find_known(Registry *registry, const Pull *pull, Fetched *ret, Error *error) {
+        char digest[DIGEST_TEXT_MAX];
+        int r = 0;
+
+        memcpy(digest, pull->reference.digest, sizeof(digest));
+        if (!digest[0] && pull->n_known > 0)
+                r = registry_resolve_tag(registry, pull->reference.path, pull->reference.tag, digest, error);
+        for (size_t i = 0; r >= 0 && i < pull->n_known; i++)
+                if (str_equals(pull->known[i].named, digest)) {
+                        *ret = pull->known[i];
+                        return 1;
+                }
+        return r;
+}
+
 /* The registry says what the image is; its parts may come from other machines. */
 static int fetch_with_peers(Registry *registry, void *userdata, Error *error) {
         const Attempt *attempt = userdata;
@@ -292,8 +329,12 @@ static int fetch_with_peers(Registry *registry, void *userdata, Error *error) {
                        .present = pull->present,
                        .platform = pull->platform,
                        .content = image_store_content(image_job_store(attempt->job))};
-        int r;
+        int r = find_known(registry, pull, attempt->fetched, error);
 
+        if (r > 0)
+                say_pulling(&fetch, wanted_version(pull));
+        if (r != 0)
+                return min_of(r, 0);
         for (size_t i = 0; i < pull->peers.length; i++)
                 if (peer_new(attempt->job, pull, pull->peers.items[i], &fetch.peers[fetch.n_peers], NULL) >= 0)
                         fetch.n_peers++;
@@ -308,9 +349,10 @@ static RegistryOptions registry_options(ImageJob *job, const Pull *pull) {
                                  .password = pull->password,
                                  .identity_token = pull->identity_token,
                                  .registry_token = pull->registry_token,
-                                 .attempts = REGISTRY_ATTEMPTS,
-                                 .cancelled = is_cancelled,
-                                 .userdata = job};
+                                 .retrying = image_job_say_retry,
+                                 .client = {.connect_seconds = pull->present[0] ? PRESENT_CONNECT_SEC : 0,
+                                            .cancelled = is_cancelled,
+                                            .userdata = job}};
 }
 
 static int fetch_from_registry(ImageJob *job, const Pull *pull, Fetched *ret, Error *error) {
@@ -329,7 +371,7 @@ static void say_status(ImageJob *job, const char *what, const char *name, const 
 
 static int pull_end(ImageJob *job, const Pull *pull, const Fetched *fetched, Error *error) {
         _cleanup_free_ char *digest = str_printf("Digest: %s", fetched->named);
-        bool same = str_equals(fetched->manifest, pull->present);
+        bool same = str_equals(fetched->id, pull->present_id);
 
         if (!digest || image_job_add(job, fetched->manifest, pull->full) < 0 ||
             image_job_add_transfer(job, "pull", fetched->id, pull->full, fetched->named) < 0)
@@ -388,7 +430,7 @@ static int pull_run(ImageJob *job, void *input, Error *error) {
                 return pull_one(job, pull, error);
         }
         reference_format_repository(&pull->reference, repository);
-        pull->present[0] = '\0';
+        pull->present[0] = pull->present_id[0] = '\0';
         for (size_t i = 0; r >= 0 && i < tags.length; i++) {
                 (void)snprintf(pull->brief, sizeof(pull->brief), "%.380s:%.129s", repository, tags.items[i]);
                 r = strpbrk(tags.items[i], "/@")
@@ -420,6 +462,41 @@ static int copy_secrets(const PullOptions *options, Pull *pull) {
         return 0;
 }
 
+static int add_known(Pull *pull, const Image *image, const char *named) {
+        Fetched *known;
+
+        if (array_reserve(&pull->known, &pull->known_capacity, pull->n_known + 1) < 0)
+                return -ENOMEM;
+        known = &pull->known[pull->n_known++];
+        memcpy(known->id, image->id, sizeof(known->id));
+        memcpy(known->manifest, image->manifest, sizeof(known->manifest));
+        (void)snprintf(known->named, sizeof(known->named), "%s", named);
+        return 0;
+}
+
+/* The digest of a list stands for the images of all its platforms, and a configuration does not tell their variants apart. */
+static int list_known(const ImageStore *store, Pull *pull) {
+        const char *platform = pull->platform[0] ? pull->platform : manifest_architecture();
+        char repository[REFERENCE_TEXT_MAX];
+        const Image *image;
+        int r = 0;
+
+        reference_format_repository(&pull->reference, repository);
+        for (size_t i = 0; r >= 0 && (image = image_store_at(store, i)); i++) {
+                const bool is_wanted = str_equals(image->config.architecture ?: "", platform);
+
+                if (str_equals(image->manifest, pull->present))
+                        r = add_known(pull, image, image->manifest);
+                for (size_t k = 0; r >= 0 && is_wanted && k < image->digests.length; k++) {
+                        const char *name = image->digests.items[k];
+
+                        if (str_starts_with(name, repository) && name[strlen(repository)] == '@')
+                                r = add_known(pull, image, name + strlen(repository) + 1);
+                }
+        }
+        return r;
+}
+
 int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJobEvents *events, void *userdata,
                      ImageJob **ret, Error *error) {
         Pull *pull = calloc(1, sizeof(*pull));
@@ -444,7 +521,13 @@ int image_pull_start(ImageStore *store, const PullOptions *options, const ImageJ
         reference_format(&pull->reference, pull->full);
         reference_format_short(&pull->reference, pull->brief);
         if (image_store_find(store, pull->full, &present, NULL) >= 0 &&
-            platform_check(pull->platform, &present->config, pull->brief, NULL) >= 0)
+            platform_check(pull->platform, &present->config, pull->brief, NULL) >= 0) {
                 memcpy(pull->present, present->manifest, sizeof(pull->present));
+                memcpy(pull->present_id, present->id, sizeof(pull->present_id));
+        }
+        if (list_known(store, pull) < 0) {
+                pull_free(pull);
+                return error_set_errno(error, -ENOMEM, "cannot pull");
+        }
         return image_job_start_remote(store, pull_run, pull, pull_free, events, userdata, ret, error);
 }

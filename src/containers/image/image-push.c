@@ -5,15 +5,16 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "containers/image/login.h"
 #include "containers/image/manifest.h"
 #include "containers/image/parallel.h"
 #include "containers/image/reference.h"
 
-enum { SHORT_ID_LENGTH = 12, ATTEMPTS = 5 };
+enum { SHORT_ID_LENGTH = 12 };
 
 typedef struct Push {
         Reference reference;
-        char host[256];              /* of a log-in */
+        char host[LOGIN_HOST_MAX];   /* of a log-in */
         StringList names, manifests; /* pair by pair */
         char *username, *password, *identity_token, *registry_token;
 } Push;
@@ -51,9 +52,8 @@ static RegistryOptions registry_options(ImageJob *job, const Push *push) {
                                  .password = push->password,
                                  .identity_token = push->identity_token,
                                  .registry_token = push->registry_token,
-                                 .attempts = ATTEMPTS,
-                                 .cancelled = is_cancelled,
-                                 .userdata = job};
+                                 .retrying = image_job_say_retry,
+                                 .client = {.cancelled = is_cancelled, .userdata = job}};
 }
 
 /* ---- push ---- */
@@ -242,6 +242,8 @@ static int describe(Registry *registry, void *userdata, Error *error) {
 
         for (size_t i = 0; i < json_array_size(list); i++)
                 (void)json_array_append(platforms, json_object_get(json_array_get(list, i), "platform"));
+        if (r == -ENOENT)
+                return error_prefix(error, r, "manifest for %s not found", reference->path);
         if (r >= 0 && !list)
                 r = add_platform(upload, registry, buffer_slice(&text), platforms, error);
         if (r >= 0)
@@ -287,22 +289,12 @@ static int login_run(ImageJob *job, void *input, Error *error) {
         return registry_reach(push->host, &options, check, job, error);
 }
 
-/* "https://index.docker.io/v1/" and "" are Docker Hub; of others the host counts. */
-static void read_host(const char *server, char host[static 256]) {
-        const char *begin = strstr(server, "://");
-
-        begin = begin ? begin + 3 : server;
-        (void)snprintf(host, 256, "%.*s", (int)min_of(strcspn(begin, "/"), (size_t)255), begin);
-        if (!host[0] || str_equals(host, "index.docker.io") || str_equals(host, "registry-1.docker.io"))
-                (void)snprintf(host, 256, "%s", REFERENCE_HOST_DEFAULT);
-}
-
 int image_login_start(ImageStore *store, const char *server, const RegistryOptions *credentials,
                       const ImageJobEvents *events, void *userdata, ImageJob **ret, Error *error) {
         _cleanup_(push_freep) Push *push = calloc(1, sizeof(*push));
 
         if (!push || copy_credentials(credentials, push) < 0)
                 return -ENOMEM;
-        read_host(server, push->host);
+        login_host(server, push->host);
         return image_job_start_remote(store, login_run, take_ptr(push), push_free, events, userdata, ret, error);
 }

@@ -1,28 +1,40 @@
 #pragma once
 /*
- * How a registry is reached, as this machine's files say: those of Docker, so that what is set up for it holds here.
- * /etc/docker/daemon.json: "insecure-registries", a list of HOST[:PORT] and of networks (10.0.0.0/8), and
- * "registry-mirrors", URLs that serve the images of docker.io.
- * /etc/docker/certs.d/HOST[:PORT]/: authorities in *.crt, and client.cert with client.key.
+ * How a registry is reached, as this machine's settings say: those of Docker, so that what is set up for it holds here.
+ * /etc/docker/daemon.json has "insecure-registries", "registry-mirrors" and "proxies"; the engine's flags and its
+ * environment add to them. /etc/docker/certs.d/HOST[:PORT]/ has authorities in *.crt, and NAME.cert with NAME.key.
+ * The files are read anew for each transfer.
  */
 #include "base/error.h"
-#include "base/str.h"
+#include "containers/image/host-rules.h"
 
 #define REGISTRY_CONFIG_DIRECTORY "/etc/docker"
 
 typedef struct RegistryConfig {
-        bool insecure;              /* any certificate will do, and plain HTTP where there is no TLS */
-        char *authorities;          /* in PEM: the system's and this registry's; NULL: the system's */
-        char *cert_file, *key_file; /* NULL: none */
-        StringList mirrors;
+        StringList insecure; /* see host_is_insecure() */
+        StringList mirrors;  /* URLs that serve the images of docker.io */
+        Proxies proxies;
 } RegistryConfig;
 
 void registry_config_deinit(RegistryConfig *config);
 #define _cleanup_registry_config_ _cleanup_(registry_config_deinit)
 
-/* Another file in place of DIRECTORY/daemon.json. Borrowed for good; call it before any thread starts. */
-void registry_config_use_file(const char *path);
+/* The engine's flags, and another file in place of daemon.json. Both may be NULL, and are borrowed for good. Call it
+ * before any thread starts. */
+void registry_config_use(const RegistryConfig *flags, const char *file);
 
-/* `directory`: REGISTRY_CONFIG_DIRECTORY, or a test's. Absent files say nothing; -EBADMSG with `error`: daemon.json is
- * damaged. */
-int registry_config_read(const char *directory, const char *host, RegistryConfig *ret, Error *error);
+/* Fills a zeroed `config`. An absent file says nothing. -EBADMSG: it is damaged; `config` then has the other settings. */
+int registry_config_read(RegistryConfig *config, Error *error);
+
+/* -EINVAL, with a text for the first entry that can have no effect. */
+int registry_config_check(const RegistryConfig *config, Error *error);
+
+typedef struct RegistryCertificates {
+        char *authorities;          /* in PEM: the system's and this registry's; NULL: the system's */
+        char *cert_file, *key_file; /* NULL: none */
+} RegistryCertificates;
+
+void registry_certificates_deinit(RegistryCertificates *certificates);
+
+/* Fills a zeroed `certificates`. */
+int registry_certificates_read(const char *host, RegistryCertificates *certificates, Error *error);

@@ -1,11 +1,15 @@
+/*
+ * A request passes three levels: retry() repeats what is worth it, ask() logs in when the registry demands it, and
+ * exchange_run() speaks HTTP. The log-in follows the distribution project's token specification as dockerd does.
+ */
 #include "containers/image/registry.h"
 
 #include <errno.h>
-#include <strings.h>
+#include <stdio.h>
 #include <unistd.h>
 
+#include "base/encode.h"
 #include "containers/image/challenge.h"
-#include "containers/image/libcurl.h"
 #include "containers/image/manifest.h"
 #include "containers/image/registry-answer.h"
 
@@ -14,508 +18,447 @@
         ", " MANIFEST_TYPE_DOCKER_LIST
 
 enum {
-        CONNECT_TIMEOUT_SEC = 5,
-        SILENCE_SEC = 30, /* less than a byte a second for so long: given up */
-        REDIRECTS_MAX = 5,
+        QUICK_SECONDS = 30,      /* for the answer to a greeting, of a token service, or of a peer */
+        RESOLVE_SECONDS = 60,    /* for the digest of a tag: a unit that pulls must still start in time without it */
+        SLOW_SECONDS = 30 * 60,  /* for other answers: a cache may fetch a whole layer before its first byte */
+        SILENCE_SECONDS = 120,   /* within a body, which is then resumed */
+        ATTEMPTS = 5,
+        BLOB_ATTEMPTS = 7,       /* their pauses add up to a minute, a little more than dockerd's */
+        PAUSE_MAX_SECONDS = 60,  /* a registry that asks for more is not waited for */
         PROGRESS_BYTES = 512 * 1024,
         TOKEN_ANSWER_MAX = 1 << 20,
         HEADER_MAX = 4096,
         TAGS_MAX = 65536,
-        PAUSE_FIRST_SEC = 1, /* before the second attempt; doubled for each further one */
-        PAUSE_MAX_SEC = 60,  /* a registry that asks for more is not waited for */
 };
+
+/* What a client has learnt of the log-in. Its clones begin with a copy. */
+typedef struct Session {
+        char moved[EXCHANGE_ORIGIN_MAX]; /* where the greeting was redirected to: the registry under another name */
+        bool is_challenged;
+        Challenge challenge;
+        char *authorization; /* the header; NULL: none yet */
+        bool has_worked;     /* the registry has accepted it */
+        bool pushes;         /* a token must allow it */
+} Session;
 
 struct Registry {
         RegistryOptions options;
-        char *url, *space, *username, *password, *identity_token, *authorities, *cert_file, *key_file;
-        CURL *curl;
-        char *token; /* "Authorization: Bearer …"; NULL: none yet */
+        StringList strings; /* those of `options` */
+        char origin[EXCHANGE_ORIGIN_MAX];
+        Session session;
         char *new_identity_token;
-        bool pushes; /* a token must allow it */
 };
 
-/* One transfer. */
-typedef struct Transfer {
+typedef struct Request {
+        Exchange exchange;
         Registry *registry;
-        int (*take)(struct Transfer *transfer, Slice bytes, Error *error);
-        Buffer *buffer;
+        const char *repository; /* "": none, as for docker login */
+        const char *url;
+        Error *error;
+        unsigned attempts;
+        bool again; /* the last failure is worth another attempt */
+
+        Buffer *buffer; /* takes the answer; may be NULL */
         size_t buffer_max;
-        ContentWriter *writer;
+
+        /* of a blob */
+        const char *digest; /* NULL: this is none */
         uint64_t size;
         void (*progress)(void *userdata, uint64_t current, uint64_t total);
         void *userdata;
-        Error *error;
-        int r; /* what ended it from our side */
-        uint64_t taken, skip; /* bytes that have come, over all attempts; those of this answer that are known already */
-        bool again;           /* it broke off on the way: worth another attempt */
-        bool can_resume;
-        const char *post; /* body of a log-in; NULL: GET */
-
-        /* of what is sent */
-        const char *method, *type; /* NULL: none of this */
-        Slice text;                /* a body, or */
-        int file;                  /* a file's first `size` bytes, when there is no text */
-        uint64_t first;            /* where in the file it begins */
-        bool is_foreign;           /* it goes to another host than the registry */
-        uint64_t sent;
-        char *location; /* that the answer names */
-
-        char challenge[HEADER_MAX]; /* all of them, parted by commas */
-        char curl_text[CURL_ERROR_SIZE];
-} Transfer;
-
-static int copy_string(const char *from, char **to) {
-        *to = from ? strdup(from) : NULL;
-        return from && !*to ? -ENOMEM : 0;
-}
-
-static int set_token(Registry *registry, const char *token, Error *error) {
-        if (strpbrk(token, "\r\n"))
-                return error_set(error, -EBADMSG, "the token for %s has a line end in it: log in again", registry->url);
-        free(registry->token);
-        registry->token = str_printf("Authorization: Bearer %s", token);
-        return registry->token ? 0 : error_set_errno(error, -ENOMEM, "cannot log in");
-}
+        ContentWriter *writer;
+        uint64_t skip; /* bytes of this answer that the writer has already */
+        bool is_resumed, refuses_ranges;
+        char *location; /* of an upload; NULL: none has begun */
+} Request;
 
 int registry_new(const RegistryOptions *options, Registry **ret, Error *error) {
         _cleanup_(registry_freep) Registry *registry = calloc(1, sizeof(*registry));
-        int r = libcurl_load(error);
+        RegistryOptions own = *options;
+        const char **const strings[] = {&own.url, &own.space, &own.username, &own.password, &own.identity_token,
+                                        &own.registry_token, &own.client.authorities, &own.client.cert_file,
+                                        &own.client.key_file};
+        int r;
 
+        if (!registry)
+                return error_set_errno(error, -ENOMEM, "cannot ask the registry");
+        if (own.registry_token && strpbrk(own.registry_token, "\r\n"))
+                return error_set(error, -EBADMSG, "the token for %s has a line end in it: log in again", own.url);
+        r = exchange_origin(own.url, registry->origin, error);
         if (r < 0)
                 return r;
-        if (!registry || copy_string(options->url, &registry->url) < 0 ||
-            copy_string(options->space, &registry->space) < 0 ||
-            copy_string(options->username, &registry->username) < 0 ||
-            copy_string(options->password, &registry->password) < 0 ||
-            copy_string(options->identity_token, &registry->identity_token) < 0 ||
-            copy_string(options->authorities, &registry->authorities) < 0 ||
-            copy_string(options->cert_file, &registry->cert_file) < 0 ||
-            copy_string(options->key_file, &registry->key_file) < 0 || !(registry->curl = libcurl.easy_init()))
-                return error_set_errno(error, -ENOMEM, "cannot ask the registry");
-        registry->options = *options;
-        if (options->registry_token) {
-                r = set_token(registry, options->registry_token, error);
-                if (r < 0)
-                        return r;
+        for (size_t i = 0; i < ARRAY_SIZE(strings); i++) {
+                if (!*strings[i])
+                        continue;
+                if (string_list_add(&registry->strings, *strings[i]) < 0)
+                        return error_set_errno(error, -ENOMEM, "cannot ask the registry");
+                *strings[i] = registry->strings.items[registry->strings.length - 1];
         }
+        own.client.curl = NULL;
+        registry->options = own;
         *ret = take_ptr(registry);
         return 0;
 }
 
 int registry_clone(const Registry *registry, Registry **ret, Error *error) {
-        RegistryOptions options = registry->options;
+        _cleanup_(registry_freep) Registry *clone = NULL;
+        int r = registry_new(&registry->options, &clone, error);
 
-        options.url = registry->url;
-        options.space = registry->space;
-        options.username = registry->username;
-        options.password = registry->password;
-        options.identity_token = registry->identity_token;
-        options.registry_token = registry->token ? registry->token + strlen("Authorization: Bearer ") : NULL;
-        options.authorities = registry->authorities;
-        options.cert_file = registry->cert_file;
-        options.key_file = registry->key_file;
-        return registry_new(&options, ret, error);
+        if (r < 0)
+                return r;
+        clone->session = registry->session;
+        if (clone->session.authorization && !(clone->session.authorization = strdup(clone->session.authorization)))
+                return error_set_errno(error, -ENOMEM, "cannot ask the registry");
+        *ret = take_ptr(clone);
+        return 0;
 }
 
 Registry *registry_free(Registry *registry) {
         if (!registry)
                 return NULL;
-        if (registry->curl)
-                libcurl.easy_cleanup(registry->curl);
-        free(registry->url);
-        free(registry->space);
-        free(registry->username);
-        free(registry->password);
-        free(registry->identity_token);
-        free(registry->authorities);
-        free(registry->cert_file);
-        free(registry->key_file);
+        exchange_client_deinit(&registry->options.client);
+        string_list_deinit(&registry->strings);
+        free(registry->session.authorization);
         free(registry->new_identity_token);
-        free(registry->token);
         free(registry);
         return NULL;
 }
 
-/* ---- one transfer ---- */
+/* ---- one attempt ---- */
 
-static size_t on_bytes(char *bytes, size_t one, size_t length, void *userdata) {
-        Transfer *transfer = userdata;
-        long status = 0;
+static int take_to_buffer(Exchange *exchange, Slice bytes, Error *error) {
+        const Request *request = exchange->userdata;
 
-        Slice part = {bytes, length};
-
-        (void)one;
-        (void)libcurl.easy_getinfo(transfer->registry->curl, CURLINFO_RESPONSE_CODE, &status);
-        if (status != 200 && status != 206 && !transfer->method)
-                return length; /* of errors the status says enough */
-        if (status == 200 && transfer->skip > 0) { /* it begins anew: not all registries can go on in the middle */
-                size_t known = min_of((uint64_t)length, transfer->skip);
-
-                transfer->skip -= known;
-                part = (Slice){bytes + known, length - known};
-        }
-        transfer->r = part.length > 0 ? transfer->take(transfer, part, transfer->error) : 0;
-        transfer->taken += transfer->r < 0 ? 0 : part.length;
-        return transfer->r < 0 ? 0 : length;
+        if (!request->buffer)
+                return 0;
+        if (buffer_length(request->buffer) + bytes.length > request->buffer_max)
+                return error_set(error, -EMSGSIZE, "the answer is longer than %zu bytes", request->buffer_max);
+        return buffer_append(request->buffer, bytes.data, bytes.length);
 }
 
-static size_t on_header(char *bytes, size_t one, size_t length, void *userdata) {
-        static const char name[] = "www-authenticate:", place[] = "location:";
-        Transfer *transfer = userdata;
+/* `url` NULL: there was no memory for it. */
+static void request_init(Request *request, Registry *registry, const char *repository, const char *url, Error *error) {
+        const RegistryOptions *options = &registry->options;
 
-        (void)one;
-        if (length > sizeof(name) && strncasecmp(bytes, name, sizeof(name) - 1) == 0) {
-                size_t before = strlen(transfer->challenge);
-                Slice value = slice_trim((Slice){bytes + sizeof(name) - 1, length - (sizeof(name) - 1)});
-
-                if (before + value.length + 3 < HEADER_MAX)
-                        (void)snprintf(transfer->challenge + before, HEADER_MAX - before, "%s%.*s", before ? ", " : "",
-                                       (int)value.length, value.data);
-        } else if (length > sizeof(place) && strncasecmp(bytes, place, sizeof(place) - 1) == 0) {
-                free(transfer->location);
-                transfer->location =
-                        slice_dup(slice_trim((Slice){bytes + sizeof(place) - 1, length - (sizeof(place) - 1)}));
-        }
-        return length;
+        *request = (Request){.exchange = {.headers = {ACCEPT},
+                                          .trusted = {registry->origin, registry->session.moved},
+                                          .answer_seconds = options->is_peer ? QUICK_SECONDS : SLOW_SECONDS,
+                                          .pause_seconds = options->is_peer ? QUICK_SECONDS : SILENCE_SECONDS,
+                                          .take = take_to_buffer,
+                                          .userdata = request},
+                             .registry = registry,
+                             .repository = repository,
+                             .url = url,
+                             .error = error,
+                             .attempts = options->is_peer || options->is_mirror ? 1 : ATTEMPTS};
 }
 
-/* At the beginning, at the end, and every PROGRESS_BYTES. */
-static void tell_progress(const Transfer *transfer, uint64_t current, size_t added) {
-        if (transfer->progress && added > 0 &&
-            (current == added || current == transfer->size || current % PROGRESS_BYTES < added))
-                transfer->progress(transfer->userdata, current, transfer->size);
-}
+static int run(Request *request) {
+        int r;
 
-static size_t on_send(char *room, size_t one, size_t length, void *userdata) {
-        Transfer *transfer = userdata;
-        size_t n = min_of((uint64_t)(one * length), transfer->size - transfer->sent);
-        ssize_t done = (ssize_t)n;
-
-        if (transfer->text.data)
-                memcpy(room, transfer->text.data + transfer->sent, n);
-        else
-                done = pread(transfer->file, room, n, (off_t)transfer->sent);
-        if (done < 0)
-                return CURL_READFUNC_ABORT;
-        transfer->sent += (uint64_t)done;
-        tell_progress(transfer, transfer->sent, (size_t)done);
-        return (size_t)done;
-}
-
-/* A log-in may ask for the body a second time. */
-static int on_rewind(void *userdata, curl_off_t offset, int origin) {
-        ((Transfer *)userdata)->sent = ((Transfer *)userdata)->first + (uint64_t)offset;
-        return origin == SEEK_SET ? CURL_SEEKFUNC_OK : CURL_SEEKFUNC_CANTSEEK;
-}
-
-static void set_body(Transfer *transfer, CURL *curl) {
-        transfer->sent = transfer->first;
-        if (str_equals(transfer->method, "GET"))
-                return;
-        if (str_equals(transfer->method, "HEAD")) {
-                (void)libcurl.easy_setopt(curl, CURLOPT_NOBODY, 1L);
-                return;
-        }
-        (void)libcurl.easy_setopt(curl, CURLOPT_UPLOAD, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_CUSTOMREQUEST, transfer->method);
-        (void)libcurl.easy_setopt(curl, CURLOPT_INFILESIZE_LARGE, (curl_off_t)(transfer->size - transfer->first));
-        (void)libcurl.easy_setopt(curl, CURLOPT_READFUNCTION, on_send);
-        (void)libcurl.easy_setopt(curl, CURLOPT_READDATA, transfer);
-        (void)libcurl.easy_setopt(curl, CURLOPT_SEEKFUNCTION, on_rewind);
-        (void)libcurl.easy_setopt(curl, CURLOPT_SEEKDATA, transfer);
-}
-
-static int on_tick(void *userdata, curl_off_t total, curl_off_t now, curl_off_t up_total, curl_off_t up_now) {
-        Transfer *transfer = userdata;
-        const RegistryOptions *options = &transfer->registry->options;
-
-        (void)total;
-        (void)now;
-        (void)up_total;
-        (void)up_now;
-        return options->cancelled && options->cancelled(options->userdata);
-}
-
-static int curl_failed(Transfer *transfer, CURLcode code, const char *url) {
-        const char *text = transfer->curl_text[0] ? transfer->curl_text : libcurl.easy_strerror(code);
-
-        if (transfer->r < 0)
-                return transfer->r;
-        if (code == CURLE_ABORTED_BY_CALLBACK)
-                return error_set(transfer->error, -ECANCELED, "it was cancelled");
-        /* it answered and broke off; one that is not there at all is given up at once */
-        transfer->again = code == CURLE_PARTIAL_FILE || code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR ||
-                          code == CURLE_GOT_NOTHING || (code == CURLE_OPERATION_TIMEDOUT && transfer->taken > 0);
-        if (code == CURLE_SSL_CONNECT_ERROR)
-                return error_set(transfer->error, -EPROTO, "%s does not speak TLS: %s", url, text);
-        if (code == CURLE_COULDNT_RESOLVE_HOST || code == CURLE_COULDNT_CONNECT || code == CURLE_OPERATION_TIMEDOUT ||
-            code == CURLE_GOT_NOTHING || code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR)
-                return error_set(transfer->error, -EHOSTUNREACH, "%s does not answer: %s", url, text);
-        return error_set(transfer->error, -EREMOTEIO, "cannot read from %s: %s", url, text);
-}
-
-static void set_tls(const Registry *registry) {
-        CURL *curl = registry->curl;
-
-        if (registry->authorities) {
-                struct curl_blob blob = {registry->authorities, strlen(registry->authorities), CURL_BLOB_NOCOPY};
-
-                (void)libcurl.easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob);
-        }
-        if (registry->cert_file) {
-                (void)libcurl.easy_setopt(curl, CURLOPT_SSLCERT, registry->cert_file);
-                (void)libcurl.easy_setopt(curl, CURLOPT_SSLKEY, registry->key_file);
-        }
-        if (registry->options.unverified) {
-                (void)libcurl.easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
-                (void)libcurl.easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
-        }
-}
-
-/* 0 with the HTTP status, whatever it is. */
-static int perform(Transfer *transfer, const char *url, const char *accept, const char *authorization,
-                   long *ret_status) {
-        Registry *registry = transfer->registry;
-        struct curl_slist *headers = NULL;
-        CURL *curl = registry->curl;
-        char range[64];
-        CURLcode code;
-
-        libcurl.easy_reset(curl);
-        transfer->challenge[0] = '\0';
-        transfer->again = false;
-        transfer->taken = transfer->method ? 0 : transfer->taken;
-        transfer->skip = transfer->taken;
-        if (transfer->can_resume && transfer->taken > 0) {
-                (void)snprintf(range, sizeof(range), "%llu-", (unsigned long long)transfer->taken);
-                (void)libcurl.easy_setopt(curl, CURLOPT_RANGE, range);
-        }
-        if (transfer->post)
-                (void)libcurl.easy_setopt(curl, CURLOPT_POSTFIELDS, transfer->post);
-        if (transfer->method)
-                set_body(transfer, curl);
-        set_tls(registry);
-        headers = libcurl.slist_append(headers, accept);
-        if (transfer->type)
-                headers = libcurl.slist_append(headers, transfer->type);
-        if (transfer->first > 0) {
-                (void)snprintf(range, sizeof(range), "Content-Range: %llu-%llu", (unsigned long long)transfer->first,
-                               (unsigned long long)transfer->size - 1);
-                headers = libcurl.slist_append(headers, range);
-        }
-        if (authorization)
-                headers = libcurl.slist_append(headers, authorization);
-        if (registry->options.direct && str_starts_with(url, registry->url))
-                (void)libcurl.easy_setopt(curl, CURLOPT_PROXY, "");
-        (void)libcurl.easy_setopt(curl, CURLOPT_URL, url);
-        (void)libcurl.easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-        (void)libcurl.easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION);
-        (void)libcurl.easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-        (void)libcurl.easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-        (void)libcurl.easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR,
-                                  str_starts_with(url, "https:") ? "https" : "http,https");
-        (void)libcurl.easy_setopt(curl, CURLOPT_CONNECTTIMEOUT,
-                                  (long)(registry->options.connect_seconds ?: CONNECT_TIMEOUT_SEC));
-        (void)libcurl.easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_SEC);
-        (void)libcurl.easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer->curl_text);
-        (void)libcurl.easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
-        (void)libcurl.easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
-        (void)libcurl.easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header);
-        (void)libcurl.easy_setopt(curl, CURLOPT_HEADERDATA, transfer);
-        (void)libcurl.easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-        (void)libcurl.easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_tick);
-        (void)libcurl.easy_setopt(curl, CURLOPT_XFERINFODATA, transfer);
-        if (registry->username && !registry->token && !authorization && !transfer->post && !transfer->is_foreign) {
-                (void)libcurl.easy_setopt(curl, CURLOPT_USERNAME, registry->username);
-                (void)libcurl.easy_setopt(curl, CURLOPT_PASSWORD, registry->password ?: "");
-        }
-        code = libcurl.easy_perform(curl);
-        libcurl.slist_free_all(headers);
-        if (code != CURLE_OK)
-                return curl_failed(transfer, code, url);
-        (void)libcurl.easy_getinfo(curl, CURLINFO_RESPONSE_CODE, ret_status);
-        return 0;
-}
-
-static int take_to_buffer(Transfer *transfer, Slice bytes, Error *error) {
-        if (buffer_length(transfer->buffer) + bytes.length > transfer->buffer_max)
-                return error_set(error, -EMSGSIZE, "the answer is longer than %zu bytes", transfer->buffer_max);
-        return buffer_append(transfer->buffer, bytes.data, bytes.length);
-}
-
-static int take_to_writer(Transfer *transfer, Slice bytes, Error *error) {
-        int r = content_write(transfer->writer, bytes, error);
-
-        if (r >= 0)
-                tell_progress(transfer, transfer->writer->size, bytes.length);
+        request->again = false;
+        if (!request->url)
+                return error_set_errno(request->error, -ENOMEM, "cannot ask the registry");
+        if (request->buffer)
+                buffer_clear(request->buffer);
+        r = exchange_run(&request->registry->options.client, &request->exchange, request->url, request->error);
+        request->again = registry_answer_is_passing(r < 0 ? 0 : request->exchange.status, request->exchange.failure,
+                                                    request->digest != NULL);
         return r;
+}
+
+/* `what` finishes "refuses …". */
+static int refused(const Request *request, const char *what) {
+        const Exchange *exchange = &request->exchange;
+        const int r = exchange->status == 401 || exchange->status == 403 ? -EACCES : -EREMOTEIO;
+        RegistryReason reason;
+
+        registry_answer_reason(exchange->status, slice_from(exchange->refusal), &reason);
+        return error_set(request->error, r, "%s (%s answered %ld to %s)", reason.text, exchange->origin,
+                         exchange->status, what);
 }
 
 /* ---- logging in ---- */
 
-static int append_query(Buffer *url, CURL *curl, const char *name, const char *value) {
-        char *encoded = *value ? libcurl.easy_escape(curl, value, 0) : NULL;
+static bool read_challenge(Session *session, const Exchange *exchange) {
+        _cleanup_buffer_ Buffer all = BUFFER_INIT_LIMIT(HEADER_MAX);
+        const char *field;
 
-        if (encoded)
-                (void)buffer_printf(url, "%c%s=%s", strpbrk(buffer_string(url) ?: "", "?=") ? '&' : '?', name, encoded);
-        libcurl.free(encoded);
-        return buffer_failed(url);
+        if (exchange->status != 401)
+                return false;
+        for (size_t i = 0; *(field = exchange_header(exchange, "WWW-Authenticate", i)); i++)
+                (void)buffer_printf(&all, "%s, ", field);
+        if (buffer_length(&all) == 0 || challenge_parse(buffer_slice(&all), &session->challenge) < 0)
+                return false;
+        session->is_challenged = true;
+        return true;
 }
 
-static int read_token(Registry *registry, Buffer *answer, Error *error) {
-        _cleanup_free_ char *token = NULL;
-        int r;
+/* Takes `header`. */
+static int set_authorization(Session *session, char *header, Error *error) {
+        free(session->authorization);
+        session->authorization = header;
+        session->has_worked = false;
+        return header ? 0 : error_set_errno(error, -ENOMEM, "cannot log in");
+}
+
+/* NULL without memory. */
+static char *format_basic(const RegistryOptions *options) {
+        _cleanup_free_ char *pair = str_printf("%s:%s", options->username, options->password ?: "");
+        _cleanup_buffer_ Buffer header = BUFFER_INIT;
+
+        if (!pair)
+                return NULL;
+        (void)buffer_append_string(&header, "Authorization: Basic ");
+        (void)encode_base64(&header, BASE64_STANDARD, pair, strlen(pair));
+        return buffer_steal_string(&header, NULL);
+}
+
+static int token_refused(const Request *token) {
+        const RegistryOptions *options = &token->registry->options;
+        RegistryReason reason;
+
+        registry_answer_reason(token->exchange.status, slice_from(token->exchange.refusal), &reason);
+        if (token->exchange.status == 401 && !reason.is_given && options->username && !options->identity_token)
+                return error_set(token->error, -EACCES, "unauthorized: incorrect username or password");
+        if (token->exchange.status == 403 && token->repository[0] && !token->registry->session.pushes)
+                return error_set(token->error, -EACCES,
+                                 "pull access denied for %s, repository does not exist or may require 'docker login': %s",
+                                 token->repository, reason.text);
+        return refused(token, "the log-in");
+}
+
+static int fetch_token(Request *request) {
+        Registry *registry = request->registry;
+        const RegistryOptions *options = &registry->options;
+        const Challenge *challenge = &registry->session.challenge;
+        const ChallengeWish wish = {.repository = request->repository,
+                                    .pushes = registry->session.pushes,
+                                    .username = options->username,
+                                    .identity_token = options->identity_token};
+        const bool shows_password = options->username && !options->identity_token;
+        _cleanup_buffer_ Buffer answer = BUFFER_INIT, url = BUFFER_INIT, form = BUFFER_INIT;
+        _cleanup_free_ char *basic = shows_password ? format_basic(options) : NULL, *given = NULL;
+        char origin[EXCHANGE_ORIGIN_MAX];
+        Request token;
+        int r = exchange_origin(challenge->realm, origin, request->error);
+
+        if (r < 0)
+                return error_prefix(request->error, -EREMOTEIO, "the registry %s names no valid place for its log-in", options->url);
+        if (str_starts_with(origin, "http:") && str_starts_with(registry->origin, "https:") && !options->client.unverified)
+                return error_set(request->error, -EACCES,
+                                 "the registry %s wants its log-in at %s, which is not encrypted. Correct the "
+                                 "registry's address for tokens, or list it in insecure-registries",
+                                 options->url, challenge->realm);
+        if (challenge_format_request(challenge, &wish, &url, &form) < 0 || (shows_password && !basic))
+                return error_set_errno(request->error, -ENOMEM, "cannot log in");
+
+        request_init(&token, registry, request->repository, buffer_string(&url), request->error);
+        token.buffer = &answer;
+        token.buffer_max = TOKEN_ANSWER_MAX;
+        token.digest = request->digest;
+        token.exchange.headers[0] = "Accept: application/json";
+        token.exchange.authorization = basic;
+        token.exchange.trusted[0] = origin;
+        token.exchange.trusted[1] = NULL;
+        token.exchange.answer_seconds = token.exchange.pause_seconds = QUICK_SECONDS;
+        if (options->identity_token) {
+                token.exchange.method = "POST";
+                token.exchange.headers[1] = "Content-Type: application/x-www-form-urlencoded";
+                token.exchange.text = buffer_slice(&form);
+                token.exchange.size = buffer_length(&form);
+        }
+        r = run(&token);
+        request->again = token.again;
+        if (r < 0 || !exchange_succeeded(&token.exchange))
+                return r < 0 ? r : token_refused(&token);
 
         free(take_ptr(registry->new_identity_token));
-        r = registry_answer_token(buffer_slice(answer), &token, &registry->new_identity_token, error);
-        return r < 0 ? r : set_token(registry, token, error);
+        r = registry_answer_token(buffer_slice(&answer), &given, &registry->new_identity_token, request->error);
+        return r < 0 ? r : set_authorization(&registry->session, str_printf("Authorization: Bearer %s", given), request->error);
 }
 
-/* A token for the scopes that the registry names; for pulling from this repository when it names none. */
-static int format_log_in(Registry *registry, const Challenge *challenge, const char *repository, Buffer *url, Buffer *post) {
-        _cleanup_free_ char *usual = repository[0] ? str_printf("repository:%s:pull%s", repository, registry->pushes ? ",push" : "")
-                                                   : strdup("");
-        Buffer *to = registry->identity_token ? post : url;
-        Slice rest = slice_from(challenge->scope[0] ? challenge->scope : usual ?: ""), scope;
-
-        (void)buffer_append_string(url, challenge->realm);
-        if (registry->identity_token) {
-                (void)buffer_append_string(post, "grant_type=refresh_token&client_id=faering");
-                (void)append_query(post, registry->curl, "refresh_token", registry->identity_token);
-        }
-        (void)append_query(to, registry->curl, "service", challenge->service);
-        if (!repository[0] && !registry->identity_token) {
-                (void)append_query(to, registry->curl, "client_id", "faering");
-                (void)append_query(to, registry->curl, "offline_token", "true");
-        }
-        while (rest.length > 0 && slice_split(&rest, ' ', &scope)) {
-                _cleanup_free_ char *one = slice_dup(scope);
-
-                if (one)
-                        (void)append_query(to, registry->curl, "scope", one);
-        }
-        return usual && !buffer_failed(url) && !buffer_failed(post) ? 0 : -ENOMEM;
-}
-
-static int log_in(Registry *registry, const char *header, const char *repository, Error *error) {
-        _cleanup_buffer_ Buffer answer = BUFFER_INIT, url = BUFFER_INIT, post = BUFFER_INIT;
-        Transfer transfer = {.registry = registry,
-                             .take = take_to_buffer,
-                             .buffer = &answer,
-                             .buffer_max = TOKEN_ANSWER_MAX,
-                             .error = error};
-        Challenge challenge;
-        long status = 0;
+/* 1: there is something new to show to the registry. */
+static int log_in(Request *request) {
+        const RegistryOptions *options = &request->registry->options;
+        Session *session = &request->registry->session;
         int r;
 
-        if (challenge_parse(slice_from(header), &challenge) < 0 || challenge.basic)
-                return error_set(error, -EACCES, "the registry %s asks for a log-in: use docker login, or name another",
-                                 registry->url);
-        if (!str_starts_with(challenge.realm, "https://") && !str_starts_with(registry->url, "http://"))
-                return error_set(error, -EACCES, "the registry %s wants its log-in at %s, which is not encrypted",
-                                 registry->url, challenge.realm);
-        if (format_log_in(registry, &challenge, repository, &url, &post) < 0 || !buffer_string(&url))
-                return error_set_errno(error, -ENOMEM, "cannot log in");
-        free(take_ptr(registry->token));
-        transfer.post = registry->identity_token ? buffer_string(&post) : NULL;
-        r = perform(&transfer, buffer_string(&url), "Accept: application/json", NULL, &status);
-        free(transfer.location);
-        if (r < 0)
+        if (session->challenge.basic ? session->authorization || !options->username
+                                     : session->authorization && options->registry_token)
+                return 0;
+        if (session->challenge.basic)
+                r = set_authorization(session, format_basic(options), request->error);
+        else if (options->registry_token)
+                r = set_authorization(session, str_printf("Authorization: Bearer %s", options->registry_token), request->error);
+        else
+                r = fetch_token(request);
+        return r < 0 ? r : 1;
+}
+
+static int run_logged_in(Request *request) {
+        Session *session = &request->registry->session;
+        int r;
+
+        request->exchange.authorization = session->authorization;
+        r = run(request);
+        if (r >= 0 && request->exchange.status < 400)
+                session->has_worked = session->authorization != NULL;
+        return r;
+}
+
+/* 0 with any status. A token that has worked is renewed also without a challenge: some registries answer 403 when it
+ * has run out. */
+static int ask(Request *request) {
+        Session *session = &request->registry->session;
+        const Exchange *exchange = &request->exchange;
+        int r = session->is_challenged && !session->authorization ? log_in(request) : 0;
+
+        if (r >= 0)
+                r = run_logged_in(request);
+        if (r < 0 || !exchange->is_trusted || (exchange->status != 401 && exchange->status != 403))
                 return r;
-        if (status != 200)
-                return error_set(error, -EACCES, "the registry's log-in at %s refused with %ld", challenge.realm,
-                                 status);
-        return read_token(registry, &answer, error);
+        if (!read_challenge(session, exchange) && !session->has_worked)
+                return 0;
+        r = log_in(request);
+        return r <= 0 ? r : run_logged_in(request);
 }
 
-/* ---- requests ---- */
+/* ---- retries ---- */
 
-static int status_error(const Registry *registry, long status, const char *what, Error *error) {
-        if (status == 404)
-                return error_set(error, -ENOENT, "%s has no %s", registry->url, what);
-        if (status == 401 || status == 403)
-                return error_set(error, -EACCES,
-                                 "pull access denied for %s, repository does not exist or may require 'docker login'",
-                                 what);
-        if (status == 429)
-                return error_set(error, -EREMOTEIO, "%s reports too many requests: try again later", registry->url);
-        return error_set(error, -EREMOTEIO, "%s answered %ld when asked for %s", registry->url, status, what);
-}
+static int pause_for(const Request *request, unsigned seconds) {
+        const RegistryOptions *options = &request->registry->options;
 
-static bool is_busy(long status) {
-        return status == 429 || status == 500 || status == 502 || status == 503 || status == 504;
-}
-
-/* Until it is worth another attempt: as long as the registry says, or a little longer each time. False: too long, or
- * cancelled. */
-static bool pause_before(const Transfer *transfer, unsigned attempt) {
-        const RegistryOptions *options = &transfer->registry->options;
-        curl_off_t seconds = 0;
-
-        (void)libcurl.easy_getinfo(transfer->registry->curl, CURLINFO_RETRY_AFTER, &seconds);
-        if (seconds <= 0)
-                seconds = PAUSE_FIRST_SEC << min_of(attempt, 5U);
-        for (curl_off_t i = 0; seconds <= PAUSE_MAX_SEC && i < seconds * 10; i++) {
-                if (options->cancelled && options->cancelled(options->userdata))
-                        return false;
+        if (request->digest && options->retrying && request->error)
+                options->retrying(options->client.userdata, seconds, request->error->text);
+        for (unsigned i = 0; i < seconds * 10; i++) {
+                if (options->client.cancelled && options->client.cancelled(options->client.userdata))
+                        return error_set(request->error, -ECANCELED, "it was cancelled");
                 (void)usleep(100000);
         }
-        return seconds <= PAUSE_MAX_SEC;
+        return 0;
 }
 
-/* With a log-in, if it asks for one. */
-static int perform_logged_in(Transfer *transfer, const char *url, const char *repository, long *ret_status) {
-        Registry *registry = transfer->registry;
-        int r = perform(transfer, url, ACCEPT, registry->token, ret_status);
+/* The pause is as long as the registry says, or doubles each time. */
+static int retry(Request *request, int (*attempt)(Request *request)) {
+        for (unsigned count = 1;; count++) {
+                uint64_t seconds;
+                int r;
 
-        if (r < 0 || *ret_status != 401 || !transfer->challenge[0])
-                return r;
-        r = log_in(registry, transfer->challenge, repository, transfer->error);
-        return r < 0 ? r : perform(transfer, url, ACCEPT, registry->token, ret_status);
-}
-
-static int request(Transfer *transfer, const char *kind, const char *repository, const char *reference) {
-        Registry *registry = transfer->registry;
-        _cleanup_free_ char *url = str_printf("%s/v2/%s/%s/%s%s%s", registry->url, repository, kind, reference,
-                                              registry->space ? "?ns=" : "", registry->space ?: "");
-        _cleanup_free_ char *what = str_printf("%s%s%s", repository, strchr(reference, ':') ? "@" : ":", reference);
-
-        if (!url || !what)
-                return error_set_errno(transfer->error, -ENOMEM, "cannot ask the registry");
-        for (unsigned attempt = 0;; attempt++) {
-                long status = 0;
-                int r = perform_logged_in(transfer, url, repository, &status);
-
-                free(take_ptr(transfer->location)); /* of redirects, which libcurl has followed */
-                if (r >= 0 && (status == 200 || status == 206))
-                        return 0;
-                if (r >= 0)
-                        r = status_error(registry, status, what, transfer->error);
-                if ((!transfer->again && !is_busy(status)) || attempt + 1 >= registry->options.attempts ||
-                    !pause_before(transfer, attempt))
+                request->again = false;
+                r = attempt(request);
+                if (r >= 0 || !request->again || count >= request->attempts)
+                        return r;
+                request->exchange.client = &request->registry->options.client; /* also if only a token was asked for */
+                seconds = exchange_retry_seconds(&request->exchange) ?: UINT64_C(1) << (count - 1);
+                if (seconds > PAUSE_MAX_SECONDS)
+                        return r;
+                r = pause_for(request, (unsigned)seconds);
+                if (r < 0)
                         return r;
         }
 }
 
-int registry_get_manifest(Registry *registry, const char *repository, const char *reference, Buffer *to, Error *error) {
-        Transfer transfer = {.registry = registry,
-                             .take = take_to_buffer,
-                             .buffer = to,
-                             .buffer_max = MANIFEST_SIZE_MAX,
-                             .error = error};
+/* ---- the greeting, and docker login ---- */
 
-        return request(&transfer, "manifests", repository, reference);
+int registry_greet(Registry *registry, ExchangeFailure *ret_failure, Error *error) {
+        _cleanup_free_ char *url = str_printf("%s/v2/", registry->options.url);
+        Request request;
+        int r;
+
+        request_init(&request, registry, "", url, error);
+        request.exchange.answer_seconds = request.exchange.pause_seconds = QUICK_SECONDS;
+        r = retry(&request, run);
+        *ret_failure = request.exchange.failure;
+        if (r < 0 || !read_challenge(&registry->session, &request.exchange))
+                return r;
+        memcpy(registry->session.moved, request.exchange.origin, EXCHANGE_ORIGIN_MAX);
+        registry->session.challenge.scope[0] = '\0'; /* no repository was named, so this scope is an example at best */
+        return 0;
 }
 
-/* Of the last answer; "": it had none. */
-static const char *find_header(const Registry *registry, const char *name) {
-        struct curl_header *header;
+static int check_once(Request *request) {
+        RegistryReason reason;
+        int r = ask(request);
 
-        return libcurl.easy_header(registry->curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK ? header->value
-                                                                                                    : "";
+        if (r < 0 || exchange_succeeded(&request->exchange))
+                return r;
+        registry_answer_reason(request->exchange.status, slice_from(request->exchange.refusal), &reason);
+        if (request->exchange.status == 401 && !reason.is_given)
+                return error_set(request->error, -EACCES, "unauthorized: incorrect username or password");
+        return refused(request, "the log-in");
+}
+
+int registry_check(Registry *registry, Error *error) {
+        _cleanup_free_ char *url = str_printf("%s/v2/", registry->options.url);
+        Request request;
+
+        request_init(&request, registry, "", url, error);
+        request.exchange.answer_seconds = QUICK_SECONDS;
+        return retry(&request, check_once);
+}
+
+const char *registry_new_identity_token(const Registry *registry) {
+        return registry->new_identity_token ?: "";
+}
+
+/* ---- pulling ---- */
+
+static char *format_url(const Registry *registry, const char *repository, const char *kind, const char *reference) {
+        const char *space = registry->options.space;
+
+        return str_printf("%s/v2/%s/%s/%s%s%s", registry->options.url, repository, kind, reference, space ? "?ns=" : "",
+                          space ?: "");
+}
+
+/* The words "pull access denied" are dockerd's, and clients look for them. */
+static int get_once(Request *request) {
+        const Exchange *exchange = &request->exchange;
+        RegistryReason reason;
+        int r = ask(request);
+
+        if (r < 0 || exchange_succeeded(exchange))
+                return r;
+        registry_answer_reason(exchange->status, slice_from(exchange->refusal), &reason);
+        if (exchange->status == 404)
+                return error_set(request->error, -ENOENT, "%s", reason.text);
+        if (!exchange->is_trusted || (exchange->status != 401 && exchange->status != 403))
+                return refused(request, request->digest ? "the request for a blob" : "the pull");
+        return error_set(request->error, -EACCES,
+                         "pull access denied for %s, repository does not exist or may require 'docker login': %s",
+                         request->repository, reason.text);
+}
+
+static int get_text(Request *request, Buffer *to) {
+        request->buffer = to;
+        request->buffer_max = MANIFEST_SIZE_MAX;
+        return retry(request, get_once);
+}
+
+int registry_resolve_tag(Registry *registry, const char *repository, const char *tag, char ret[static DIGEST_TEXT_MAX],
+                         Error *error) {
+        _cleanup_free_ char *url = format_url(registry, repository, "manifests", tag);
+        const char *digest;
+        Request request;
+        int r;
+
+        request_init(&request, registry, repository, url, error);
+        request.exchange.method = "HEAD";
+        request.exchange.answer_seconds = min_of(request.exchange.answer_seconds, (unsigned)RESOLVE_SECONDS);
+        r = retry(&request, ask);
+        if (r < 0)
+                return r;
+        digest = exchange_succeeded(&request.exchange) ? exchange_header(&request.exchange, "Docker-Content-Digest", 0) : "";
+        (void)snprintf(ret, DIGEST_TEXT_MAX, "%s", digest_is_valid(slice_from(digest)) ? digest : "");
+        return 0;
+}
+
+int registry_get_manifest(Registry *registry, const char *repository, const char *reference, Buffer *to, Error *error) {
+        _cleanup_free_ char *url = format_url(registry, repository, "manifests", reference);
+        Request request;
+
+        request_init(&request, registry, repository, url, error);
+        return get_text(&request, to);
 }
 
 /* A long list comes in pages, each with `Link: <…/tags/list?QUERY>; rel="next"`. */
@@ -523,17 +466,16 @@ int registry_list_tags(Registry *registry, const char *repository, StringList *r
         char page[HEADER_MAX] = "list";
 
         while (ret->length < TAGS_MAX) {
+                _cleanup_free_ char *url = format_url(registry, repository, "tags", page);
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
-                Transfer transfer = {.registry = registry,
-                                     .take = take_to_buffer,
-                                     .buffer = &text,
-                                     .buffer_max = MANIFEST_SIZE_MAX,
-                                     .error = error};
-                int r = request(&transfer, "tags", repository, page);
                 Slice query = {0};
+                Request request;
+                int r;
 
+                request_init(&request, registry, repository, url, error);
+                r = get_text(&request, &text);
                 if (r >= 0)
-                        r = registry_answer_tags(buffer_slice(&text), find_header(registry, "Link"), ret, &query);
+                        r = registry_answer_tags(buffer_slice(&text), exchange_header(&request.exchange, "Link", 0), ret, &query);
                 if (r < 0 || query.length == 0)
                         return r;
                 (void)snprintf(page, sizeof(page), "list%.*s", (int)query.length, query.data);
@@ -541,206 +483,204 @@ int registry_list_tags(Registry *registry, const char *repository, StringList *r
         return error_set(error, -E2BIG, "%s has more than %d tags: pull them by name", repository, TAGS_MAX);
 }
 
+/* At the beginning, at the end, and every PROGRESS_BYTES. */
+static void tell_progress(Exchange *exchange, uint64_t current, size_t added) {
+        const Request *request = exchange->userdata;
+
+        if (request->progress && added > 0 && (current == added || current == request->size || current % PROGRESS_BYTES < added))
+                request->progress(request->userdata, current, request->size);
+}
+
+/* Not every server goes on where it was asked to: it may begin earlier, or anew. */
+static int take_to_writer(Exchange *exchange, Slice bytes, Error *error) {
+        Request *request = exchange->userdata;
+        uint64_t first = 0;
+        size_t known;
+        int r;
+
+        if (exchange->received == 0) {
+                if (exchange->status == 206 && (registry_answer_range(exchange_header(exchange, "Content-Range", 0), &first) < 0 ||
+                                                first > request->writer->size))
+                        return error_set(error, -ERANGE, "%s sends another part of the blob than was asked for", exchange->origin);
+                request->skip = request->writer->size - first;
+        }
+        known = min_of((uint64_t)bytes.length, request->skip);
+        request->skip -= known;
+        r = content_write(request->writer, (Slice){bytes.data + known, bytes.length - known}, error);
+        if (r >= 0)
+                tell_progress(exchange, request->writer->size, bytes.length - known);
+        return r;
+}
+
+static int get_rest(Request *request) {
+        const uint64_t known = request->writer->size;
+        char range[64];
+        int r;
+
+        (void)snprintf(range, sizeof(range), "Range: bytes=%llu-", (unsigned long long)known);
+        request->is_resumed |= known > 0;
+        request->exchange.headers[1] = known > 0 && !request->refuses_ranges ? range : NULL;
+        r = get_once(request);
+        request->exchange.headers[1] = NULL;
+        if (r < 0 && known > 0 && !request->refuses_ranges && (r == -ERANGE || request->exchange.status == 416))
+                request->again = request->refuses_ranges = true;
+        if (r < 0 && request->again && request->writer->size == request->size)
+                return 0; /* it broke off after the last byte */
+        if (r < 0 || request->writer->size == request->size)
+                return r;
+        /* without a length in the head, a connection that breaks looks like the end */
+        request->again = !*exchange_header(&request->exchange, "Content-Length", 0) || request->exchange.status == 206;
+        if (!request->again)
+                return 0; /* the digest decides */
+        return error_set(request->error, -EREMOTEIO, "%s has sent only %llu of %llu bytes", request->exchange.origin,
+                         (unsigned long long)request->writer->size, (unsigned long long)request->size);
+}
+
+static void request_set_blob(Request *request, const char *digest, uint64_t size,
+                             void (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata) {
+        request->digest = digest;
+        request->size = size;
+        request->progress = progress;
+        request->userdata = userdata;
+        request->attempts = request->registry->options.is_peer ? 1 : request->registry->options.is_mirror ? ATTEMPTS : BLOB_ATTEMPTS;
+}
+
 int registry_get_blob(Registry *registry, const char *repository, const char *digest, uint64_t size,
                       ContentWriter *writer, void (*progress)(void *userdata, uint64_t current, uint64_t total),
                       void *userdata, Error *error) {
-        Transfer transfer = {.registry = registry,
-                             .take = take_to_writer,
-                             .writer = writer,
-                             .can_resume = true,
-                             .size = size,
-                             .progress = progress,
-                             .userdata = userdata,
-                             .error = error};
+        _cleanup_free_ char *url = format_url(registry, repository, "blobs", digest);
+        Request request;
+        int r;
 
-        return request(&transfer, "blobs", repository, digest);
+        request_init(&request, registry, repository, url, error);
+        request_set_blob(&request, digest, size, progress, userdata);
+        request.writer = writer;
+        request.exchange.take = take_to_writer;
+        request.exchange.may_downgrade = true; /* the digest vouches for it */
+        r = retry(&request, get_rest);
+        return r < 0 ? r : request.is_resumed;
 }
 
-/* ---- what is sent ---- */
+/* ---- pushing ---- */
 
-int registry_check(Registry *registry, Error *error) {
-        _cleanup_free_ char *url = str_printf("%s/v2/", registry->url);
-        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
-        Transfer transfer = {.registry = registry,
-                             .take = take_to_buffer,
-                             .buffer = &answer,
-                             .buffer_max = TOKEN_ANSWER_MAX,
-                             .error = error};
-        long status = 0;
-        int r = url ? perform_logged_in(&transfer, url, "", &status) : -ENOMEM;
+static int send_once(Request *request) {
+        int r;
 
-        free(transfer.location);
-        if (r >= 0 && (status == 401 || status == 403))
-                return error_set(error, -EACCES, "login attempt to %s failed with status: %ld", url, status);
-        return r < 0 || status == 200 ? r : error_set(error, -EREMOTEIO, "%s answered %ld", url, status);
+        request->registry->session.pushes = true;
+        r = ask(request);
+        return r < 0 || exchange_succeeded(&request->exchange) ? r : refused(request, "the push");
 }
 
-const char *registry_new_identity_token(const Registry *registry) {
-        return registry->new_identity_token ?: "";
-}
+/* The answer to a HEAD has no reason in it: after a refusal, the upload will get one. */
+static int has_once(Request *request) {
+        int r = send_once(request);
 
-/* Where the registry wants the bytes: a URL of its own or of another host, to which `digest` is added unless it is NULL. NULL without memory. */
-static char *upload_url(const Registry *registry, const char *location, const char *digest) {
-        _cleanup_free_ char *base = str_printf("%s/", registry->url), *query = str_printf("digest=%s", digest ?: "");
-        CURLU *url = libcurl.url();
-        char *text = NULL, *copy = NULL;
-
-        if (url && base && query && libcurl.url_set(url, CURLUPART_URL, base, 0) == CURLUE_OK &&
-            libcurl.url_set(url, CURLUPART_URL, location, 0) == CURLUE_OK &&
-            (!digest || libcurl.url_set(url, CURLUPART_QUERY, query, CURLU_APPENDQUERY) == CURLUE_OK) &&
-            libcurl.url_get(url, CURLUPART_URL, &text, 0) == CURLUE_OK)
-                copy = strdup(text);
-        libcurl.free(text);
-        libcurl.url_cleanup(url);
-        return copy;
-}
-
-/* A token is for the registry, and not for another host that it sends us to. */
-static bool is_own_url(const Registry *registry, const char *url) {
-        size_t length = strlen(registry->url);
-
-        return strncmp(url, registry->url, length) == 0 && (url[length] == '/' || url[length] == '\0');
-}
-
-static int send_once(Transfer *transfer, const char *url, const char *repository, long *ret_status) {
-        transfer->is_foreign = !is_own_url(transfer->registry, url);
-        return transfer->is_foreign ? perform(transfer, url, ACCEPT, NULL, ret_status)
-                                    : perform_logged_in(transfer, url, repository, ret_status);
-}
-
-/* One request, again when the registry is busy or breaks off. */
-static int send_request(Transfer *transfer, const char *url, const char *repository, const char *what, long *ret_status) {
-        const Registry *registry = transfer->registry;
-
-        for (unsigned attempt = 0;; attempt++) {
-                int r = send_once(transfer, url, repository, ret_status);
-
-                if (r >= 0 && !is_busy(*ret_status))
-                        return 0;
-                if (r >= 0)
-                        r = status_error(registry, *ret_status, what, transfer->error);
-                if ((!transfer->again && !is_busy(*ret_status)) || attempt + 1 >= registry->options.attempts ||
-                    !pause_before(transfer, attempt))
-                        return r;
-        }
-}
-
-static int refused(const Registry *registry, long status, const char *what, Buffer *answer, Error *error) {
-        if (status == 401 || status == 403)
-                return error_set(error, -EACCES, "denied: requested access to the resource is denied");
-        return error_set(error, -EREMOTEIO, "%s answered %ld to %s: %.200s", registry->url, status, what,
-                         buffer_string(answer) ?: "");
-}
-
-static Transfer sending(Registry *registry, const char *method, Buffer *answer, Error *error) {
-        registry->pushes = true;
-        return (Transfer){.registry = registry,
-                          .method = method,
-                          .file = -1,
-                          .take = take_to_buffer,
-                          .buffer = answer,
-                          .buffer_max = TOKEN_ANSWER_MAX,
-                          .error = error};
+        return r >= 0 ? 1 : !request->again && request->exchange.status >= 400 ? 0 : r;
 }
 
 int registry_has_blob(Registry *registry, const char *repository, const char *digest, Error *error) {
-        _cleanup_free_ char *url = str_printf("%s/v2/%s/blobs/%s", registry->url, repository, digest);
-        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
-        Transfer transfer = sending(registry, "HEAD", &answer, error);
-        long status = 0;
-        int r = url ? send_request(&transfer, url, repository, digest, &status) : -ENOMEM;
+        _cleanup_free_ char *url = format_url(registry, repository, "blobs", digest);
+        Request request;
 
-        free(transfer.location);
-        if (r < 0 || status == 200 || status == 404)
-                return r < 0 ? r : status == 200;
-        return refused(registry, status, "the question for a blob", &answer, error);
+        request_init(&request, registry, repository, url, error);
+        request_set_blob(&request, digest, 0, NULL, NULL);
+        request.exchange.method = "HEAD";
+        request.exchange.may_downgrade = true;
+        return retry(&request, has_once);
 }
 
-/* One request to transfer->location, which each answer may move. */
-static int upload_step(Transfer *transfer, const char *method, const char *repository, const char *digest) {
-        const Registry *registry = transfer->registry;
-        _cleanup_free_ char *url = transfer->location ? upload_url(registry, transfer->location, digest) : NULL;
-        long status = 0;
+/* Sends the bytes from `first` to before `end` to the upload's location, which each answer may move. */
+static int upload_step(Request *request, const char *method, uint64_t first, uint64_t end) {
+        const bool is_last = str_equals(method, "PUT");
+        _cleanup_free_ char *url = is_last ? str_printf("%s%cdigest=%s", request->location,
+                                                        strchr(request->location, '?') ? '&' : '?', request->digest)
+                                           : strdup(request->location);
+        _cleanup_free_ char *range = first > 0 ? str_printf("Content-Range: %llu-%llu", (unsigned long long)first,
+                                                            (unsigned long long)end - 1)
+                                               : NULL;
+        char *moved;
         int r;
 
-        if (!url)
-                return error_set(transfer->error, -EREMOTEIO, "%s names no place for an upload", registry->url);
-        transfer->method = method;
-        buffer_clear(transfer->buffer);
-        r = send_once(transfer, url, repository, &status);
-        if (r < 0 || status == 204 || status == (digest ? 201 : 202))
+        request->url = url;
+        request->exchange.method = method;
+        request->exchange.first = first;
+        request->exchange.size = end;
+        request->exchange.headers[2] = range;
+        r = send_once(request);
+        moved = r < 0 ? NULL : exchange_location(&request->exchange);
+        if (moved) {
+                free(request->location);
+                request->location = moved;
+        }
+        if (r >= 0 && !moved && str_equals(method, "POST"))
+                return error_set(request->error, -EREMOTEIO, "%s names no place for an upload", request->exchange.origin);
+        return r;
+}
+
+static int upload_whole(Request *request) {
+        int r;
+
+        free(request->location);
+        request->location = str_printf("%s/v2/%s/blobs/uploads/", request->registry->options.url, request->repository);
+        if (!request->location)
+                return error_set_errno(request->error, -ENOMEM, "cannot ask the registry");
+        r = upload_step(request, "POST", 0, 0);
+        if (r < 0) {
+                free(take_ptr(request->location));
                 return r;
-        transfer->again = is_busy(status);
-        return refused(registry, status, "an upload", transfer->buffer, transfer->error);
-}
-
-static int upload_whole(Transfer *transfer, const char *repository, const char *digest, uint64_t size) {
-        int r;
-
-        free(transfer->location);
-        transfer->location = str_printf("/v2/%s/blobs/uploads/", repository);
-        transfer->first = transfer->size = 0;
-        r = upload_step(transfer, "POST", repository, NULL);
-        transfer->size = size;
-        return r < 0 ? r : upload_step(transfer, "PUT", repository, digest);
+        }
+        return upload_step(request, "PUT", 0, request->size);
 }
 
 /* The registry says how much has arrived: "Range: 0-LAST". */
-static int upload_rest(Transfer *transfer, const char *repository, const char *digest, uint64_t size) {
+static int upload_rest(Request *request) {
         const char *dash;
         uint64_t last;
-        int r;
+        int r = upload_step(request, "GET", 0, 0);
 
-        transfer->first = transfer->size = 0;
-        r = upload_step(transfer, "GET", repository, NULL);
-        if (r < 0)
+        if (r < 0) {
+                request->again &= request->exchange.status == 0; /* some answer 500 to a question that they do not know */
                 return r;
-        dash = strchr(find_header(transfer->registry, "Range"), '-');
-        if (!dash || str_parse_u64(slice_from(dash + 1), size, &last) < 0 || last == 0)
+        }
+        dash = strchr(exchange_header(&request->exchange, "Range", 0), '-');
+        if (!dash || str_parse_u64(slice_from(dash + 1), request->size, &last) < 0 || last == 0)
                 return -ERANGE;
-        transfer->first = last + 1;
-        transfer->size = size;
-        r = transfer->first < size ? upload_step(transfer, "PATCH", repository, NULL) : 0;
-        transfer->first = transfer->size = 0;
-        return r < 0 ? r : upload_step(transfer, "PUT", repository, digest);
+        r = last + 1 < request->size ? upload_step(request, "PATCH", last + 1, request->size) : 0;
+        return r < 0 ? r : upload_step(request, "PUT", 0, 0);
+}
+
+static int upload_once(Request *request) {
+        int r = request->location ? upload_rest(request) : -ERANGE;
+
+        return r < 0 && r != -ECANCELED && !request->again ? upload_whole(request) : r; /* not every registry keeps a part */
 }
 
 int registry_put_blob(Registry *registry, const char *repository, const char *digest, int file, uint64_t size,
                       void (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata,
                       Error *error) {
-        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
-        Transfer transfer = sending(registry, "PUT", &answer, error);
+        Request request;
         int r;
 
-        transfer.type = "Content-Type: application/octet-stream";
-        transfer.file = file;
-        transfer.progress = progress;
-        transfer.userdata = userdata;
-        r = upload_whole(&transfer, repository, digest, size);
-        for (unsigned attempt = 0;
-             r < 0 && transfer.again && attempt + 1 < registry->options.attempts && pause_before(&transfer, attempt);
-             attempt++) {
-                r = upload_rest(&transfer, repository, digest, size);
-                if (r < 0 && !transfer.again) /* not every registry keeps a part */
-                        r = upload_whole(&transfer, repository, digest, size);
-        }
-        free(transfer.location);
+        request_init(&request, registry, repository, NULL, error);
+        request_set_blob(&request, digest, size, progress, userdata);
+        request.exchange.headers[1] = "Content-Type: application/octet-stream";
+        request.exchange.file = file;
+        request.exchange.sending = tell_progress;
+        r = retry(&request, upload_once);
+        free(request.location);
         return r;
 }
 
 int registry_put_manifest(Registry *registry, const char *repository, const char *reference, const char *type, Slice text,
                           Error *error) {
-        _cleanup_free_ char *url = str_printf("%s/v2/%s/manifests/%s", registry->url, repository, reference),
+        _cleanup_free_ char *url = format_url(registry, repository, "manifests", reference),
                             *header = str_printf("Content-Type: %s", type);
-        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
-        Transfer transfer = sending(registry, "PUT", &answer, error);
-        long status = 0;
-        int r;
+        Request request;
 
-        transfer.type = header;
-        transfer.text = text;
-        transfer.size = text.length;
-        r = url && header ? send_request(&transfer, url, repository, reference, &status) : -ENOMEM;
-        free(transfer.location);
-        return r < 0 || status == 201 ? r : refused(registry, status, "a manifest", &answer, error);
+        request_init(&request, registry, repository, header ? url : NULL, error);
+        request.exchange.method = "PUT";
+        request.exchange.headers[1] = header;
+        request.exchange.text = text;
+        request.exchange.size = text.length;
+        return retry(&request, send_once);
 }

@@ -67,8 +67,29 @@ static void test_damaged_ones_are_refused(void **state) {
         assert_int_equal(challenge_parse((Slice){"Bearer \0realm", 13}, &challenge), -EBADMSG); /* and it ends */
 }
 
+static void check_request(const char *scope, ChallengeWish wish, const char *wanted_url, const char *wanted_form) {
+        _cleanup_buffer_ Buffer url = BUFFER_INIT, form = BUFFER_INIT;
+        Challenge challenge = {.realm = "https://a/t?x=1", .service = "s"};
+
+        memcpy(challenge.scope, scope, strlen(scope) + 1);
+        assert_int_equal(challenge_format_request(&challenge, &wish, &url, &form), 0);
+        assert_string_equal(buffer_string(&url), wanted_url);
+        assert_string_equal(buffer_string(&form), wanted_form);
+}
+
+static void test_token_is_asked_for_our_own_scope_first(void **state) {
+        (void)state;
+        check_request("example", (ChallengeWish){.repository = "", .username = "a&b"},
+                      "https://a/t?x=1&service=s&account=a%26b&client_id=faering&offline_token=true", "");
+        check_request("repository:r:pull other", (ChallengeWish){.repository = "r", .pushes = true},
+                      "https://a/t?x=1&service=s&scope=repository%3Ar%3Apull%2Cpush&scope=other", "");
+        check_request("other", (ChallengeWish){.repository = "r", .identity_token = "a+b"}, "https://a/t?x=1",
+                      "grant_type=refresh_token&client_id=faering&refresh_token=a%2Bb&service=s&scope=repository%3Ar%3Apull%20other");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_token_is_asked_for_our_own_scope_first),
                 cmocka_unit_test(test_bearer),
                 cmocka_unit_test(test_basic),
                 cmocka_unit_test(test_bearer_is_chosen_of_several_challenges),
