@@ -26,8 +26,9 @@ faering = executable('faering', 'main.c', include_directories: source_root, impl
 
 unit_tests += [{'folder': 'cli/backup', 'dependencies': [cli_dep], 'names': ['regular']}]
 fuzzers += [{'name': 'env-file', 'dependencies': [cli_dep]}, {'name': 'template', 'dependencies': [cli_dep]}]
-unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': ['env-file', 'human', 'spec', 'template']}]
+unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': ['docker-config', 'env-file', 'human', 'spec', 'template']}]
 unit_tests += [{'folder': 'cli/context', 'dependencies': [cli_dep], 'names': ['context']}]
+fuzzers += [{'name': 'docker-config', 'dependencies': [cli_dep]}]
 fuzzers += [{'name': 'login', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/store', 'dependencies': [cli_dep], 'names': ['flags', 'target']}]
 unit_tests += [{'folder': 'cli/status', 'dependencies': [cli_dep], 'names': ['report']}]

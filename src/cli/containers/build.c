@@ -2,6 +2,7 @@
 #include "base/encode.h"
 #include "cli/containers/build-context.h"
 #include "cli/containers/credentials.h"
+#include "cli/containers/docker-config.h"
 #include "cli/containers/lines.h"
 #include "cli/containers/spec.h"
 #include "os/file.h"
@@ -194,12 +195,15 @@ static int build(ContainersGroup *group, BuildFlags *flags, const char *place) {
         _cleanup_(build_context_deinit) BuildContext context = {.archive = -1};
         _cleanup_buffer_ Buffer target = BUFFER_INIT, headers = BUFFER_INIT;
         _cleanup_free_ char *logins = credentials_header_of_all();
+        json_auto_t *config = docker_config_read_or_warn();
         _cleanup_lines_ Lines lines = {.group = group, .out = stdout, .terminal = isatty(STDOUT_FILENO)};
         Error error = ERROR_NONE;
         int r, code;
 
         (void)buffer_printf(&headers, "Content-Type: application/x-tar\r\n%s", logins ?: "");
         r = add_secrets(&flags->secrets, &headers, &error);
+        if (r >= 0)
+                r = docker_config_add_proxies(config, group->endpoint_text, &flags->arguments);
         if (r >= 0 && !is_url(place))
                 r = str_equals(place, "-") ? build_context_open_input(flags->dockerfile, &context, &error)
                                            : build_context_open_folder(place, flags->dockerfile, &context, &error);

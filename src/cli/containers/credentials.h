@@ -5,11 +5,7 @@
 
 #include "base/error.h"
 
-/* What docker calls Docker Hub there. */
-#define CREDENTIALS_HUB "https://index.docker.io/v1/"
-
-/* The registry that the name of an image leads to; the caller frees. NULL without memory. */
-char *credentials_registry(const char *image);
+/* Each `registry` is a result of docker_config_key(). */
 
 /* {"username":…,"password":…,"serveraddress":…} or {"identitytoken":…,"serveraddress":…}; an empty object: none are kept. A new reference. */
 json_t *credentials_get(const char *registry);

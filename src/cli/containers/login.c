@@ -5,8 +5,22 @@
 
 #include "cli/containers/containers.h"
 #include "cli/containers/credentials.h"
+#include "cli/containers/docker-config.h"
 
-enum { LINE_MAX_BYTES = 4096 };
+enum { LINE_MAX_BYTES = 4096, PASSWORD_MAX = 32 * 1024 }; /* in base64, it must fit into a request's head */
+
+/* All of the input without the last line end: some registries take a whole file of keys. NULL: too long, or no memory. */
+static char *read_password(void) {
+        _cleanup_free_ char *text = malloc(PASSWORD_MAX + 1);
+        size_t length = text ? fread(text, 1, PASSWORD_MAX + 1, stdin) : 0;
+
+        if (!text || length > PASSWORD_MAX)
+                return NULL;
+        length -= length > 0 && text[length - 1] == '\n';
+        length -= length > 0 && text[length - 1] == '\r';
+        text[length] = '\0';
+        return take_ptr(text);
+}
 
 /* Without its end; NULL at the end of the input. The caller frees. */
 static char *read_line(FILE *from) {
@@ -40,7 +54,11 @@ static int complete(const ContainersGroup *group, bool from_stdin, char **user, 
                 return CONTAINERS_BAD_ARGUMENTS;
         }
         if (from_stdin && !*password) {
-                *password = read_line(stdin);
+                *password = read_password();
+                if (!*password) {
+                        cli_complain(group->program, "the password is longer than %d KiB", PASSWORD_MAX / 1024);
+                        return CLI_FAILED;
+                }
         } else if (!isatty(STDIN_FILENO) && (!*user || !*password)) {
                 cli_complain(group->program,
                              "cannot ask for a name and a password without a terminal: give --username and "
@@ -64,6 +82,8 @@ static int log_in(ContainersGroup *group, const char *registry, const char *user
         bool plain;
         int code = body ? containers_request(group, "POST", "/auth", body, &answer) : CLI_FAILED;
 
+        if (!body)
+                cli_complain(group->program, "the name and the password must be UTF-8");
         json_decref(body);
         if (code != CLI_OK)
                 return code;
@@ -80,9 +100,20 @@ static int log_in(ContainersGroup *group, const char *registry, const char *user
         return CLI_OK;
 }
 
+/* False: none is kept, or the registry refuses it. */
+static bool log_in_again(ContainersGroup *group, const char *registry) {
+        json_auto_t *kept = credentials_get(registry);
+        const char *user = cli_text(kept, "username"), *password = cli_text(kept, "password");
+
+        if (!*user || !*password)
+                return false;
+        printf("Authenticating with existing credentials...\n");
+        return log_in(group, registry, user, password) == CLI_OK;
+}
+
 int containers_verb_login(void *userdata, int argc, char **argv) {
         ContainersGroup *group = userdata;
-        _cleanup_free_ char *user = NULL, *password = NULL;
+        _cleanup_free_ char *user = NULL, *password = NULL, *registry = NULL;
         bool from_stdin = false;
         const Option options[] = {
                 {"username", 'u', OPTION_STRING, "NAME", NULL, "user name", &user, NULL},
@@ -98,24 +129,27 @@ int containers_verb_login(void *userdata, int argc, char **argv) {
         if (verb_parse(verb_find(containers_verbs, "login", false), group->program, options, OPTIONS_GNU, argc, argv,
                        &arguments, &code) < 0)
                 return code;
+        registry = docker_config_key(arguments.length > 0 ? arguments.items[0] : "");
+        if (!registry)
+                return CLI_FAILED;
+        if (!user && !password && !from_stdin && log_in_again(group, registry))
+                return CLI_OK;
         code = complete(group, from_stdin, &user, &password);
-        return code != CLI_OK
-                       ? code
-                       : log_in(group, arguments.length > 0 ? arguments.items[0] : CREDENTIALS_HUB, user, password);
+        return code != CLI_OK ? code : log_in(group, registry, user, password);
 }
 
 int containers_verb_logout(void *userdata, int argc, char **argv) {
         const ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_free_ char *registry = NULL;
         Error error = ERROR_NONE;
-        const char *registry;
         int code, r;
 
         if (verb_parse(verb_find(containers_verbs, "logout", false), group->program, NULL, OPTIONS_GNU, argc, argv,
                        &arguments, &code) < 0)
                 return code;
-        registry = arguments.length > 0 ? arguments.items[0] : CREDENTIALS_HUB;
-        r = credentials_forget(registry, &error);
+        registry = docker_config_key(arguments.length > 0 ? arguments.items[0] : "");
+        r = registry ? credentials_forget(registry, &error) : -ENOMEM;
         if (r < 0) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : strerror(-r));
                 return CLI_FAILED;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/unit-clients.h"
+#include "cli/containers/docker-config.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
 
@@ -173,11 +174,31 @@ static void print_warnings(json_t *answer) {
         json_array_foreach(warnings, i, one)(void) fprintf(stderr, "WARNING: %s\n", json_string_value(one) ?: "");
 }
 
+/* Docker's config.json can name proxies for all containers. */
+static int add_proxies(const ContainersGroup *group, json_t *environment) {
+        json_auto_t *config = docker_config_read_or_warn();
+        _cleanup_string_list_ StringList variables = {0};
+        const size_t given = json_array_size(environment);
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < given; i++)
+                r = string_list_add(&variables, json_string_value(json_array_get(environment, i)) ?: "");
+        if (r >= 0)
+                r = docker_config_add_proxies(config, group->endpoint_text, &variables);
+        for (size_t i = given; r >= 0 && i < variables.length; i++)
+                r = json_array_append_new(environment, json_string(variables.items[i]));
+        return r;
+}
+
 /* An image that is missing is fetched, once. */
 static int create(ContainersGroup *group, const ContainersSpec *spec, const char *image, json_t *body, char **ret_id) {
         _cleanup_free_ char *target = create_target(spec);
         Error error = ERROR_NONE;
 
+        if (add_proxies(group, json_object_get(body, "Env")) < 0) {
+                cli_complain(group->program, "cannot add the proxies of config.json: out of memory");
+                return CONTAINERS_EXIT_ENGINE;
+        }
         if (spec->pull && str_equals(spec->pull, "always") &&
             containers_pull(group, image, spec->platform, spec->quiet, stderr) != 0)
                 return CONTAINERS_EXIT_ENGINE;
