@@ -245,8 +245,8 @@ def test_engine_with_buildkit_and_its_port_for_images(tmp_path: Path, monkeypatc
         engine.create("true", name="one")
         with capped(Daemon(engine.process.pid, engine.socket)) as api:
             for route in [*(f"{method} {re.sub('[*]+', 'one', path)}" for method, path in known), "POST /unknown"]:
-                api.check_limit(route.replace(" ", " /v1.41"), 4 * MIB if route in large else 64 * GIB if route in archives else SMALL)
-            api.check_limit("POST /images/create?fromSrc=-", 64 * GIB, words=f"at most {64 * GIB} bytes")
+                api.check_limit(route.replace(" ", " /v1.41"), 4 * MIB if route in large else 1024 * GIB if route in archives else SMALL)
+            api.check_limit("POST /images/create?fromSrc=-", 1024 * GIB, words=f"at most {1024 * GIB} bytes")
             for route in each_method(["/v2/", "/v2/bb/manifests/latest", "/metrics"]):
                 Daemon(api.pid, images).check_limit(route, SMALL)
             for route in large:

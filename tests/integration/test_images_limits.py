@@ -2,14 +2,15 @@
 import hashlib
 import io
 import json
-import platform
 import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from dockerd import Dockerd
 from engines import Engine
 from hosts import wait_until
+from scripted_registry import ARCHITECTURE
 from stores import BUILD
 from test_hosts_fall_back import released_fixture  # pylint: disable=unused-import
 
@@ -28,10 +29,10 @@ def archive(files: dict[str, bytes]) -> bytes:
 
 def load(engine: Engine, name: str, count: int, **config: object) -> str:
     """An image of `count` layers: that of bb, and others that each have the files /top and /layer-N. Returns the answer."""
-    with tarfile.open(fileobj=io.BytesIO(engine.request("GET", "/images/bb/get")[1])) as saved:
-        layers = [saved.extractfile(json.load(saved.extractfile("manifest.json"))[0]["Layers"][0]).read()]
+    base = saved(engine, "names=bb")
+    layers = [base[json.loads(base["manifest.json"])[0]["Layers"][0]]]
     layers += [archive({"top": str(i).encode(), f"layer-{i}": b""}) for i in range(2, count + 1)]
-    text = {"architecture": {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()], "os": "linux", "config": config,
+    text = {"architecture": ARCHITECTURE, "os": "linux", "config": config,
             "rootfs": {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer).hexdigest()}" for layer in layers]}}
     files = {f"{i}.tar": layer for i, layer in enumerate(layers)}
     listed = [{"Config": "config", "RepoTags": [f"{name}:latest"], "Layers": list(files)}]
@@ -77,6 +78,47 @@ def test_long_labels_many_ports_and_many_tags(engine: Engine) -> None:
     config = engine.json("GET", "/images/wide/json")["Config"]
     assert config["ExposedPorts"] == ports and len(config["Labels"]["long"]) == 200_000
     assert len(engine.json("GET", "/images/bb/json")["RepoTags"]) == 301
+
+
+def saved(engine: Engine, query: str) -> dict[str, bytes]:
+    with tarfile.open(fileobj=io.BytesIO(engine.request("GET", f"/images/get?{query}")[1])) as tar:
+        return {member.name: tar.extractfile(member).read() for member in tar if member.isfile()}
+
+
+@pytest.mark.full
+def test_three_hundred_images_are_saved_and_loaded(engine: Engine) -> None:
+    configs = {f"config-{i}": json.dumps({"config": {"User": str(i)}}).encode() for i in range(300)}
+    listed = [{"Config": name, "RepoTags": [f"many:{name}"], "Layers": []} for name in configs]
+    answer = engine.request("POST", "/images/load", archive({**configs, "manifest.json": json.dumps(listed).encode()}), timeout=300)[1]
+    assert answer.count(b"Loaded image") == 300
+    assert len(json.loads(saved(engine, "names=many")["manifest.json"])) == 300
+
+
+@pytest.mark.parametrize("kind", [Engine, pytest.param(Dockerd, marks=pytest.mark.full)])
+def test_a_saved_archive_names_its_images_in_three_files(kind: type[Engine], tmp_path: Path) -> None:
+    with kind(tmp_path, *(["--no-bridge"] if kind is Engine else ["--bridge", "none", "--iptables=false"])) as engine:
+        load(engine, "a.test:5000/two", 2)
+        engine.json("POST", "/images/bb/tag?repo=bb&tag=1", status=201)
+        files = saved(engine, "names=bb&names=bb:1&names=a.test:5000/two:latest")
+        top = {tuple(sorted(row["RepoTags"])): Path(row["Layers"][-1]).name for row in json.loads(files["manifest.json"])}
+        assert json.loads(files["repositories"]) == {"bb": dict.fromkeys(["1", "latest"], top["bb:1", "bb:latest"]),
+                                                     "a.test:5000/two": {"latest": top["a.test:5000/two:latest", ]}}
+        assert {"io.containerd.image.name": "docker.io/library/bb:1", "org.opencontainers.image.ref.name": "1"} in [
+            row["annotations"] for row in json.loads(files["index.json"])["manifests"]]
+        assert "repositories" not in saved(engine, f"names={engine.json('GET', '/images/bb/json')['Id']}")
+
+
+@pytest.mark.full
+def test_the_deepest_image_of_dockerd_goes_there_and_back(engine: Engine, tmp_path: Path) -> None:
+    (tmp_path / "dockerd").mkdir()
+    load(engine, "deep", 125)
+    with Dockerd(tmp_path / "dockerd", "--bridge", "none", "--iptables=false") as dockerd:
+        assert "max depth exceeded" in load(dockerd, "deeper", 126)
+        for source, target in ((engine, dockerd), (dockerd, engine)):
+            body = source.request("GET", "/images/deep/get", timeout=300)[1]
+            source.json("DELETE", "/images/deep")
+            assert b"Loaded image: deep:latest" in target.request("POST", "/images/load", body, timeout=300)[1]
+    assert top_of(engine, "deep") == "125\n124\n"
 
 
 @pytest.mark.full

@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "base/str.h"
 
-#define IMAGE_CHANGES_MAX 256
+#define IMAGE_CHANGES_MAX 4096
 
 /* Applies lines, "CMD [\"a\"]", to the "config" object. -EINVAL with `error`. */
 int image_changes_apply(json_t *config, const StringList *lines, Error *error);

@@ -14,8 +14,6 @@
 #include "containers/image/reference.h"
 #include "os/file.h"
 
-enum { LOAD_IMAGES_MAX = 256 };
-
 /* An archive that was unpacked into a folder. */
 typedef struct Load {
         ImageJob *job;
@@ -232,9 +230,8 @@ static int load_all(const Load *load) {
                         "layout). For a root file system, use docker import");
         r = read_json(load, docker ? "manifest.json" : "index.json", &root);
         list = docker ? root : json_object_get(root, "manifests");
-        if (r >= 0 && (!json_is_array(list) || json_array_size(list) > LOAD_IMAGES_MAX))
-                r = error_set(load->error, -EBADMSG, "the archive's list of images is damaged, or has more than %d",
-                              LOAD_IMAGES_MAX);
+        if (r >= 0 && !json_is_array(list))
+                r = error_set(load->error, -EBADMSG, "the archive's list of images is damaged");
         if (r >= 0)
                 json_array_foreach(list, i, entry) {
                         r = docker ? load_docker_image(load, entry) : load_oci_image(load, entry);

@@ -7,6 +7,7 @@
 #include <jansson.h>
 #include <sys/stat.h>
 
+#include "base/array.h"
 #include "containers/image/manifest.h"
 #include "containers/image/reference.h"
 
@@ -15,20 +16,28 @@ enum { COPY_SIZE = 65536 };
 /* What the thread needs of one image. */
 typedef struct SaveImage {
         char manifest[DIGEST_TEXT_MAX];
-        StringList names; /* short ones; none when it was asked for by id */
+        StringList names; /* tags in full; none when it was asked for by id */
 } SaveImage;
 
 typedef struct Save {
         int output;
-        SaveImage images[SAVE_IMAGES_MAX];
-        size_t length;
+        SaveImage *images;
+        size_t length, capacity;
 } Save;
+
+/* The files that say what the archive has. */
+typedef struct Lists {
+        json_t *docker;       /* manifest.json */
+        json_t *oci;          /* "manifests" of index.json */
+        json_t *repositories; /* for older readers: name, tag, the file name of the top layer */
+} Lists;
 
 static void save_free(void *input) {
         Save *save = input;
 
         for (size_t i = 0; i < save->length; i++)
                 string_list_deinit(&save->images[i].names);
+        free(save->images);
         free(save);
 }
 CLEANUP_DEFINE(Save, save_free)
@@ -85,109 +94,119 @@ static int write_blob(struct archive *archive, const Content *content, const cha
         return n < 0 ? error_set_errno(error, -errno, "cannot read %s", path) : 0;
 }
 
-static int read_manifest(const Content *content, const char *digest, Manifest *ret, uint64_t *ret_size, Error *error) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = content_read(content, digest, MANIFEST_SIZE_MAX, &text, error);
+static int list_name(const char *full, const Manifest *manifest, json_t *row, json_t *names, json_t *repositories) {
+        char brief[REFERENCE_TEXT_MAX], repository[REFERENCE_TEXT_MAX];
+        Reference reference;
+        int r = reference_parse(full, &reference, NULL);
 
-        *ret_size = buffer_length(&text);
-        return r < 0 ? r : manifest_parse(buffer_slice(&text), "", "", ret, error);
+        if (r < 0)
+                return r;
+        reference_format_short(&reference, brief);
+        reference_format_repository(&reference, repository);
+        r = json_array_append_new(names, json_string(brief));
+        r |= json_object_set_new(row, "annotations", json_pack("{s:s, s:s}", "io.containerd.image.name", full,
+                                                               "org.opencontainers.image.ref.name", reference.tag));
+        if (manifest->layer_count == 0)
+                return r;
+        if (!json_object_get(repositories, repository))
+                r |= json_object_set_new(repositories, repository, json_object());
+        return r | json_object_set_new(json_object_get(repositories, repository), reference.tag,
+                                       json_string(digest_hex(manifest->layers[manifest->layer_count - 1].digest)));
 }
 
-/* The image's rows in manifest.json (docker) and index.json (OCI). */
-static int list_image(const SaveImage *image, const Manifest *manifest, uint64_t manifest_size, json_t *docker,
-                      json_t *oci) {
+static int list_image(const SaveImage *image, const Manifest *manifest, Slice text, const Lists *lists) {
         json_t *names = json_array(), *layers = json_array(), *row;
         int r = 0;
 
-        for (size_t i = 0; i < image->names.length; i++)
-                r |= json_array_append_new(names, json_string(image->names.items[i]));
+        for (size_t i = 0; i < max_of(image->names.length, (size_t)1); i++) {
+                row = json_pack("{s:s, s:s, s:I}", "mediaType", manifest_media_type(text), "digest", manifest->digest,
+                                "size", (json_int_t)text.length);
+                if (i < image->names.length)
+                        r |= list_name(image->names.items[i], manifest, row, names, lists->repositories);
+                r |= json_array_append_new(lists->oci, row);
+        }
         for (size_t i = 0; i < manifest->layer_count; i++)
                 r |= json_array_append_new(layers,
                                            json_sprintf("blobs/sha256/%s", digest_hex(manifest->layers[i].digest)));
         row = json_pack("{s:o, s:o, s:o}", "Config",
                         json_sprintf("blobs/sha256/%s", digest_hex(manifest->config.digest)), "RepoTags", names,
                         "Layers", layers);
-        r |= json_array_append_new(docker, row);
-        for (size_t i = 0; i < max_of(image->names.length, (size_t)1); i++) {
-                row = json_pack("{s:s, s:s, s:I}", "mediaType", MANIFEST_TYPE_OCI, "digest", manifest->digest, "size",
-                                (json_int_t)manifest_size);
-                if (i < image->names.length)
-                        r |= json_object_set_new(row, "annotations",
-                                                 json_pack("{s:s}", "io.containerd.image.name", image->names.items[i]));
-                r |= json_array_append_new(oci, row);
-        }
+        r |= json_array_append_new(lists->docker, row);
         return r ? -ENOMEM : 0;
 }
 
-static int write_images(ImageJob *job, const Save *save, struct archive *archive, json_t *docker, json_t *oci,
-                        Error *error) {
+static int write_images(ImageJob *job, const Save *save, struct archive *archive, const Lists *lists, Error *error) {
         const Content *content = image_store_content(image_job_store(job));
         _cleanup_string_list_ StringList written = {0};
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < save->length; i++) {
                 const SaveImage *image = &save->images[i];
-                uint64_t size = 0;
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
                 Manifest manifest;
 
                 if (image_job_is_cancelled(job))
                         return error_set(error, -ECANCELED, "it was cancelled");
-                r = read_manifest(content, image->manifest, &manifest, &size, error);
+                r = content_read(content, image->manifest, MANIFEST_SIZE_MAX, &text, error);
+                if (r >= 0)
+                        r = manifest_parse(buffer_slice(&text), "", "", &manifest, error);
                 if (r >= 0)
                         r = write_blob(archive, content, image->manifest, &written, error);
                 if (r >= 0)
                         r = write_blob(archive, content, manifest.config.digest, &written, error);
                 for (size_t k = 0; r >= 0 && k < manifest.layer_count; k++)
                         r = write_blob(archive, content, manifest.layers[k].digest, &written, error);
-                if (r >= 0 && list_image(image, &manifest, size, docker, oci) < 0)
+                if (r >= 0 && list_image(image, &manifest, buffer_slice(&text), lists) < 0)
                         r = error_set_errno(error, -ENOMEM, "cannot write the archive");
         }
         return r;
 }
 
-static int write_lists(struct archive *archive, json_t *docker, json_t *oci, Error *error) {
+static int write_lists(struct archive *archive, const Lists *lists, Error *error) {
         json_t *index = json_pack("{s:i, s:s, s:O}", "schemaVersion", 2, "mediaType", MANIFEST_TYPE_OCI_INDEX,
-                                  "manifests", oci);
+                                  "manifests", lists->oci);
         _cleanup_free_ char *index_text = index ? json_dumps(index, JSON_COMPACT) : NULL;
-        _cleanup_free_ char *docker_text = json_dumps(docker, JSON_COMPACT);
+        _cleanup_free_ char *docker_text = json_dumps(lists->docker, JSON_COMPACT);
+        _cleanup_free_ char *repositories_text = json_dumps(lists->repositories, JSON_COMPACT);
         int r;
 
         json_decref(index);
-        if (!index_text || !docker_text)
+        if (!index_text || !docker_text || !repositories_text)
                 return error_set_errno(error, -ENOMEM, "cannot write the archive");
         r = write_text(archive, "index.json", index_text, error);
         if (r >= 0)
                 r = write_text(archive, "manifest.json", docker_text, error);
+        if (r >= 0 && json_object_size(lists->repositories) > 0)
+                r = write_text(archive, "repositories", repositories_text, error);
         return r < 0 ? r : write_text(archive, "oci-layout", "{\"imageLayoutVersion\":\"1.0.0\"}", error);
 }
 
 static int save_run(ImageJob *job, void *input, Error *error) {
         const Save *save = input;
         struct archive *archive = archive_write_new();
-        json_t *docker = json_array(), *oci = json_array();
+        json_auto_t *docker = json_array(), *oci = json_array(), *repositories = json_object();
+        const Lists lists = {docker, oci, repositories};
         int r = 0;
 
-        if (!archive || !docker || !oci)
+        if (!archive || !docker || !oci || !repositories)
                 r = error_set_errno(error, -ENOMEM, "cannot write the archive");
         else if (archive_write_set_format_pax_restricted(archive) != ARCHIVE_OK ||
                  archive_write_open_fd(archive, save->output) != ARCHIVE_OK)
                 r = failed(archive, error);
         if (r >= 0)
-                r = write_images(job, save, archive, docker, oci, error);
+                r = write_images(job, save, archive, &lists, error);
         if (r >= 0)
-                r = write_lists(archive, docker, oci, error);
+                r = write_lists(archive, &lists, error);
         if (r >= 0 && archive_write_close(archive) != ARCHIVE_OK)
                 r = failed(archive, error);
         if (archive)
                 (void)archive_write_free(archive);
-        json_decref(docker);
-        json_decref(oci);
         return r;
 }
 
 /* A name that was given goes along; of an image given by its id none does. */
 static int save_add(ImageStore *store, Save *save, const char *name, Error *error) {
-        char full[REFERENCE_TEXT_MAX], brief[REFERENCE_TEXT_MAX];
+        char full[REFERENCE_TEXT_MAX];
         SaveImage *to = NULL;
         Reference reference;
         Image *image;
@@ -199,17 +218,18 @@ static int save_add(ImageStore *store, Save *save, const char *name, Error *erro
                 if (str_equals(save->images[i].manifest, image->manifest))
                         to = &save->images[i];
         if (!to) {
-                if (save->length >= SAVE_IMAGES_MAX)
-                        return error_set(error, -E2BIG, "more than %d images at once", SAVE_IMAGES_MAX);
+                if (array_reserve(&save->images, &save->capacity, save->length + 1) < 0)
+                        return error_set_errno(error, -ENOMEM, "cannot save");
                 to = &save->images[save->length++];
+                *to = (SaveImage){0};
                 image_store_emit(store, "save", image, NULL);
                 memcpy(to->manifest, image->manifest, sizeof(to->manifest));
         }
-        if (reference_parse(name, &reference, NULL) < 0)
+        if (reference_parse(name, &reference, NULL) < 0 || reference.digest[0])
                 return 0;
         reference_format(&reference, full);
-        reference_format_short(&reference, brief);
-        return string_list_contains(&image->names, full) && string_list_add(&to->names, brief) < 0
+        return string_list_contains(&image->names, full) && !string_list_contains(&to->names, full) &&
+                               string_list_add(&to->names, full) < 0
                        ? error_set_errno(error, -ENOMEM, "cannot save")
                        : 0;
 }

@@ -2,7 +2,7 @@
 /* A request's body on its way into a temporary file. */
 #include "containers/image/image-store.h"
 
-#define UPLOAD_MAX (UINT64_C(64) << 30)
+#define UPLOAD_MAX (UINT64_C(1) << 40)
 
 typedef struct Upload {
         uint64_t received, written_back;
