@@ -1,5 +1,6 @@
 """What was asked for is what runs. `./check full` also puts these tests to the real dockerd, which shows that their values are right."""
 import json
+import os
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,6 +10,7 @@ from dockerd import Dockerd
 from engines import Engine
 from hosts import wait_until
 from stock import Docker
+from stores import ROOT
 
 
 @pytest.fixture(name="docker", scope="module", params=[Engine, pytest.param(Dockerd, marks=pytest.mark.full)], ids=["faering", "dockerd"])
@@ -192,3 +194,47 @@ def test_patterns_choose_the_attributes_of_log_lines(docker: Docker) -> None:
 def test_wrong_log_options_are_refused_unless_there_is_no_log(docker: Docker, options: dict) -> None:
     docker.fails("run", "--rm", "--net", "none", *log_options(**options), "bb", "true", code=125)
     docker("rm", docker.engine.create("true", host={"LogConfig": {"Type": "none", "Config": {"gelf-address": "x", **options}}}))
+
+
+def test_the_version_is_dockers(docker: Docker) -> None:
+    versions = [docker("version", "-f", "{{.Server.Version}}"), docker("info", "-f", "{{.ServerVersion}}"),
+                docker("version", "-f", "{{(index .Server.Components 0).Version}}")]
+    assert [version.split("+")[0] for version in versions] == ["26.1.5"] * 3
+
+
+def members(value: object, path: str = "") -> Iterator[str]:
+    """Each member's path. Objects whose names depend on the machine count as one."""
+    if isinstance(value, list):
+        for item in value[:1]:
+            yield from members(item, path)
+    elif isinstance(value, dict) and path != ".Runtimes":
+        for name, item in value.items():
+            yield f"{path}.{name}"
+            yield from members(item, f"{path}.{name}")
+
+
+def test_answers_have_the_fields_of_dockerd(docker: Docker) -> None:
+    """UPDATE_GOLDEN=1 with dockerd writes the list anew."""
+    docker("network", "create", "fields")
+    docker("run", "-d", "--name", "fields", "--net", "fields", "-v", "fields:/v", "-p", "80", "--health-cmd", "true", "bb", "sleep", "1000")
+    made = docker.engine.json("POST", "/containers/fields/exec", {"Cmd": ["true"]}, 201)["Id"]
+    routes = {"info": "/info", "version": "/version", "container": "/containers/fields/json", "list": "/containers/json?limit=1",
+              "exec": f"/exec/{made}/json", "volume": "/volumes/fields", "network": "/networks/bridge"}
+    found = {name + path for name, route in routes.items() for path in members(json.loads(docker.engine.request("GET", route, version="v1.45")[1]))}
+    found = {path for path in found if not path.startswith("network.Options.") and "KernelMemoryTCP" not in path}
+    docker("rm", "-f", "fields")
+    golden = ROOT / "tests/containers/dockerd-fields.txt"
+    if os.environ.get("UPDATE_GOLDEN") and isinstance(docker.engine, Dockerd):
+        golden.write_text("".join(f"{path}\n" for path in sorted(found)))
+    assert set(golden.read_text().split()) - found == set()
+
+
+def test_inspect_shows_each_mount_with_dockers_mode(docker: Docker) -> None:
+    box = docker("create", "-v", "one:/a", "-v", "one:/b:ro", "--mount", "src=one,dst=/c,ro", "--mount", "type=bind,src=/usr,dst=/d,ro",
+                 "--mount", "type=tmpfs,dst=/e", "--tmpfs", "/f", "-v", "/g", "bb", "true")
+    found = docker.inspect(box)
+    assert sorted((mount["Destination"], mount["Type"], mount["Mode"], mount["RW"]) for mount in found["Mounts"]) == [
+        ("/a", "volume", "z", True), ("/b", "volume", "ro", False), ("/c", "volume", "z", False), ("/d", "bind", "", False),
+        ("/e", "tmpfs", "", True), ("/g", "volume", "", True)]
+    assert found["HostConfig"]["PidsLimit"] is None
+    docker("rm", "-v", box)

@@ -194,6 +194,8 @@ int containers_verb_version(void *userdata, int argc, char **argv) {
         };
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_t *component;
+        size_t at;
         int code;
 
         if (verb_parse(verb_find(containers_verbs, "version", false), group->program, options, OPTIONS_GNU, argc, argv,
@@ -209,6 +211,9 @@ int containers_verb_version(void *userdata, int argc, char **argv) {
                        cli_text(answer.json, "Version"), cli_text(answer.json, "ApiVersion"),
                        cli_text(answer.json, "MinAPIVersion"), cli_text(answer.json, "Os"),
                        cli_text(answer.json, "Arch"), cli_text(answer.json, "KernelVersion"));
+        json_array_foreach (json_object_get(answer.json, "Components"), at, component)
+                if (str_equals(cli_text(component, "Name"), "Faering"))
+                        printf(" Faering:      %s\n", cli_text(component, "Version"));
         return code;
 }
 

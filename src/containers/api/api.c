@@ -6,7 +6,7 @@
 
 #define COMMON                                                                                                         \
         "Api-Version: " API_VERSION                                                                                    \
-        "\r\nDocker-Experimental: false\r\nOstype: linux\r\nServer: Docker/" FAERING_VERSION " (faering)\r\n"
+        "\r\nDocker-Experimental: false\r\nOstype: linux\r\nServer: Docker/" API_DOCKER_VERSION " (linux)\r\n"
 
 const HttpServerLimits containers_api_limits = {
         .head_bytes = 64 * 1024,

@@ -6,6 +6,7 @@
 #include "net/http-server.h"
 
 #define API_VERSION "1.45"
+#define API_DOCKER_VERSION "26.1.5" /* the release of Docker with that API: installers compare it */
 #define API_MINOR_VERSION 45
 #define API_VERSION_MIN "1.24"
 

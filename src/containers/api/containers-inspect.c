@@ -220,6 +220,10 @@ void api_write_network_settings(JsonWriter *json, const Container *container, bo
                                   container->has_network && endpoint_find(container, NETWORK_BRIDGE_ID) ? container->id
                                                                                                         : "");
                 json_field_bool(json, "HairpinMode", false);
+                json_field_string(json, "LinkLocalIPv6Address", "");
+                json_field_u64(json, "LinkLocalIPv6PrefixLen", 0);
+                api_write_json(json, "SecondaryIPAddresses", NULL);
+                api_write_json(json, "SecondaryIPv6Addresses", NULL);
                 write_ports(json, container);
                 json_field_string(json, "SandboxKey", path ?: "");
                 write_addresses(json, container, endpoint_find(container, NETWORK_BRIDGE_ID));
@@ -233,7 +237,26 @@ static const char *find_mode(const ContainerSpec *spec, const ContainerVolume *v
         for (size_t i = 0; i < spec->n_mounts; i++)
                 if (spec->mounts[i].mode && str_equals(spec->mounts[i].target, volume->target))
                         return spec->mounts[i].mode;
-        return volume->read_only ? "ro" : volume->name && !volume->anonymous ? "z" : "";
+        return volume->name && !volume->anonymous ? "z" : "";
+}
+
+/* Docker lists those of --mount, and not those of --tmpfs. */
+static void write_tmpfs_mounts(JsonWriter *json, const Container *container) {
+        json_t *mount;
+        size_t i;
+
+        json_array_foreach (json_object_get(container->host_config, "Mounts"), i, mount) {
+                if (!str_equals(json_text(mount, "Type"), "tmpfs"))
+                        continue;
+                json_begin_object(json);
+                json_field_string(json, "Type", "tmpfs");
+                json_field_string(json, "Source", "");
+                json_field_string(json, "Destination", json_text(mount, "Target"));
+                json_field_string(json, "Mode", "");
+                json_field_bool(json, "RW", !json_is_true(json_object_get(mount, "ReadOnly")));
+                json_field_string(json, "Propagation", "");
+                json_end_object(json);
+        }
 }
 
 void api_write_mounts(JsonWriter *json, const Container *container, bool brief) {
@@ -255,6 +278,7 @@ void api_write_mounts(JsonWriter *json, const Container *container, bool brief) 
                 json_field_string(json, "Propagation", volume->name ? "" : volume->propagation ?: "rprivate");
                 json_end_object(json);
         }
+        write_tmpfs_mounts(json, container);
         json_end_array(json);
 }
 
@@ -281,11 +305,15 @@ static void write_path(JsonWriter *json, const char *key, const Container *conta
 }
 
 static void write_graph_driver(JsonWriter *json, const Container *container) {
+        _cleanup_free_ char *lower = NULL;
+
+        (void)container_find_layers(container, &lower, NULL);
         json_key(json, "GraphDriver");
         json_begin_object(json);
         json_field_string(json, "Name", "overlay2");
         json_key(json, "Data");
         json_begin_object(json);
+        json_field_string(json, "LowerDir", lower ?: "");
         write_path(json, "MergedDir", container, "merged");
         write_path(json, "UpperDir", container, "upper");
         write_path(json, "WorkDir", container, "work");
@@ -321,7 +349,10 @@ static void write_head(JsonWriter *json, const Container *container) {
         json_field_string(json, "Platform", "linux");
         json_field_string(json, "MountLabel", "");
         json_field_string(json, "ProcessLabel", "");
-        json_field_string(json, "AppArmorProfile", "");
+        json_field_string(json, "AppArmorProfile",
+                          !container->engine->host.apparmor
+                                  ? ""
+                                  : container->spec.apparmor ?: container->spec.privileged ? "unconfined" : container->engine->host.apparmor);
         api_write_exec_ids(json, container);
 }
 
@@ -335,6 +366,8 @@ static void write_host_config(JsonWriter *json, const Container *container) {
                 (void)json_object_set_new(host, "IpcMode", json_string("private"));
         if (spec->memory_swap == 0 && spec->memory <= INT64_MAX / 2)
                 (void)json_object_set_new(host, "MemorySwap", json_integer(2 * spec->memory));
+        if (spec->pids <= 0)
+                (void)json_object_set_new(host, "PidsLimit", json_null());
         if (spec->swappiness < 0)
                 (void)json_object_set_new(host, "MemorySwappiness", json_null());
         if (!spec->privileged && !spec->has_masked)

@@ -14,6 +14,7 @@ container_api_sources = files(
   'disk-usage.c',
   'events.c',
   'files.c',
+  'info-registries.c',
   'keep.c',
   'logs.c',
   'metrics.c',
@@ -31,4 +32,4 @@ libcontainer_api = static_library('container-api', container_api_sources, includ
                                   dependencies: container_api_dependencies, link_with: api_images)
 container_api_dep = declare_dependency(link_with: [libcontainer_api, api_images], dependencies: container_api_dependencies)
 
-unit_tests += [{'folder': 'containers/api', 'dependencies': [container_api_dep], 'names': ['filters']}]
+unit_tests += [{'folder': 'containers/api', 'dependencies': [container_api_dep], 'names': ['filters', 'info-registries']}]

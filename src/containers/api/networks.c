@@ -144,6 +144,11 @@ static void write_row(JsonWriter *json, const Engine *engine, const Row *row, bo
         json_field_bool(json, "Internal", row->internal);
         json_field_bool(json, "Attachable", row->attachable);
         json_field_bool(json, "Ingress", false);
+        json_key(json, "ConfigFrom");
+        json_begin_object(json);
+        json_field_string(json, "Network", "");
+        json_end_object(json);
+        json_field_bool(json, "ConfigOnly", false);
         json_key(json, "Containers");
         json_begin_object(json);
         if (members)
