@@ -148,7 +148,7 @@ int link_set_master(const char *name, const char *bridge, Error *error) {
         return r < 0 ? error_set_errno(error, r, "cannot attach the link %s to the bridge %s", name, bridge) : 0;
 }
 
-int link_set_hairpin(const char *name, Error *error) {
+static int set_port_flag(const char *name, uint16_t flag, const char *what, Error *error) {
         LinkMessage message;
         struct nlmsghdr *header = message_begin(&message, RTM_SETLINK, 0);
         struct ifinfomsg *info = mnl_nlmsg_put_extra_header(header, sizeof(*info));
@@ -162,10 +162,18 @@ int link_set_hairpin(const char *name, Error *error) {
         info->ifi_family = AF_BRIDGE;
         info->ifi_index = (int)index;
         port = mnl_attr_nest_start(header, IFLA_PROTINFO);
-        mnl_attr_put_u8(header, IFLA_BRPORT_MODE, 1);
+        mnl_attr_put_u8(header, flag, 1);
         mnl_attr_nest_end(header, port);
         r = message_send(&message);
-        return r < 0 ? error_set_errno(error, r, "cannot set hairpin mode on the bridge port %s", name) : 0;
+        return r < 0 ? error_set_errno(error, r, "cannot set %s on the bridge port %s", what, name) : 0;
+}
+
+int link_set_hairpin(const char *name, Error *error) {
+        return set_port_flag(name, IFLA_BRPORT_MODE, "hairpin mode", error);
+}
+
+int link_set_isolated(const char *name, Error *error) {
+        return set_port_flag(name, IFLA_BRPORT_ISOLATED, "isolation", error);
 }
 
 int link_set_up(const char *name, Error *error) {

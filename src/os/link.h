@@ -26,6 +26,9 @@ int link_set_master(const char *name, const char *bridge, Error *error);
 /* Lets a port of a bridge send frames back to where they came from: who asks for its own published port needs it, on machines whose
  * firewall also sees what a bridge passes on. */
 int link_set_hairpin(const char *name, Error *error);
+
+/* Isolated ports of a bridge reach the machine and ports that are not isolated, but not each other. */
+int link_set_isolated(const char *name, Error *error);
 int link_set_up(const char *name, Error *error);
 int link_set_mtu(const char *name, unsigned bytes, Error *error);
 

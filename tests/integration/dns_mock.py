@@ -21,10 +21,10 @@ ROOM = 16 << 20
 SO_RCVBUFFORCE, CLONE_NEWNET = 33, 0x40000000
 
 
-def socket_in(pid: int, kind: socket.SocketKind) -> socket.socket:
-    """A socket in the network namespace of that process. A thread of its own goes there."""
+def socket_in(where: int | str, kind: socket.SocketKind) -> socket.socket:
+    """A socket in the network namespace of that process, or at that path. A thread of its own goes there."""
     def make() -> socket.socket:
-        namespace = os.open(f"/proc/{pid}/ns/net", os.O_RDONLY)
+        namespace = os.open(f"/proc/{where}/ns/net" if isinstance(where, int) else where, os.O_RDONLY)
         try:
             assert ctypes.CDLL(None).setns(namespace, CLONE_NEWNET) == 0
         finally:

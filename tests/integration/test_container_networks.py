@@ -27,7 +27,7 @@ def on(name: str, **settings: object) -> dict:
 
 def execute(engine: Engine, id: str, *command: str) -> str:
     exec_id = engine.json("POST", f"/containers/{id}/exec", {"Cmd": command, "AttachStdout": True, "AttachStderr": True}, 201)["Id"]
-    return engine.request("POST", f"/exec/{exec_id}/start", {})[1].decode()
+    return engine.request("POST", f"/exec/{exec_id}/start", {})[1].decode(errors="replace")
 
 
 def addresses(engine: Engine, id: str) -> dict[str, str]:

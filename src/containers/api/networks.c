@@ -73,6 +73,8 @@ static void write_ipam(JsonWriter *json, const Row *row) {
                 subnet6_format(ipv6, subnet);
                 json_begin_object(json);
                 json_field_string(json, "Subnet", subnet);
+                if (json_object_get(row->ipam, "IPRange6"))
+                        api_write_json(json, "IPRange", json_object_get(row->ipam, "IPRange6"));
                 json_field_string(json, "Gateway", ipv6->gateway);
                 json_end_object(json);
         }

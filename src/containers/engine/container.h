@@ -51,7 +51,7 @@ typedef struct Endpoint {
         StringList links;     /* "container:alias": names that only this container knows */
         StringList more;      /* further addresses, with a prefix */
         json_t *ipam, *options; /* as they were asked for; NULL: not at all */
-        unsigned index; /* 0: eth0 */
+        unsigned index; /* of its link on the machine's side */
         bool up;
 } Endpoint;
 

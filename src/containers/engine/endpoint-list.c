@@ -9,7 +9,7 @@
 #include "containers/engine/networks.h"
 #include "containers/runtime/json-fields.h"
 
-enum { ADDRESSES_MAX = 16, LINK_LOCAL = 0xa9fe /* 169.254 */ };
+enum { ADDRESSES_MAX = 4096, LINK_LOCAL = 0xa9fe /* 169.254 */ };
 
 /* ---- what is asked for ---- */
 

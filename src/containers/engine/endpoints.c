@@ -62,6 +62,20 @@ static int update_resolver(Container *container, Error *error) {
 
 /* ---- joining ---- */
 
+/* Ports that name no address of the machine get that of the network which they go by. */
+static void bind_ports(Container *container, const ContainerNetwork *network) {
+        const char *binding = container_network_options(network)->binding;
+
+        for (size_t i = 0; i < container->n_ports; i++) {
+                NetworkPort *port = &container->ports[i];
+
+                if (i < container->spec.n_ports && !container->spec.ports[i].both) /* those of -P come behind */
+                        continue;
+                port->both = !binding[0];
+                (void)snprintf(port->address, sizeof(port->address), "%s", port->both ? "0.0.0.0" : binding);
+        }
+}
+
 static int join_one(Container *container, Endpoint *endpoint, bool leads, Error *error) {
         ContainerNetwork *network = endpoint_network(container, endpoint);
         NetworkPlace place = {.ports = leads ? container->ports : NULL,
@@ -74,6 +88,8 @@ static int join_one(Container *container, Endpoint *endpoint, bool leads, Error 
 
         if (!network)
                 return error_set(error, -ENODEV, "network %.128s not found", endpoint->network);
+        if (leads)
+                bind_ports(container, network);
         (void)snprintf(place.address, sizeof(place.address), "%s", endpoint->address);
         (void)snprintf(place.address6, sizeof(place.address6), "%s", json_text(endpoint->ipam, "IPv6Address"));
         (void)snprintf(place.mac, sizeof(place.mac), "%s", endpoint->mac);
@@ -243,6 +259,7 @@ int endpoint_disconnect(Container *container, const char *name, Error *error) {
         if (led && lead && lead->up) {
                 const NetworkPlace place = {.ports = container->ports, .n_ports = container->n_ports};
 
+                bind_ports(container, endpoint_network(container, lead));
                 r = container_network_lead(endpoint_network(container, lead), container->id, &place, error);
         }
         if (r >= 0 && container->resolver)

@@ -35,7 +35,7 @@ static int make_network(Engine *engine, Error *error) {
                                           .note = engine->settings->note,
                                           .bridge_address = engine->settings->bridge_address,
                                           .store_at_gateway = engine->settings->store_at_gateway,
-                                          .mtu = engine->settings->mtu,
+                                          .options = {.mtu = engine->settings->mtu},
                                           .directory = directory};
 
         if (!directory)

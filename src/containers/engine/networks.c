@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
-#include <linux/if_ether.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -15,12 +14,10 @@
 #include "os/file.h"
 #include "os/link.h"
 
-/* The name goes into firewall rules, and into the name of their table. */
-#define LINK_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
-#define MTU_OPTION "com.docker.network.driver.mtu"
-#define LINK_OPTION "com.docker.network.bridge.name"
+#define RECORD_ENDING ".json"
+#define NEW_RECORD_ENDING ".2.json"
 
-enum { NAME_MAX_LENGTH = 128, RECORD_VERSION = 1 };
+enum { NAME_MAX_LENGTH = 4096, RECORD_VERSION = 1, OLD_PREFIX_MIN = 8, OLD_PREFIX_MAX = 29 };
 
 static Network *network_free(Network *network) {
         if (!network)
@@ -39,12 +36,29 @@ CLEANUP_DEFINE(Network, network_free)
 
 /* ---- records ---- */
 
-static char *record_path(const Engine *engine, const char *id) {
-        return str_printf("%s/networks/%s%s", engine->settings->state_dir, id, id[0] ? ".json" : "");
+static char *folder_path(const Engine *engine) {
+        return str_printf("%s/networks", engine->settings->state_dir);
+}
+
+static char *record_path(const Engine *engine, const Network *network) {
+        return str_printf("%s/networks/%s%s", engine->settings->state_dir, network->id,
+                          network->is_new ? NEW_RECORD_ENDING : RECORD_ENDING);
+}
+
+static bool is_record_name(const char *name) {
+        return strlen(name) > CONTAINER_ID_LENGTH && (str_equals(name + CONTAINER_ID_LENGTH, RECORD_ENDING) ||
+                                                      str_equals(name + CONTAINER_ID_LENGTH, NEW_RECORD_ENDING));
+}
+
+static bool needs_later_version(const Network *network) {
+        const unsigned prefix = container_network_prefix(network->network);
+
+        return bridge_options_need_later_version(&network->bridge) || subnet6_needs_later_version(&network->ipv6) ||
+               prefix < OLD_PREFIX_MIN || prefix > OLD_PREFIX_MAX;
 }
 
 static int save(const Engine *engine, const Network *network, Error *error) {
-        _cleanup_free_ char *folder = record_path(engine, ""), *path = record_path(engine, network->id), *text = NULL;
+        _cleanup_free_ char *folder = folder_path(engine), *path = record_path(engine, network), *text = NULL;
         char subnet6[ADDRESS6_TEXT + 4] = "";
         _cleanup_json_ json_t *record =
                 json_pack("{s:i, s:s, s:s, s:I, s:b, s:s, s:s, s:O, s:O, s:O}", "Version", RECORD_VERSION, "Id",
@@ -97,6 +111,11 @@ static int read_record(const char *path, Network **ret, Error *error) {
         if (json_text(record, "Subnet6")[0] &&
             subnet6_parse(json_text(record, "Subnet6"), json_text(record, "Gateway6"), &network->ipv6, error) < 0)
                 return error_prefix(error, -EBADMSG, "%s", path);
+        if (bridge_options_parse(network->options, &network->bridge, error) < 0 ||
+            (json_text(network->ipam, "IPRange6")[0] &&
+             subnet6_narrow(&network->ipv6, json_text(network->ipam, "IPRange6"), error) < 0))
+                return error_prefix(error, -EBADMSG, "%s", path);
+        network->is_new = str_ends_with(path, NEW_RECORD_ENDING);
         if (!network->name || !network->link || !network->address)
                 return -ENOMEM;
         if (strlen(network->id) != CONTAINER_ID_LENGTH || !network->name[0] || !network->link[0])
@@ -107,24 +126,26 @@ static int read_record(const char *path, Network **ret, Error *error) {
 
 /* ---- bridges ---- */
 
-/* 0: none is given, or none that a link can have. */
-static unsigned read_mtu(const json_t *options) {
-        uint64_t bytes;
+static int check_overlap(const Engine *engine, const char *address, Error *error) {
+        bool found = container_network_overlaps(engine->network, address);
 
-        return str_parse_u64(slice_from(json_text(options, MTU_OPTION)), UINT16_MAX, &bytes) >= 0 &&
-                               bytes >= ETH_MIN_MTU
-                       ? (unsigned)bytes
-                       : 0;
+        map_foreach (&engine->networks, entry) {
+                const Network *other = entry->value;
+
+                found |= other->network && container_network_overlaps(other->network, address);
+        }
+        return found ? error_set(error, -EINVAL, "Pool overlaps with other one on this address space") : 0;
 }
 
-static int make_bridge(Engine *engine, Network *network, Error *error) {
+static int make_bridge(Engine *engine, Network *network, bool rules_later, Error *error) {
         _cleanup_free_ char *directory = str_printf("%s/netns", engine->settings->run_dir);
         _cleanup_string_list_ StringList reserved = {0};
         const char *range = json_text(network->ipam, "IPRange"), *key;
         const NetworkSettings settings = {.first = engine->network,
                                           .bridge = network->link,
                                           .internal = network->internal,
-                                          .mtu = read_mtu(network->options),
+                                          .rules_later = rules_later,
+                                          .options = network->bridge,
                                           .loop = engine->loop,
                                           .note = engine->settings->note,
                                           .bridge_address = network->address,
@@ -157,7 +178,7 @@ static int load_one(Engine *engine, const char *path, Error *error) {
 }
 
 int networks_load(Engine *engine, Error *error) {
-        _cleanup_free_ char *path = record_path(engine, "");
+        _cleanup_free_ char *path = folder_path(engine);
         struct dirent *entry;
         DIR *directory = path ? opendir(path) : NULL;
         int r = 0;
@@ -169,23 +190,46 @@ int networks_load(Engine *engine, Error *error) {
         while (r >= 0 && (entry = readdir(directory))) {
                 _cleanup_free_ char *file = str_printf("%s/%s", path, entry->d_name);
 
-                if (strlen(entry->d_name) == CONTAINER_ID_LENGTH + strlen(".json") &&
-                    str_ends_with(entry->d_name, ".json"))
+                if (is_record_name(entry->d_name))
                         r = file ? load_one(engine, file, error) : -ENOMEM;
         }
         (void)closedir(directory);
         return r;
 }
 
-void networks_start(Engine *engine) {
+/* Release 0.2.0 does not see the new records. During a fall-back it may have given their bridge or subnet to others. */
+static int check_still_free(const Engine *engine, const Network *network, Error *error) {
+        bool is_taken = check_overlap(engine, network->address, NULL) < 0;
+
         map_foreach (&engine->networks, entry) {
+                const Network *other = entry->value;
+
+                is_taken = is_taken || (other->network && str_equals(other->link, network->link));
+        }
+        return is_taken ? error_set(error, -EEXIST,
+                                    "the network %.128s (%.12s) cannot be used, because another one has its subnet or "
+                                    "its bridge. Remove one of them, and restart the engine",
+                                    network->name, network->id)
+                        : 0;
+}
+
+static void start_some(Engine *engine, bool are_new) {
+        map_foreach (&engine->networks, entry) {
+                Network *network = entry->value;
                 Error error = ERROR_NONE;
 
-                if (engine->network && make_bridge(engine, entry->value, &error) < 0)
+                if (network->is_new == are_new && ((are_new && check_still_free(engine, network, &error) < 0) ||
+                                                   make_bridge(engine, network, true, &error) < 0))
                         engine->settings->note(error.text);
         }
-        if (engine->network)
-                container_network_update_firewall(engine->network);
+}
+
+void networks_start(Engine *engine) {
+        if (!engine->network)
+                return;
+        start_some(engine, false);
+        start_some(engine, true);
+        container_network_update_firewall(engine->network);
 }
 
 void networks_close(Engine *engine, bool remove) {
@@ -210,7 +254,8 @@ int network_find(const Engine *engine, const char *name, Network **ret, Error *e
         map_foreach (&engine->networks, entry) {
                 Network *network = entry->value;
 
-                if (str_equals(network->name, name))
+                if (str_equals(network->name, name) &&
+                    (!by_name || by_name->is_new)) /* a fall-back may have made a second */
                         by_name = network;
                 if (name[0] && str_starts_with(network->id, name)) {
                         by_beginning = network;
@@ -279,7 +324,9 @@ static int check_body(const Engine *engine, const json_t *body, Error *error) {
         if (!engine->network)
                 return error_set(error, -EINVAL, "this engine runs without a bridge, and has no networks");
         if (!name[0] || strlen(name) > NAME_MAX_LENGTH || strchr(name, '/'))
-                return error_set(error, -EINVAL, "invalid network name: \"%.128s\"", name);
+                return error_set(error, -EINVAL,
+                                 "invalid network name: \"%.128s\" must have 1 to %d characters, and no slash", name,
+                                 NAME_MAX_LENGTH);
         if (str_equals(name, "bridge") || str_equals(name, "host") || str_equals(name, "none") ||
             str_equals(name, "default"))
                 return error_set(error, -EPERM, "operation is not permitted on predefined %s network", name);
@@ -302,7 +349,7 @@ static int join_address(const char *subnet, const char *gateway, char **ret, Err
         _cleanup_free_ char *network = slash ? slice_dup((Slice){subnet, (size_t)(slash - subnet)}) : NULL;
         struct in_addr address;
         char text[INET_ADDRSTRLEN];
-        uint64_t prefix;
+        uint64_t prefix = 0;
 
         if (!network || inet_pton(AF_INET, network, &address) != 1)
                 return error_set(error, -EINVAL,
@@ -312,20 +359,9 @@ static int join_address(const char *subnet, const char *gateway, char **ret, Err
                 return error_set(error, -EINVAL, "invalid network config:\ninvalid subnet %s: it should be %s%s",
                                  subnet, inet_ntop(AF_INET, &address, text, sizeof(text)) ?: "", slash);
         }
-        address.s_addr = htonl(ntohl(address.s_addr) + 1);
+        address.s_addr = htonl(ntohl(address.s_addr) + (prefix != 31)); /* of two addresses, both are used */
         *ret = str_printf("%s%s", gateway[0] ? gateway : inet_ntop(AF_INET, &address, text, sizeof(text)) ?: "", slash);
         return *ret ? 0 : -ENOMEM;
-}
-
-static int check_overlap(const Engine *engine, const char *address, Error *error) {
-        bool found = container_network_overlaps(engine->network, address);
-
-        map_foreach (&engine->networks, entry) {
-                const Network *other = entry->value;
-
-                found |= other->network && container_network_overlaps(other->network, address);
-        }
-        return found ? error_set(error, -EINVAL, "Pool overlaps with other one on this address space") : 0;
 }
 
 /* Of the range for private use (RFC 4193), by the network's id. */
@@ -334,17 +370,6 @@ static int choose_subnet6(const char *subnet, const char *gateway, Network *netw
 
         (void)snprintf(own, sizeof(own), "fd%.2s:%.4s:%.4s::/64", network->id, network->id + 2, network->id + 6);
         return subnet6_parse(subnet ?: own, gateway, &network->ipv6, error);
-}
-
-/* Addresses are the subnet's beginning with an IPv4 address at the end: a range that has no other ones asks for nothing new. */
-static int check_range6(const char *range, const Subnet6 *subnet, Error *error) {
-        Subnet6 part;
-        int r = range[0] ? subnet6_parse(range, "", &part, error) : 0;
-
-        if (r < 0 || !range[0] || memcmp(part.network, subnet->network, sizeof(part.network)) == 0)
-                return r;
-        return error_set(error, -EOPNOTSUPP, "an IPv6 range must begin where its subnet does, and %.64s does not",
-                         range);
 }
 
 static int take_pool(const Engine *engine, const json_t *config, Network *network, Error *error) {
@@ -357,7 +382,10 @@ static int take_pool(const Engine *engine, const json_t *config, Network *networ
                 if (json_object_size(reserved) > 0)
                         return error_set(error, -EOPNOTSUPP, "AuxiliaryAddresses are not supported for IPv6");
                 r = choose_subnet6(subnet, gateway, network, error);
-                return r < 0 ? r : check_range6(json_text(config, "IPRange"), &network->ipv6, error);
+                if (r < 0 || !json_text(config, "IPRange")[0])
+                        return r;
+                (void)json_object_set(network->ipam, "IPRange6", json_object_get(config, "IPRange"));
+                return subnet6_narrow(&network->ipv6, json_text(config, "IPRange"), error);
         }
         if (!subnet[0])
                 return gateway[0] || json_text(config, "IPRange")[0] || json_object_size(reserved) > 0
@@ -391,43 +419,30 @@ static int choose_address(const Engine *engine, const json_t *body, Network *net
         json_array_foreach (json_object_get(ipam, "Config"), i, config)
                 if (r >= 0)
                         r = take_pool(engine, config, network, error);
-        if (r >= 0 && json_is_true(json_object_get(body, "EnableIPv6")) && !network->ipv6.gateway[0])
+        if (r >= 0 && (network->bridge.ipv6 || json_is_true(json_object_get(body, "EnableIPv6"))) &&
+            !network->ipv6.gateway[0])
                 r = choose_subnet6(NULL, "", network, error);
         if (r >= 0 && !network->address)
                 network->address = strdup(SUBNET_DEFAULT); /* the next range that is free */
         return r < 0 ? r : network->address ? 0 : -ENOMEM;
 }
 
-/* Also options that ask for what every network here does. */
-static bool is_carried_out(const json_t *options, const char *key) {
-        const char *value = json_text(options, key);
-
-        if (str_equals(key, "com.docker.network.bridge.enable_icc") ||
-            str_equals(key, "com.docker.network.bridge.enable_ip_masquerade"))
-                return str_equals(value, "true");
-        if (str_equals(key, "com.docker.network.bridge.host_binding_ipv4"))
-                return str_equals(value, "0.0.0.0");
-        return str_equals(key, LINK_OPTION) || (str_equals(key, MTU_OPTION) && read_mtu(options) > 0);
+/* A network that has no bridge at present keeps the name for it. */
+static bool is_link_taken(const Engine *engine, const char *link) {
+        map_foreach (&engine->networks, entry)
+                if (str_equals(((const Network *)entry->value)->link, link))
+                        return true;
+        return link_exists(link);
 }
 
-static int choose_link(const json_t *body, Network *network, Error *error) {
-        json_t *options = json_object_get(body, "Options"), *value;
-        const char *key;
-
-        json_object_foreach (options, key, value)
-                if (!is_carried_out(options, key))
-                        return error_set(error, -EOPNOTSUPP,
-                                         "network option \"%.128s\" is not supported with the value \"%.32s\"", key,
-                                         json_text(options, key));
-        if (!json_text(options, LINK_OPTION)[0]) {
-                network->link = str_printf("br-%.12s", network->id);
-                return network->link ? 0 : -ENOMEM;
-        }
-        network->link = strdup(json_text(options, LINK_OPTION));
-        if (network->link && (strlen(network->link) > LINK_NAME_MAX ||
-                              network->link[strspn(network->link, LINK_CHARACTERS)] || link_exists(network->link)))
-                return error_set(error, -EINVAL, "\"%.64s\" cannot be the name of a new bridge", network->link);
-        return network->link ? 0 : -ENOMEM;
+static int choose_link(const Engine *engine, Network *network, Error *error) {
+        network->link = network->bridge.name[0] ? strdup(network->bridge.name) : str_printf("br-%.12s", network->id);
+        if (!network->link)
+                return -ENOMEM;
+        if (is_link_taken(engine, network->link))
+                return error_set(error, -EINVAL, "\"%.64s\" cannot be the name of a new bridge, because it is in use",
+                                 network->link);
+        return 0;
 }
 
 static int fill(Engine *engine, const json_t *body, Network *network, Error *error) {
@@ -445,7 +460,10 @@ static int fill(Engine *engine, const json_t *body, Network *network, Error *err
         network->labels = object_of(body, "Labels");
         network->options = object_of(body, "Options");
         network->ipam = json_object();
-        r = network->name ? choose_link(body, network, error) : -ENOMEM;
+        r = network->name ? bridge_options_parse(network->options, &network->bridge, error) : -ENOMEM;
+        if (r < 0)
+                return r;
+        r = choose_link(engine, network, error);
         return r < 0 ? r : choose_address(engine, body, network, error);
 }
 
@@ -458,9 +476,10 @@ int network_create(Engine *engine, const json_t *body, Network **ret, Error *err
         network = calloc(1, sizeof(*network));
         r = network ? fill(engine, body, network, error) : -ENOMEM;
         if (r >= 0)
-                r = make_bridge(engine, network, error);
+                r = make_bridge(engine, network, false, error);
         if (r < 0)
                 return r;
+        network->is_new = needs_later_version(network);
         free(network->address);
         network->address = str_printf("%s/%u", container_network_gateway(network->network),
                                       container_network_prefix(network->network));
@@ -468,7 +487,7 @@ int network_create(Engine *engine, const json_t *body, Network **ret, Error *err
         if (r >= 0)
                 r = map_put(&engine->networks, slice_from(network->id), network, NULL);
         if (r < 0) {
-                _cleanup_free_ char *path = record_path(engine, network->id);
+                _cleanup_free_ char *path = record_path(engine, network);
 
                 network->network = container_network_free(network->network, true);
                 if (path)
@@ -482,7 +501,7 @@ int network_create(Engine *engine, const json_t *body, Network **ret, Error *err
 }
 
 int network_remove(Engine *engine, Network *network, Error *error) {
-        _cleanup_free_ char *path = record_path(engine, network->id);
+        _cleanup_free_ char *path = record_path(engine, network);
 
         if (network->network && container_network_members(network->network) > 0)
                 return error_set(error, -EPERM, "error while removing network: network %s id %s has active endpoints",

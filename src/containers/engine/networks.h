@@ -5,7 +5,8 @@
  */
 #include "containers/engine/container.h"
 
-enum { NETWORKS_MAX = 256 };
+/* Each has chains of its own. The kernel takes 1,024 at a hook, and counts them twice while they are replaced. */
+enum { NETWORKS_MAX = 500 };
 
 #define NETWORK_BRIDGE_ID "bridge"
 
@@ -17,8 +18,10 @@ typedef struct Network {
         char *link;               /* the bridge's name */
         char *address;            /* the gateway's, in its subnet: "172.18.0.1/16" */
         json_t *labels, *options; /* as they were given */
-        json_t *ipam;             /* what was asked for besides subnets: IPRange, AuxiliaryAddresses; an object */
-        Subnet6 ipv6;             /* gateway "": none */
+        BridgeOptions bridge;     /* the options, read */
+        bool is_new;  /* release 0.2.0 would get it wrong, so its record has a name that is not read there */
+        json_t *ipam; /* what was asked for besides subnets: IPRange, IPRange6, AuxiliaryAddresses; an object */
+        Subnet6 ipv6; /* gateway "": none */
         ContainerNetwork *network;
 } Network;
 

@@ -5,10 +5,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PREFIX_MIN = 8, PREFIX_MAX = 29 };
+enum { PREFIX_MIN = 1, PREFIX_MAX = 31 };
 
 static uint32_t pool_size(const AddressPool *pool) {
         return 1U << (32 - pool->prefix);
+}
+
+/* How many addresses at each end are the subnet's own and its broadcast address. One of two has neither (RFC 3021). */
+static uint32_t pool_edge(const AddressPool *pool) {
+        return pool->prefix < PREFIX_MAX;
+}
+
+static bool is_usable(const AddressPool *pool, uint32_t address) {
+        return address - pool->network - pool_edge(pool) < pool_size(pool) - 2 * pool_edge(pool);
 }
 
 static bool parse_address(const char *text, uint32_t *ret) {
@@ -52,18 +61,16 @@ int address_pool_init(AddressPool *pool, const char *gateway, Error *error) {
                                  gateway, PREFIX_MIN, PREFIX_MAX);
         result.prefix = (unsigned)prefix;
         result.network = result.gateway & ~(pool_size(&result) - 1);
-        if (result.gateway == result.network || result.gateway == result.network + pool_size(&result) - 1)
+        if (!is_usable(&result, result.gateway))
                 return error_set(error, -EINVAL,
                                  "\"%s\" is the subnet itself or its broadcast address, not one of its addresses",
                                  gateway);
         result.taken = calloc(1, pool_size(&result) / 8 + 1);
         if (!result.taken)
                 return error_set_errno(error, -ENOMEM, "cannot keep the addresses of %s", gateway);
-        set_taken(&result, 0, true);
-        set_taken(&result, pool_size(&result) - 1, true);
         set_taken(&result, result.gateway - result.network, true);
-        result.first = 1;
-        result.last = pool_size(&result) - 2;
+        result.first = pool_edge(&result);
+        result.last = pool_size(&result) - 1 - pool_edge(&result);
         *pool = result;
         return 0;
 }
@@ -81,8 +88,8 @@ int address_pool_narrow(AddressPool *pool, const char *range, Error *error) {
                 return error_set(error, -EINVAL, "invalid IP range %.64s: it must be a part of the subnet, as 172.17.128.0/17",
                                  range);
         size = 1U << (32 - prefix);
-        pool->first = max_of((address & ~(size - 1)) - pool->network, 1U);
-        pool->last = min_of((address & ~(size - 1)) - pool->network + size - 1, pool_size(pool) - 2);
+        pool->first = max_of((address & ~(size - 1)) - pool->network, pool_edge(pool));
+        pool->last = min_of((address & ~(size - 1)) - pool->network + size - 1, pool_size(pool) - 1 - pool_edge(pool));
         return 0;
 }
 
@@ -92,25 +99,27 @@ void address_pool_deinit(AddressPool *pool) {
 }
 
 int address_pool_take(AddressPool *pool, char ret[static ADDRESS_TEXT], Error *error) {
+        char subnet[ADDRESS_TEXT + 3];
+
         for (uint32_t i = pool->first; i <= pool->last; i++)
                 if (!is_taken(pool, i)) {
                         set_taken(pool, i, true);
                         format_address(pool->network + i, ret);
                         return 0;
                 }
-        return error_set(
-                error, -ENOSPC,
-                "no address is free on the containers' bridge: remove containers, or give it a larger subnet by --bip");
+        address_pool_subnet(pool, subnet);
+        return error_set(error, -ENOSPC,
+                         "no available IPv4 addresses in the network %s: remove containers, or give it a larger subnet "
+                         "(the default network by --bip)",
+                         subnet);
 }
 
 int address_pool_claim(AddressPool *pool, const char *text) {
         uint32_t address, at;
 
-        if (!parse_address(text, &address) || address < pool->network || address - pool->network >= pool_size(pool))
+        if (!parse_address(text, &address) || !is_usable(pool, address) || address == pool->gateway)
                 return -EADDRNOTAVAIL;
         at = address - pool->network;
-        if (at == 0 || at == pool_size(pool) - 1 || address == pool->gateway)
-                return -EADDRNOTAVAIL;
         if (is_taken(pool, at))
                 return -EADDRINUSE;
         set_taken(pool, at, true);
@@ -120,8 +129,7 @@ int address_pool_claim(AddressPool *pool, const char *text) {
 void address_pool_give_back(AddressPool *pool, const char *text) {
         uint32_t address;
 
-        if (parse_address(text, &address) && address > pool->network && address - pool->network < pool_size(pool) - 1 &&
-            address != pool->gateway)
+        if (parse_address(text, &address) && is_usable(pool, address) && address != pool->gateway)
                 set_taken(pool, address - pool->network, false);
 }
 

@@ -12,7 +12,7 @@ typedef struct AddressPool {
         uint32_t first, last; /* which are given out, from the beginning of the subnet */
 } AddressPool;
 
-/* "172.17.0.1/16": the gateway's address in its subnet. -EINVAL with `error`: no address, a prefix not from 8 to 29,
+/* "172.17.0.1/16": the gateway's address in its subnet. -EINVAL with `error`: no address, a prefix not from 1 to 31,
  * or the address of the subnet itself. */
 int address_pool_init(AddressPool *pool, const char *gateway, Error *error);
 void address_pool_deinit(AddressPool *pool);

@@ -199,9 +199,8 @@ static void add_rules(const Plan *plan, const json_t *base, const Way *way, cons
         }
 }
 
-bool firewall_plan_is_filter(const json_t *chain) {
-        return slice_find_word(slice_from("ip ip6 inet"), ' ', slice_from(text_of(chain, "family"))) >= 0 &&
-               str_equals(text_of(chain, "type"), "filter") &&
+static bool is_filter(const json_t *chain) {
+        return str_equals(text_of(chain, "type"), "filter") &&
                (str_equals(text_of(chain, "hook"), "forward") || str_equals(text_of(chain, "hook"), "input"));
 }
 
@@ -237,7 +236,7 @@ int firewall_plan(const json_t *table, const FirewallOpening *openings, size_t n
 
         json_array_foreach (table, i, entry) {
                 const json_t *chain = json_object_get(entry, "chain");
-                int r = firewall_plan_is_filter(chain) ? plan_chain(&plan, chain, error) : 0;
+                int r = is_filter(chain) ? plan_chain(&plan, chain, error) : 0;
 
                 if (r != 0 && result >= 0)
                         result = r;

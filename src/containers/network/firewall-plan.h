@@ -24,8 +24,5 @@ enum { FIREWALL_PLAN_BLOCKED = 1 };
 int firewall_plan(const json_t *table, const FirewallOpening *openings, size_t n_openings, Buffer *commands,
                   Error *error);
 
-/* Whether packets of containers meet this chain of a listing. */
-bool firewall_plan_is_filter(const json_t *chain);
-
 /* Whether a rule that is not ours names the bridge. */
 bool firewall_plan_is_named(const json_t *table, const char *bridge);

@@ -25,49 +25,10 @@ struct Firewall {
         void *userdata;
 };
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
-/* ---- tables ---- */
-
-static bool is_own_table(const char *family, const char *name) {
-        return !str_equals(family, "inet") && (str_equals(name, RULES_TABLE) || str_starts_with(name, RULES_TABLE "-"));
-}
-
-int firewall_list_own_tables(StringList *names) {
-        json_auto_t *list = nft_list("list tables ip");
-        json_t *entry;
-        size_t i;
-
-        json_array_foreach (list, i, entry) {
-                const char *name = text_of(json_object_get(entry, "table"), "name");
-
-                if (is_own_table("ip", name) && string_list_add(names, name) < 0)
-                        return -ENOMEM;
-        }
-        return 0;
-}
-
-/* As "ip filter". While it reloads or panics, firewalld has further tables that are meant to drop everything. */
-static int list_other_tables(StringList *tables) {
-        json_auto_t *list = nft_list("list chains");
-        json_t *entry;
-        size_t i;
-
-        json_array_foreach (list, i, entry) {
-                const json_t *chain = json_object_get(entry, "chain");
-                const char *family = text_of(chain, "family"), *name = text_of(chain, "table");
-                _cleanup_free_ char *table = NULL;
-
-                if (!firewall_plan_is_filter(chain) || is_own_table(family, name) ||
-                    str_starts_with(name, "firewalld_"))
-                        continue;
-                table = str_printf("%s %s", family, name);
-                if (!table || (!string_list_contains(tables, table) && string_list_add(tables, table) < 0))
-                        return -ENOMEM;
-        }
-        return 0;
+/* While it reloads or panics, firewalld has further tables that are meant to drop everything. */
+static bool is_left_alone(const char *table) {
+        return str_equals(table, "ip " RULES_TABLE) || str_starts_with(table, "ip " RULES_TABLE "-") ||
+               str_starts_with(table, "ip6 " RULES_TABLE "-") || str_starts_with(table, FIREWALLD "_");
 }
 
 /* ---- firewalld ---- */
@@ -113,27 +74,35 @@ static int update_table(const json_t *table, const FirewallOpening *openings, si
         return r < 0 || planned != FIREWALL_PLAN_BLOCKED ? r : -EPERM;
 }
 
+/* `name`: as "ip filter". */
+static int open_table(const char *name, const StringList *before, const StringList *now,
+                      const FirewallOpening *openings, Error *error) {
+        _cleanup_free_ char *command = str_printf("list table %s", name);
+        json_auto_t *table = command ? nft_list(command) : NULL; /* NULL: it has just gone */
+        Error trouble = ERROR_NONE, zone_trouble = ERROR_NONE;
+        const bool has_zone =
+                table && str_equals(name, FIREWALLD) && update_zone(table, before, now, &zone_trouble) >= 0;
+        int r = update_table(table, openings, has_zone ? 0 : now->length, &trouble);
+
+        return r >= 0 ? 0
+                      : error_set(error, r, "cannot let containers through the table %s: %s", name,
+                                  zone_trouble.text[0] ? zone_trouble.text : trouble.text);
+}
+
 int firewall_update(Firewall *firewall, const FirewallOpening *openings, size_t n_openings, Error *error) {
         _cleanup_string_list_ StringList tables = {0}, bridges = {0};
-        int result = 0;
+        int result = nft_list_filtering_tables(&tables);
 
+        if (result == -EINTR)
+                return 0; /* `changed` follows */
+        if (result < 0)
+                return error_set_errno(error, result, "cannot list the firewall's tables");
         for (size_t i = 0; i < n_openings; i++)
                 if (string_list_add(&bridges, openings[i].bridge) < 0)
                         return -ENOMEM;
-        if (list_other_tables(&tables) < 0)
-                return -ENOMEM;
-        for (size_t i = 0; i < tables.length; i++) {
-                _cleanup_free_ char *command = str_printf("list table %s", tables.items[i]);
-                json_auto_t *table = command ? nft_list(command) : NULL;
-                Error trouble = ERROR_NONE, zone_trouble = ERROR_NONE;
-                const bool has_zone = table && str_equals(tables.items[i], FIREWALLD) &&
-                                      update_zone(table, &firewall->bridges, &bridges, &zone_trouble) >= 0;
-                int r = update_table(table, openings, has_zone ? 0 : n_openings, &trouble);
-
-                if (r < 0)
-                        result = error_set(error, r, "cannot let containers through the table %s: %s", tables.items[i],
-                                           zone_trouble.text[0] ? zone_trouble.text : trouble.text);
-        }
+        for (size_t i = 0; i < tables.length; i++)
+                if (!is_left_alone(tables.items[i]))
+                        result = open_table(tables.items[i], &firewall->bridges, &bridges, openings, error) ?: result;
         string_list_swap(&firewall->bridges, &bridges);
         return result;
 }

@@ -19,6 +19,3 @@ Firewall *firewall_free(Firewall *firewall);
 /* Lets these networks through, and takes away our rules for all others. Blocks for some milliseconds, and longer if
  * firewalld has to be asked. The error is that of the last table that refused. */
 int firewall_update(Firewall *firewall, const FirewallOpening *openings, size_t n_openings, Error *error);
-
-/* Adds the names of our own tables: `flush ruleset`, the first line of Debian's /etc/nftables.conf, takes them away. */
-int firewall_list_own_tables(StringList *names);

@@ -2,6 +2,7 @@ nftables = dependency('libnftables')
 
 container_network_sources = files(
   'address-pool.c',
+  'bridge-options.c',
   'conntrack.c',
   'dns-forward.c',
   'dns-message.c',
@@ -21,7 +22,8 @@ libcontainer_network = static_library('container-network', container_network_sou
                                       dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 container_network_dep = declare_dependency(link_with: libcontainer_network, dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 
-unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'dns-message', 'dns-servers', 'firewall-plan', 'rules', 'subnet', 'subnet6']}]
+unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'dns-message', 'dns-servers', 'firewall-plan', 'rules', 'subnet', 'subnet6']}]
+fuzzers += [{'name': 'bridge-options', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-message', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-servers', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'firewall-plan', 'dependencies': [container_network_dep]}]

@@ -23,9 +23,10 @@
 #include "os/file.h"
 #include "os/link.h"
 
-#define INSIDE "eth%u"
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"
 #define FORWARDING_MARK ".forwarding" /* beside the namespaces: forwarding was off until we switched it on */
+
+enum { LETTERED_LINKS = 16 };
 
 /* A published port's IPv6 side. At most one is set. */
 typedef struct PortRelay {
@@ -50,7 +51,7 @@ struct ContainerNetwork {
         List others; /* of the first */
         char *bridge, *table;
         bool internal;
-        unsigned mtu;
+        BridgeOptions options;
         AddressPool pool;
         Subnet6 ipv6; /* gateway "": none */
         uv_loop_t *loop;
@@ -59,6 +60,7 @@ struct ContainerNetwork {
         Map members; /* by id */
         size_t n_ports;
         bool no_router;
+        bool lacks_rules;
         bool store_at_gateway; /* of the first */
         Firewall *firewall;    /* likewise */
         char *trouble;         /* with it, as it was last noted */
@@ -107,10 +109,11 @@ static int member_new(const char *id, const NetworkPlace *place, Member **ret) {
 
 /* ---- rules ---- */
 
-static int apply_rules(ContainerNetwork *network, Error *error) {
+static int format_rules(const ContainerNetwork *network, Buffer *text) {
         _cleanup_free_ PublishedPort *ports = calloc(network->n_ports + 1, sizeof(*ports));
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
         RulesInput input = {.ipv6 = network->ipv6.gateway[0] != '\0', .table = network->table, .bridge = network->bridge, .subnet = network->subnet,
+                            .isolates = network->options.isolates, .no_masquerade = network->options.no_masquerade,
+                            .source = network->options.source[0] ? network->options.source : NULL,
                             .internal = network->internal, .no_router = network->no_router, .ports = ports,
                             .store_gateway = (network->first ?: network)->store_at_gateway ? network->gateway : NULL};
 
@@ -131,7 +134,13 @@ static int apply_rules(ContainerNetwork *network, Error *error) {
                         (void)snprintf(port->target, sizeof(port->target), "%s", member->address);
                 }
         }
-        if (rules_format(&input, &text) < 0 || !buffer_string(&text))
+        return rules_format(&input, text);
+}
+
+static int apply_rules(const ContainerNetwork *network, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (format_rules(network, &text) < 0 || !buffer_string(&text))
                 return -ENOMEM;
         return nft_apply(buffer_string(&text), error);
 }
@@ -158,11 +167,34 @@ static FirewallOpening opening_of(const ContainerNetwork *network) {
                                  .store = (network->first ?: network)->store_at_gateway};
 }
 
+/* In one transaction, as libnftables takes longer for each with every table that there is. If that fails, each network gets a
+ * try of its own. */
+static void write_lacking_rules(ContainerNetwork *first) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        bool failed = false;
+
+        list_foreach (&first->others, node) {
+                const ContainerNetwork *network = container_of(node, ContainerNetwork, link);
+
+                failed = failed || (network->lacks_rules && format_rules(network, &text) < 0);
+        }
+        failed = failed || (buffer_length(&text) > 0 && (!buffer_string(&text) || nft_apply(buffer_string(&text), NULL) < 0));
+        list_foreach (&first->others, node) {
+                ContainerNetwork *network = container_of(node, ContainerNetwork, link);
+                Error error = ERROR_NONE;
+
+                if (failed && network->lacks_rules && apply_rules(network, &error) < 0)
+                        first->note(error.text);
+                network->lacks_rules = false;
+        }
+}
+
 void container_network_update_firewall(ContainerNetwork *first) {
         _cleanup_free_ FirewallOpening *openings = NULL;
         Error error = ERROR_NONE;
         size_t n = 1;
 
+        write_lacking_rules(first);
         list_foreach (&first->others, node)
                 n++;
         openings = calloc(n, sizeof(*openings));
@@ -176,11 +208,11 @@ void container_network_update_firewall(ContainerNetwork *first) {
         note_trouble(first, &error);
 }
 
-static void restore_rules(ContainerNetwork *network, const StringList *tables) {
-        Error error = ERROR_NONE;
+/* `flush ruleset`, the first line of Debian's /etc/nftables.conf, takes our tables away. */
+static bool has_lost_rules(const ContainerNetwork *network, const StringList *tables) {
+        _cleanup_free_ char *name = str_printf("ip %s", network->table);
 
-        if (!string_list_contains(tables, network->table) && apply_rules(network, &error) < 0)
-                network->note(error.text);
+        return name && !string_list_contains(tables, name);
 }
 
 /* Others change rules, too: a firewall that is started or reloaded drops what it does not know, and may have taken ours
@@ -188,12 +220,17 @@ static void restore_rules(ContainerNetwork *network, const StringList *tables) {
 static void on_rules_changed(void *userdata) {
         _cleanup_string_list_ StringList tables = {0};
         ContainerNetwork *first = userdata;
+        Error error = ERROR_NONE;
 
-        if (firewall_list_own_tables(&tables) < 0)
+        if (nft_list_filtering_tables(&tables) < 0)
                 return;
-        restore_rules(first, &tables);
-        list_foreach (&first->others, node)
-                restore_rules(container_of(node, ContainerNetwork, link), &tables);
+        if (has_lost_rules(first, &tables) && apply_rules(first, &error) < 0)
+                first->note(error.text);
+        list_foreach (&first->others, node) {
+                ContainerNetwork *network = container_of(node, ContainerNetwork, link);
+
+                network->lacks_rules = has_lost_rules(network, &tables);
+        }
         container_network_update_firewall(first);
 }
 
@@ -245,21 +282,25 @@ static int make_bridge(ContainerNetwork *network, Error *error) {
                 r = link_set_up(network->bridge, error);
         if (r >= 0 && !network->first)
                 r = look_at_forwarding(network, error);
-        if (r >= 0)
+        if (r >= 0 && !network->lacks_rules)
                 r = apply_rules(network, error); /* before the doors open that they guard */
         if (r >= 0 && !network->first)
                 r = set_sysctl(FORWARDING, error);
         return r < 0 ? r : set_sysctl(localnet, error);
 }
 
-static int choose_addresses(const NetworkSettings *settings, ContainerNetwork *network) {
+static int choose_addresses(const NetworkSettings *settings, ContainerNetwork *network, Error *error) {
         _cleanup_buffer_ Buffer routes = BUFFER_INIT;
         char chosen[SUBNET_TEXT], text[160];
 
         (void)file_read("/proc/thread-self/net/route", FILE_SMALL_MAX, &routes, NULL);
-        if (!subnet_choose(settings->bridge_address, buffer_slice(&routes), network->bridge, chosen))
+        if (!subnet_choose(settings->bridge_address, buffer_slice(&routes), network->bridge, chosen)) {
+                if (network->first)
+                        return error_set(error, -ENODEV,
+                                         "could not find an available, non-overlapping IPv4 address pool among the "
+                                         "defaults to assign to the network: give it a subnet, or remove unused networks");
                 settings->note("every range of addresses for containers is in use on this machine: set one with --bip");
-        else if (!network->first && !str_equals(chosen, settings->bridge_address)) {
+        } else if (!network->first && !str_equals(chosen, settings->bridge_address)) {
                 (void)snprintf(text, sizeof(text), "%s is in use on this machine: containers have the addresses of %s",
                                settings->bridge_address, chosen);
                 settings->note(text);
@@ -310,15 +351,16 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
         network->first = settings->first;
         network->internal = settings->internal;
         network->store_at_gateway = settings->store_at_gateway;
+        network->lacks_rules = settings->rules_later;
         network->loop = settings->loop;
-        network->mtu = settings->mtu;
+        network->options = settings->options;
         if (settings->ipv6)
                 network->ipv6 = *settings->ipv6;
         network->directory = strdup(settings->directory);
         network->bridge = strdup(settings->bridge ?: NETWORK_BRIDGE_NAME);
         network->table = settings->first && settings->bridge ? str_printf(RULES_TABLE "-%s", settings->bridge)
                                                              : strdup(RULES_TABLE);
-        r = network->directory && network->bridge && network->table ? choose_addresses(settings, network) : -ENOMEM;
+        r = network->directory && network->bridge && network->table ? choose_addresses(settings, network, error) : -ENOMEM;
         if (r >= 0)
                 r = address_pool_init(&network->pool, network->bridge_address, error);
         if (r >= 0 && settings->range)
@@ -385,6 +427,10 @@ const char *container_network_subnet(const ContainerNetwork *network) {
         return network->subnet;
 }
 
+const BridgeOptions *container_network_options(const ContainerNetwork *network) {
+        return &network->options;
+}
+
 const Subnet6 *container_network_ipv6(const ContainerNetwork *network) {
         return network->ipv6.gateway[0] ? &network->ipv6 : NULL;
 }
@@ -446,18 +492,36 @@ int container_network_make(ContainerNetwork *network, const char *id, Error *err
 
 /* ---- members ---- */
 
-/* A link's name has 15 characters at most: the beginning of the id must do. The first is "vf…", the second "vg…". */
+/* A link's name has 15 characters at most: the beginning of the id must do. The first is "vf…", the second "vg…",
+ * and the 17th "v010…". */
 static void veth_name(const char *id, unsigned index, char name[static LINK_NAME_MAX + 1]) {
-        (void)snprintf(name, LINK_NAME_MAX + 1, "v%c%.12s", (char)('f' + index % (NETWORK_INDEX_MAX + 1)), id);
+        if (index < LETTERED_LINKS)
+                (void)snprintf(name, LINK_NAME_MAX + 1, "v%c%.12s", (char)('f' + index), id);
+        else
+                (void)snprintf(name, LINK_NAME_MAX + 1, "v%03x%.11s", index % (NETWORK_INDEX_MAX + 1), id);
 }
 
 typedef struct Inside {
         char link[LINK_NAME_MAX + 1], address[ADDRESS_TEXT + 3];
+        const char *prefix;  /* of the link's name */
         const char *gateway; /* NULL: the way out is another */
         const char *address6; /* "": none */
         unsigned prefix6, mtu;
         const StringList *more;
 } Inside;
+
+/* The lowest number that is free behind the prefix. */
+static int name_inside(void *userdata, Error *error) {
+        Inside *inside = userdata;
+
+        (void)error;
+        for (unsigned number = 0; number <= NETWORK_INDEX_MAX; number++) {
+                (void)snprintf(inside->link, sizeof(inside->link), "%.*s%u", BRIDGE_PREFIX_MAX, inside->prefix, number);
+                if (!link_exists(inside->link))
+                        break;
+        }
+        return 0;
+}
 
 static int configure_inside(void *userdata, Error *error) {
         const Inside *inside = userdata;
@@ -491,7 +555,8 @@ static int connect_namespace(ContainerNetwork *network, const Member *member, co
         Inside inside = {.gateway = place->no_route || network->internal ? NULL : network->gateway,
                          .address6 = member->address6,
                          .prefix6 = network->ipv6.prefix,
-                         .mtu = network->mtu,
+                         .prefix = network->options.prefix[0] ? network->options.prefix : "eth",
+                         .mtu = network->options.mtu,
                          .more = place->more};
         char name[LINK_NAME_MAX + 1];
         uint8_t mac[LINK_MAC_LENGTH];
@@ -500,18 +565,21 @@ static int connect_namespace(ContainerNetwork *network, const Member *member, co
         if (fd < 0)
                 return error_set_errno(error, path ? -errno : -ENOMEM, "cannot open the container's network namespace");
         veth_name(member->id, member->index, name);
-        (void)snprintf(inside.link, sizeof(inside.link), INSIDE, member->index);
         (void)snprintf(inside.address, sizeof(inside.address), "%s/%u", member->address, network->pool.prefix);
         (void)link_remove(name, NULL);
         r = place->mac[0] ? parse_mac(place->mac, mac, error) : address_to_mac(member->address, mac);
         if (r >= 0)
+                r = net_namespace_run(fd, name_inside, &inside, error);
+        if (r >= 0)
                 r = link_add_veth(name, inside.link, fd, mac, error);
-        if (r >= 0 && network->mtu > 0)
-                r = link_set_mtu(name, network->mtu, error);
+        if (r >= 0 && inside.mtu > 0)
+                r = link_set_mtu(name, inside.mtu, error);
         if (r >= 0)
                 r = link_set_master(name, network->bridge, error);
         if (r >= 0)
                 r = link_set_hairpin(name, error);
+        if (r >= 0 && network->options.isolates)
+                r = link_set_isolated(name, error);
         if (r >= 0)
                 r = link_set_up(name, error);
         if (r >= 0)
@@ -571,19 +639,33 @@ static int open_relays(const ContainerNetwork *network, Member *member, const Ne
         return 0;
 }
 
+static bool has_address6(const ContainerNetwork *network, const char *address) {
+        map_foreach (&network->members, entry)
+                if (str_equals(((const Member *)entry->value)->address6, address))
+                        return true;
+        return false;
+}
+
 /* Its IPv6 address, where the network has such. */
 static int choose_address6(const ContainerNetwork *network, Member *member, const NetworkPlace *place, Error *error) {
+        char address[ADDRESS6_TEXT];
+
         if (!network->ipv6.gateway[0])
                 return 0;
-        if (!place->address6[0]) {
-                subnet6_address(&network->ipv6, member->address, member->address6);
-                return 0;
+        for (uint32_t skip = 0; !place->address6[0]; skip++) {
+                if (!subnet6_address(&network->ipv6, member->address, skip, address))
+                        return error_set(error, -ENOSPC,
+                                         "no available IPv6 addresses in the network with the gateway %s: remove "
+                                         "containers, or make it again with a larger subnet",
+                                         network->ipv6.gateway);
+                if (!has_address6(network, address) && subnet6_has(&network->ipv6, address, member->address6))
+                        return 0;
         }
-        if (!subnet6_has(&network->ipv6, place->address6, member->address6))
+        if (!subnet6_has(&network->ipv6, place->address6, address))
                 return error_set(error, -EINVAL, "the address %s is outside the network", place->address6);
-        map_foreach (&network->members, entry)
-                if (str_equals(((const Member *)entry->value)->address6, member->address6))
-                        return error_set(error, -EADDRINUSE, "the address %s is taken", place->address6);
+        if (has_address6(network, address))
+                return error_set(error, -EADDRINUSE, "the address %s is taken", place->address6);
+        memcpy(member->address6, address, sizeof(address));
         return 0;
 }
 
@@ -669,7 +751,7 @@ int container_network_claim(ContainerNetwork *network, const char *id, const Net
         (void)open_relays(network, member, place, error);
         (void)choose_address6(network, member, place, error);
         member = NULL;
-        return apply_rules(network, error);
+        return place->n_ports > 0 ? apply_rules(network, error) : 0;
 }
 
 typedef struct LinkRemoval {
@@ -808,7 +890,7 @@ void container_network_sweep(ContainerNetwork *network) {
 
                 if (entry->d_name[0] == '.' || is_member(network, entry->d_name))
                         continue;
-                for (unsigned i = 0; i <= NETWORK_INDEX_MAX; i++) {
+                for (unsigned i = 0; i < LETTERED_LINKS; i++) { /* further ones go with the namespace */
                         veth_name(entry->d_name, i, name);
                         if (i == 0 || link_exists(name))
                                 (void)link_remove(name, NULL);

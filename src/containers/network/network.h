@@ -8,13 +8,14 @@
 #include "base/error.h"
 #include "base/str.h"
 #include "containers/network/address-pool.h"
+#include "containers/network/bridge-options.h"
 #include "containers/network/subnet6.h"
 
 #define NETWORK_BRIDGE_NAME "faering0"
 
 enum {
         NETWORK_PORTS_MAX = 8192,
-        NETWORK_INDEX_MAX = 15, /* a container has 16 links at most */
+        NETWORK_INDEX_MAX = 1023, /* a container can be in all networks */
         NETWORK_MAC_TEXT = 18,
 };
 
@@ -24,8 +25,9 @@ typedef struct NetworkSettings {
         ContainerNetwork *first; /* NULL: this is the first one */
         const char *bridge;      /* name of the link; NULL: NETWORK_BRIDGE_NAME */
         bool internal;           /* no way to other networks */
+        bool rules_later;        /* with container_network_update_firewall(); not for the first one */
         bool store_at_gateway;   /* for this and all others: containers reach the machine's store at their gateway */
-        unsigned mtu;            /* of the containers' links, which the bridge follows; 0: the kernel's */
+        BridgeOptions options;   /* their `name` and `ipv6` are not looked at */
         uv_loop_t *loop;
         void (*note)(const char *text); /* hears what a person should know */
         const char *bridge_address; /* "172.17.0.1/16", which is another range where that is in use */
@@ -48,7 +50,7 @@ typedef struct NetworkPlace {
         char address[ADDRESS_TEXT]; /* "": none */
         NetworkPort *ports;         /* borrowed */
         size_t n_ports;
-        unsigned index;             /* of the link in the container: 0 is eth0 */
+        unsigned index;             /* tells the container's links apart on the machine's side */
         bool no_route;              /* another network is the way out */
         bool exact;                 /* no other address will do */
         char address6[ADDRESS6_TEXT]; /* "": made of the address. In a network without IPv6 it has no meaning */
@@ -62,12 +64,14 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
 /* With `remove` the bridge and the rules go; else they stay for what runs. */
 ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove);
 
-/* Lets the networks that there are now through the rules of others. Call it after making or removing some. Trouble is noted. */
+/* Writes the rules that networks still lack, and lets all networks through the rules of others. Call it after making or removing
+ * some. Trouble is noted. */
 void container_network_update_firewall(ContainerNetwork *first);
 
 const char *container_network_gateway(const ContainerNetwork *network);
 unsigned container_network_prefix(const ContainerNetwork *network);
 const char *container_network_subnet(const ContainerNetwork *network);
+const BridgeOptions *container_network_options(const ContainerNetwork *network);
 const Subnet6 *container_network_ipv6(const ContainerNetwork *network); /* NULL: it has none */
 
 /* The path of a container's network namespace; the caller frees. */

@@ -5,14 +5,19 @@
  */
 #include "containers/network/nft.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
+#include <libmnl/libmnl.h>
 #include <limits.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
 #include <nftables/libnftables.h>
 #include <pthread.h>
 #include <signal.h>
 #include <unistd.h>
 
-#include "base/str.h"
+enum { DUMP_MAX = 32768 };
 
 typedef struct Job {
         const char *commands;
@@ -82,4 +87,70 @@ json_t *nft_list(const char *command) {
 
         return run(&(Job){.commands = command, .listing = &root}) < 0 ? NULL
                                                                       : json_incref(json_object_get(root, "nftables"));
+}
+
+/* ---- tables ---- */
+
+typedef struct Chain {
+        const char *table;
+        bool filters;
+} Chain;
+
+static int on_hook_attribute(const struct nlattr *attribute, void *userdata) {
+        Chain *chain = userdata;
+
+        if (mnl_attr_get_type(attribute) == NFTA_HOOK_HOOKNUM)
+                chain->filters = ntohl(mnl_attr_get_u32(attribute)) == NF_INET_LOCAL_IN ||
+                                 ntohl(mnl_attr_get_u32(attribute)) == NF_INET_FORWARD;
+        return MNL_CB_OK;
+}
+
+static int on_chain_attribute(const struct nlattr *attribute, void *userdata) {
+        Chain *chain = userdata;
+
+        if (mnl_attr_get_type(attribute) == NFTA_CHAIN_TABLE)
+                chain->table = mnl_attr_get_str(attribute);
+        return mnl_attr_get_type(attribute) == NFTA_CHAIN_HOOK
+                       ? mnl_attr_parse_nested(attribute, on_hook_attribute, chain)
+                       : MNL_CB_OK;
+}
+
+/* The chains of a table come one after the other. */
+static int on_chain(const struct nlmsghdr *header, void *userdata) {
+        static const char *const families[NFPROTO_NUMPROTO] = {
+                [NFPROTO_INET] = "inet", [NFPROTO_IPV4] = "ip", [NFPROTO_IPV6] = "ip6"};
+        const unsigned family = ((const struct nfgenmsg *)mnl_nlmsg_get_payload(header))->nfgen_family;
+        _cleanup_free_ char *name = NULL;
+        StringList *tables = userdata;
+        Chain chain = {0};
+
+        (void)mnl_attr_parse(header, sizeof(struct nfgenmsg), on_chain_attribute, &chain);
+        if (!chain.table || !chain.filters || family >= NFPROTO_NUMPROTO || !families[family])
+                return MNL_CB_OK;
+        name = str_printf("%s %s", families[family], chain.table);
+        if (name && tables->length > 0 && str_equals(tables->items[tables->length - 1], name))
+                return MNL_CB_OK;
+        return string_list_take(tables, take_ptr(name)) < 0 ? MNL_CB_ERROR : MNL_CB_OK;
+}
+
+/* The kernel is asked directly. With 270 networks libnftables needs 0.3 s for "list chains", and 10 s for "list tables". */
+int nft_list_filtering_tables(StringList *tables) {
+        const struct {
+                struct nlmsghdr header;
+                struct nfgenmsg all;
+        } request = {.header = {.nlmsg_len = sizeof(request),
+                                .nlmsg_type = NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETCHAIN,
+                                .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP}};
+        _cleanup_close_ int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+        _Alignas(struct nlmsghdr) char bytes[DUMP_MAX];
+        int r = MNL_CB_OK;
+
+        if (fd < 0 || send(fd, &request, sizeof(request), 0) < 0)
+                return -errno;
+        while (r > MNL_CB_STOP) {
+                const ssize_t n = recv(fd, bytes, sizeof(bytes), 0);
+
+                r = n < 0 ? MNL_CB_ERROR : mnl_cb_run(bytes, (size_t)n, 0, 0, on_chain, tables);
+        }
+        return r < 0 ? -errno : 0;
 }

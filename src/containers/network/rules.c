@@ -26,19 +26,26 @@ static void format_no_router(Buffer *buffer) {
                                    "    drop\n  }\n");
 }
 
-static void format_store(const RulesInput *input, Buffer *buffer) {
-        (void)buffer_printf(buffer,
-                            "  chain store {\n    type nat hook prerouting priority dstnat + 1; policy accept;\n"
-                            "    iifname \"%s\" ip daddr %s tcp dport { %d, %d } dnat to 127.0.0.1\n  }\n",
-                            input->bridge, input->store_gateway, RULES_STORE_PORT, RULES_STORE_OLD_PORT);
+static void format_prerouting(const RulesInput *input, Buffer *buffer) {
+        (void)buffer_append_string(
+                buffer, "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n");
+        format_ports(input, buffer);
+        if (input->store_gateway)
+                (void)buffer_printf(buffer, "    iifname \"%s\" ip daddr %s tcp dport { %d, %d } dnat to 127.0.0.1\n",
+                                    input->bridge, input->store_gateway, RULES_STORE_PORT, RULES_STORE_OLD_PORT);
+        (void)buffer_append_string(buffer, "  }\n");
+}
+
+/* The bridge itself keeps isolated containers apart, but they could ask the gateway to pass packets on. */
+static void format_among_containers(const RulesInput *input, Buffer *buffer) {
+        if (!input->isolates)
+                (void)buffer_printf(buffer, "    iifname \"%s\" oifname \"%s\" accept\n", input->bridge, input->bridge);
 }
 
 static void format_internal(const RulesInput *input, Buffer *buffer) {
-        (void)buffer_printf(buffer,
-                            "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
-                            "    iifname \"%s\" oifname != \"%s\" drop\n"
-                            "    oifname \"%s\" iifname != \"%s\" drop\n  }\n",
-                            input->bridge, input->bridge, input->bridge, input->bridge);
+        (void)buffer_append_string(buffer, "  chain forward {\n    type filter hook forward priority filter; policy accept;\n");
+        format_among_containers(input, buffer);
+        (void)buffer_printf(buffer, "    iifname \"%s\" drop\n    oifname \"%s\" drop\n  }\n", input->bridge, input->bridge);
 }
 
 static void format_bridge(const RulesInput *input, Buffer *buffer) {
@@ -47,28 +54,28 @@ static void format_bridge(const RulesInput *input, Buffer *buffer) {
         (void)buffer_append_string(buffer,
                                    "  chain guard {\n    type filter hook prerouting priority raw; policy accept;\n"
                                    "    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n  }\n");
-        (void)buffer_append_string(
-                buffer, "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n");
+        format_prerouting(input, buffer);
+        (void)buffer_append_string(buffer,
+                                   "  chain output {\n    type nat hook output priority -100; policy accept;\n");
         format_ports(input, buffer);
         (void)buffer_append_string(buffer,
-                                   "  }\n  chain output {\n    type nat hook output priority -100; policy accept;\n");
-        format_ports(input, buffer);
-        /* outwards; from 127.0.0.1 of the machine; and from one container to another, or itself, by a published port */
-        (void)buffer_printf(
-                buffer,
-                "  }\n  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n"
-                "    ip saddr %s oifname != \"%s\" masquerade\n"
-                "    ip saddr 127.0.0.0/8 oifname \"%s\" masquerade\n"
-                "    ip saddr %s oifname \"%s\" ct status dnat masquerade\n  }\n",
-                input->subnet, input->bridge, input->bridge, input->subnet, input->bridge);
+                                   "  }\n  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n");
+        if (!input->no_masquerade)
+                (void)buffer_printf(buffer, "    ip saddr %s oifname != \"%s\" %s%s\n", input->subnet, input->bridge,
+                                    input->source ? "snat to " : "masquerade", input->source ?: "");
+        /* from 127.0.0.1 of the machine; and from one container to another, or itself, by a published port */
+        (void)buffer_printf(buffer,
+                            "    ip saddr 127.0.0.0/8 oifname \"%s\" masquerade\n"
+                            "    ip saddr %s oifname \"%s\" ct status dnat masquerade\n  }\n",
+                            input->bridge, input->subnet, input->bridge);
         /* from outside only what is published comes in */
         (void)buffer_printf(buffer,
                             "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
                             "    oifname \"%s\" ct state established,related accept\n"
-                            "    oifname \"%s\" ct status dnat accept\n"
-                            "    iifname \"%s\" accept\n"
-                            "    oifname \"%s\" drop\n  }\n",
-                            input->bridge, input->bridge, input->bridge, input->bridge);
+                            "    oifname \"%s\" ct status dnat accept\n",
+                            input->bridge, input->bridge);
+        format_among_containers(input, buffer);
+        (void)buffer_printf(buffer, "    oifname \"%s\" drop\n  }\n", input->bridge);
 }
 
 int rules_format(const RulesInput *input, Buffer *buffer) {
@@ -78,8 +85,8 @@ int rules_format(const RulesInput *input, Buffer *buffer) {
                 format_internal(input, buffer);
         else if (input->bridge)
                 format_bridge(input, buffer);
-        if (input->store_gateway)
-                format_store(input, buffer);
+        if (input->internal && input->store_gateway)
+                format_prerouting(input, buffer);
         if (input->no_router)
                 format_no_router(buffer);
         (void)buffer_append_string(buffer, "}\n");

@@ -19,6 +19,9 @@ typedef struct RulesInput {
         const char *bridge, *subnet; /* bridge NULL: there is none, only `no_router` counts */
         bool ipv6;      /* the bridge has it: it stays there, whatever the machine passes on */
         bool internal;  /* nothing leaves the bridge, nor comes to it but from the machine itself */
+        bool isolates;  /* the machine passes nothing on between its containers, except to published ports */
+        bool no_masquerade;
+        const char *source; /* the address that containers go out under; NULL: that of the link */
         bool no_router; /* the machine passes nothing on between its networks, only to and from bridges */
         const char *store_gateway; /* where containers reach the machine's store, which listens at 127.0.0.1; NULL: nowhere */
         const PublishedPort *ports;

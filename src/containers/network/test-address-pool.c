@@ -70,8 +70,8 @@ static void test_bad_bridge_addresses_are_refused(void **state) {
         static const char *const bad[] = {"",
                                           "10.0.0.1",
                                           "10.0.0.1/",
-                                          "10.0.0.1/7",
-                                          "10.0.0.1/30",
+                                          "10.0.0.1/0",
+                                          "10.0.0.1/32",
                                           "10.0.0.0/24",
                                           "10.0.0.255/24",
                                           "x/24",
@@ -93,8 +93,26 @@ static void test_hardware_address_follows_the_address(void **state) {
         assert_int_equal(address_to_mac("172.17.0", mac), -EINVAL);
 }
 
+static void test_the_smallest_subnets_have_one_address(void **state) {
+        static const char *const cases[][2] = {{"10.1.2.5/30", "10.1.2.6"}, {"10.1.2.4/31", "10.1.2.5"}, {"10.1.2.5/31", "10.1.2.4"}};
+        char text[ADDRESS_TEXT];
+        AddressPool pool;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                assert_int_equal(address_pool_init(&pool, cases[i][0], NULL), 0);
+                assert_int_equal(address_pool_take(&pool, text, NULL), 0);
+                assert_string_equal(text, cases[i][1]);
+                assert_int_equal(address_pool_take(&pool, text, NULL), -ENOSPC);
+                address_pool_give_back(&pool, cases[i][1]);
+                assert_int_equal(address_pool_claim(&pool, cases[i][1]), 0);
+                address_pool_deinit(&pool);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_the_smallest_subnets_have_one_address),
                 cmocka_unit_test(test_lowest_free_address_comes_next),
                 cmocka_unit_test(test_addresses_are_given_of_a_range),
                 cmocka_unit_test(test_gateway_network_and_broadcast_are_never_given),

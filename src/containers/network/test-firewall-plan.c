@@ -56,7 +56,6 @@ static void test_a_chain_that_accepts_by_default_gets_nothing(void **state) {
         expect(BASE("forward", "accept") RULE("forward", 1, IF DROP), "");
         expect(BASE("forward", "drop") RULE("forward", 1, ACCEPT), "");
         expect(BASE("output", "drop"), "");
-        expect(BASE_OF("bridge", "forward", "drop"), "");
 }
 
 static void test_our_rules_come_last(void **state) {

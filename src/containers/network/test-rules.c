@@ -24,7 +24,8 @@ static void test_rules_of_two_ports(void **state) {
                 "    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n  }\n"
                 "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n"
                 "    fib daddr type local tcp dport 8080 dnat to 172.17.0.2:80\n"
-                "    ip daddr 127.0.0.1 fib daddr type local udp dport 53 dnat to 172.17.0.3:5353\n  }\n"
+                "    ip daddr 127.0.0.1 fib daddr type local udp dport 53 dnat to 172.17.0.3:5353\n"
+                "    iifname \"br\" ip daddr 172.17.0.1 tcp dport { 2379, 4001 } dnat to 127.0.0.1\n  }\n"
                 "  chain output {\n    type nat hook output priority -100; policy accept;\n"
                 "    fib daddr type local tcp dport 8080 dnat to 172.17.0.2:80\n"
                 "    ip daddr 127.0.0.1 fib daddr type local udp dport 53 dnat to 172.17.0.3:5353\n  }\n"
@@ -34,9 +35,27 @@ static void test_rules_of_two_ports(void **state) {
                 "    ip saddr 172.17.0.0/16 oifname \"br\" ct status dnat masquerade\n  }\n"
                 "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
                 "    oifname \"br\" ct state established,related accept\n    oifname \"br\" ct status dnat accept\n"
-                "    iifname \"br\" accept\n    oifname \"br\" drop\n  }\n"
-                "  chain store {\n    type nat hook prerouting priority dstnat + 1; policy accept;\n"
-                "    iifname \"br\" ip daddr 172.17.0.1 tcp dport { 2379, 4001 } dnat to 127.0.0.1\n  }\n}\n");
+                "    iifname \"br\" oifname \"br\" accept\n    oifname \"br\" drop\n  }\n}\n");
+}
+
+static void expect_rule(RulesInput input, const char *rule, bool is_there) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        input.table = "faering";
+        input.bridge = "br";
+        input.subnet = "10.0.0.0/24";
+        assert_int_equal(rules_format(&input, &text), 0);
+        assert_int_equal(strstr(buffer_string(&text), rule) != NULL, is_there);
+}
+
+static void test_rules_of_options(void **state) {
+        (void)state;
+        expect_rule((RulesInput){.isolates = true}, "oifname \"br\" accept", false);
+        expect_rule((RulesInput){.isolates = true, .internal = true, .ipv6 = true}, "oifname \"br\" accept", false);
+        expect_rule((RulesInput){.internal = true}, "oifname \"br\" accept", true);
+        expect_rule((RulesInput){.internal = true, .store_gateway = "10.0.0.1"}, "dnat to 127.0.0.1", true);
+        expect_rule((RulesInput){.source = "10.1.0.1"}, "oifname != \"br\" snat to 10.1.0.1\n", true);
+        expect_rule((RulesInput){.source = "10.1.0.1", .no_masquerade = true}, "oifname != ", false);
 }
 
 static void test_a_machine_that_is_no_router_without_a_bridge(void **state) {
@@ -55,6 +74,7 @@ static void test_a_machine_that_is_no_router_without_a_bridge(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_rules_of_two_ports),
+                cmocka_unit_test(test_rules_of_options),
                 cmocka_unit_test(test_a_machine_that_is_no_router_without_a_bridge),
         };
 
