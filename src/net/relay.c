@@ -7,7 +7,7 @@
 #include "net/stream.h"
 
 enum {
-        BACKLOG = 64,
+        BACKLOG = 4096,
         QUEUE_MAX = 256 * 1024, /* then reading of the other side stops */
 };
 

@@ -3,7 +3,7 @@
 #include <sys/socket.h>
 #include <uv.h>
 
-enum { RELAY_CONNECTIONS_MAX = 1024 }; /* of one listener */
+enum { RELAY_CONNECTIONS_MAX = 16384 }; /* of one listener */
 
 typedef struct Relay Relay;
 

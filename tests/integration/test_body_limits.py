@@ -250,7 +250,7 @@ def test_engine_with_buildkit_and_its_port_for_images(tmp_path: Path, monkeypatc
             for route in each_method(["/v2/", "/v2/bb/manifests/latest", "/metrics"]):
                 Daemon(api.pid, images).check_limit(route, SMALL)
             for route in large:
-                api.check_values(route, 4 * MIB, 65536)
+                api.check_values(route, 4 * MIB, 100000 if route == "POST /containers/create" else 65536)
             check_documents_inside_of_bodies(api)
             for method, limit in (("Info", SMALL), ("Status", SMALL), ("Prune", SMALL), ("Solve", 16 * MIB)):
                 assert b"\x018" in grpc_refusal(api, f"/moby.buildkit.v1.Control/{method}", limit + 1), method  # RESOURCE_EXHAUSTED

@@ -10,7 +10,7 @@
 #include "cli/containers/env-file.h"
 #include "os/file.h"
 
-enum { ENVIRONMENT_FILE_MAX = 16 << 20, PORT_RANGE_MAX = 1024 };
+enum { ENVIRONMENT_FILE_MAX = 16 << 20 };
 
 void containers_spec_deinit(ContainersSpec *spec) {
         char *strings[] = {spec->name,        spec->host_name,     spec->user,          spec->directory,
@@ -279,7 +279,7 @@ static int parse_range(const char *text, unsigned *ret_first, unsigned *ret_last
         b = a;
         if (rest.data && str_parse_u64(rest, UINT16_MAX, &b) < 0)
                 return -EINVAL;
-        if (b < a || b - a > PORT_RANGE_MAX)
+        if (b < a)
                 return -EINVAL;
         *ret_first = (unsigned)a;
         *ret_last = (unsigned)b;

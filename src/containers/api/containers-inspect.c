@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "containers/api/handlers.h"
+#include "containers/api/ports.h"
 #include "containers/api/sizes.h"
 #include "containers/engine/endpoints.h"
 #include "containers/engine/health.h"
@@ -150,60 +151,12 @@ static void write_networks(JsonWriter *json, const Container *container) {
         json_end_object(json);
 }
 
-static bool same_port(const NetworkPort *a, const NetworkPort *b) {
-        return a->container == b->container && str_equals(a->protocol, b->protocol);
-}
-
-static void write_binding(JsonWriter *json, const char *address, unsigned port) {
-        char text[8];
-
-        (void)snprintf(text, sizeof(text), "%u", port);
-        json_begin_object(json);
-        json_field_string(json, "HostIp", address);
-        json_field_string(json, "HostPort", text);
-        json_end_object(json);
-}
-
-/* {"80/tcp":[{"HostIp":…,"HostPort":…}],"443/tcp":null} */
 static void write_ports(JsonWriter *json, const Container *container) {
-        bool running = container_is_running(container);
+        _cleanup_json_ json_t *ports = container_is_running(container)
+                                               ? api_ports_describe(container->ports, container->n_ports, &container->spec.exposed)
+                                               : json_object();
 
-        json_key(json, "Ports");
-        json_begin_object(json);
-        for (size_t i = 0; running && i < container->n_ports; i++) {
-                const NetworkPort *port = &container->ports[i];
-                bool seen = false;
-                char text[16];
-
-                for (size_t k = 0; k < i; k++)
-                        seen |= same_port(&container->ports[k], port);
-                if (seen)
-                        continue;
-                (void)snprintf(text, sizeof(text), "%u/%s", port->container, port->protocol);
-                json_key(json, text);
-                json_begin_array(json);
-                for (size_t k = i; k < container->n_ports; k++) {
-                        if (!same_port(&container->ports[k], port))
-                                continue;
-                        write_binding(json, container->ports[k].address, container->ports[k].host);
-                        if (container->ports[k].both)
-                                write_binding(json, "::", container->ports[k].host);
-                }
-                json_end_array(json);
-        }
-        for (size_t i = 0; running && i < container->spec.exposed.length; i++) {
-                NetworkPort exposed = {0};
-                bool published = false;
-
-                (void)spec_port_parse(container->spec.exposed.items[i], &exposed.container, exposed.protocol, NULL);
-                for (size_t k = 0; k < container->n_ports; k++)
-                        published |= same_port(&container->ports[k], &exposed);
-                if (published)
-                        continue;
-                json_key(json, container->spec.exposed.items[i]);
-                json_write_null(json);
-        }
-        json_end_object(json);
+        api_write_json(json, "Ports", ports);
 }
 
 void api_write_network_settings(JsonWriter *json, const Container *container, bool brief) {

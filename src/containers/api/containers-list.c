@@ -4,6 +4,7 @@
 #include "containers/api/container-filter.h"
 #include "containers/api/sizes.h"
 #include "containers/engine/health.h"
+#include "containers/network/port-set.h"
 
 /* Docker's way to say how long: "2 minutes", "About an hour". */
 static void format_duration(Usec length, char text[static 32]) {
@@ -97,19 +98,15 @@ static void write_port(JsonWriter *json, const char *address, unsigned container
         json_end_object(json);
 }
 
-static bool is_published(const Container *container, unsigned port, const char *protocol) {
-        for (size_t i = 0; i < container->n_ports; i++)
-                if (container->ports[i].container == port && str_equals(container->ports[i].protocol, protocol))
-                        return true;
-        return false;
-}
-
 static void write_ports(JsonWriter *json, const Container *container) {
+        PortSet published = {0};
+
         json_key(json, "Ports");
         json_begin_array(json);
         for (size_t i = 0; container_is_running(container) && i < container->n_ports; i++) {
                 const NetworkPort *port = &container->ports[i];
 
+                port_set_add(&published, port->container, port->protocol);
                 write_port(json, port->address, port->container, port->host, port->protocol);
                 if (port->both)
                         write_port(json, "::", port->container, port->host, port->protocol);
@@ -119,7 +116,7 @@ static void write_ports(JsonWriter *json, const Container *container) {
                 uint16_t port;
 
                 if (spec_port_parse(container->spec.exposed.items[i], &port, protocol, NULL) >= 0 &&
-                    !is_published(container, port, protocol))
+                    !port_set_has(&published, port, protocol))
                         write_port(json, "", port, 0, protocol);
         }
         json_end_array(json);

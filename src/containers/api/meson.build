@@ -19,6 +19,7 @@ container_api_sources = files(
   'logs.c',
   'metrics.c',
   'networks.c',
+  'ports.c',
   'routes.c',
   'sizes.c',
   'stats.c',
@@ -32,4 +33,4 @@ libcontainer_api = static_library('container-api', container_api_sources, includ
                                   dependencies: container_api_dependencies, link_with: api_images)
 container_api_dep = declare_dependency(link_with: [libcontainer_api, api_images], dependencies: container_api_dependencies)
 
-unit_tests += [{'folder': 'containers/api', 'dependencies': [container_api_dep], 'names': ['filters', 'info-registries']}]
+unit_tests += [{'folder': 'containers/api', 'dependencies': [container_api_dep], 'names': ['filters', 'ports', 'info-registries']}]

@@ -218,6 +218,8 @@ static bool on_head(void *userdata, HttpRequest *request) {
         return takes_archive(request);
 }
 
+enum { CREATE_VALUES_MAX = 100000 }; /* a published port takes five, and an ordinary range has up to 16,384 */
+
 static HttpBodyLimit body_limit(void *userdata, const HttpRequest *request) {
         /* POST requests with an environment, labels or a seccomp profile. The table in docs/limits.md says the same. */
         static const char *const large[] = {"/containers/create", "/containers/*/exec", "/commit", "/networks/create",
@@ -231,8 +233,9 @@ static HttpBodyLimit body_limit(void *userdata, const HttpRequest *request) {
         for (size_t i = 0; i < ARRAY_SIZE(large); i++)
                 if (http_request_method(request) == HTTP_METHOD_POST &&
                     route_matches(&(const Route){.pattern = large[i]}, path, &name))
-                        return (HttpBodyLimit){
-                                .bytes = API_BODY_MAX, .json_values = MANIFEST_VALUES_MAX, .refuse = api_fail};
+                        return (HttpBodyLimit){.bytes = API_BODY_MAX,
+                                               .json_values = i == 0 ? CREATE_VALUES_MAX : MANIFEST_VALUES_MAX,
+                                               .refuse = api_fail};
         return (HttpBodyLimit){.bytes = HTTP_BODY_SMALL, .refuse = api_fail};
 }
 

@@ -9,7 +9,9 @@
 #include "containers/runtime/json-fields.h"
 #include "os/file.h"
 
-enum { RECORD_MAX = 4 * 1024 * 1024, RECORD_VERSION_FIRST = 1, RECORD_VERSION = 3 };
+#define LARGE_RECORD "large.json"
+
+enum { RECORD_MAX = 4 * 1024 * 1024, LARGE_RECORD_MAX = 256 * 1024 * 1024, RECORD_VERSION_FIRST = 1, RECORD_VERSION = 3 };
 
 static json_t *volumes_to_json(const Container *container) {
         json_t *array = json_array();
@@ -67,6 +69,19 @@ static char *record_format(Container *container) {
         return record ? json_dumps(record, JSON_INDENT(1)) : NULL;
 }
 
+/* Release 0.2.0 does not start if a config.json is above RECORD_MAX, as it is with some 20,000 ports. Such a record gets
+ * a file of its own. What stays in config.json makes that release log the container and leave it alone. */
+static int save_large(const Container *container, const char *path, const char *text, Error *error) {
+        _cleanup_json_ json_t *pointer =
+                json_pack("{s:i, s:s, s:s, s:s, s:s, s:b}", "Version", record_version(container), "Id", container->id, "Name",
+                          container->name, "Image", container->image_id, "ImageName", container->image_name, "Large", true);
+        _cleanup_free_ char *large = str_printf("%s/" LARGE_RECORD, container->directory),
+                            *small = pointer ? json_dumps(pointer, JSON_INDENT(1)) : NULL;
+        int r = large && small ? file_replace(large, 0600, slice_from(text), true, error) : -ENOMEM;
+
+        return r < 0 ? r : file_replace(path, 0600, slice_from(small), true, error);
+}
+
 int container_save(Container *container, Error *error) {
         _cleanup_free_ char *path = str_printf("%s/config.json", container->directory),
                             *text = record_format(container);
@@ -74,6 +89,8 @@ int container_save(Container *container, Error *error) {
         record_write_wait(container->saving);
         if (!path || !text)
                 return error_set(error, -ENOMEM, "no memory for the record of container %.12s", container->id);
+        if (strlen(text) >= RECORD_MAX)
+                return save_large(container, path, text, error);
         return container->unsynced ? record_write_unsynced(path, text, error)
                                    : file_replace(path, 0600, slice_from(text), true, error);
 }
@@ -101,6 +118,8 @@ static int start_saving(Container *container, ContainerSaved saved) {
 
         if (!path || !text || !saving)
                 return -ENOMEM;
+        if (strlen(text) >= RECORD_MAX)
+                return -EFBIG; /* container_save() does it */
         *saving = (Saving){.engine = container->engine, .container = container, .saved = saved};
         r = record_write_start(container->engine->loop, path, text, on_written, saving, &container->saving, NULL);
         if (r >= 0)
@@ -256,20 +275,33 @@ int container_check_versions(const char *state_dir, Error *error) {
         return r;
 }
 
-int container_load(Engine *engine, char *directory, Container **ret, Error *error) {
-        _cleanup_free_ char *path = str_printf("%s/config.json", directory);
+static int read_record(const char *path, size_t max, json_t **ret, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_json_ json_t *record = NULL;
-        Container *container = NULL;
         json_error_t problem;
-        int r = path ? file_read(path, RECORD_MAX, &text, error) : -ENOMEM;
+        int r = file_read(path, max, &text, error);
 
-        if (r >= 0) {
-                record = json_loadb(buffer_data(&text) ?: "", buffer_length(&text), 0, &problem);
-                if (!record || json_integer_value(json_object_get(record, "Version")) < RECORD_VERSION_FIRST ||
-                    strlen(json_text(record, "Id")) != CONTAINER_ID_LENGTH)
-                        r = error_set(error, -EBADMSG, "%s is not a container's record: %s", path,
-                                      record ? "its Version or Id is wrong" : problem.text);
+        if (r < 0)
+                return r;
+        record = json_loadb(buffer_data(&text) ?: "", buffer_length(&text), 0, &problem);
+        if (!record || json_integer_value(json_object_get(record, "Version")) < RECORD_VERSION_FIRST ||
+            strlen(json_text(record, "Id")) != CONTAINER_ID_LENGTH)
+                return error_set(error, -EBADMSG, "%s is not a container's record: %s", path,
+                                 record ? "its Version or Id is wrong" : problem.text);
+        *ret = take_ptr(record);
+        return 0;
+}
+
+int container_load(Engine *engine, char *directory, Container **ret, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/config.json", directory), *large = str_printf("%s/" LARGE_RECORD, directory);
+        _cleanup_json_ json_t *record = NULL;
+        Container *container = NULL;
+        int r = path && large ? read_record(path, RECORD_MAX, &record, error) : -ENOMEM;
+
+        if (json_is_true(json_object_get(record, "Large"))) {
+                json_decref(take_ptr(record));
+                r = read_record(large, LARGE_RECORD_MAX, &record, error);
+                r = r == -ENOENT ? -EBADMSG : r; /* the container is there */
         }
         if (r < 0) {
                 free(directory);

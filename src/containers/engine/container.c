@@ -6,6 +6,7 @@
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/health.h"
+#include "containers/network/port-set.h"
 #include "containers/network/resolver.h"
 #include "containers/runtime/json-fields.h"
 
@@ -107,16 +108,10 @@ void container_free(Container *container) {
         uv_close((uv_handle_t *)&container->timer, on_timer_closed);
 }
 
-static bool is_published(const ContainerSpec *spec, const NetworkPort *port) {
-        for (size_t i = 0; i < spec->n_ports; i++)
-                if (spec->ports[i].container == port->container && str_equals(spec->ports[i].protocol, port->protocol))
-                        return true;
-        return false;
-}
-
 static int settle_ports(Container *container, Error *error) {
         const ContainerSpec *spec = &container->spec;
         size_t most = spec->n_ports + (spec->publish_all ? spec->exposed.length : 0);
+        PortSet published = {0};
 
         free(container->ports);
         container->n_ports = 0;
@@ -132,6 +127,7 @@ static int settle_ports(Container *container, Error *error) {
                                       .both = spec->ports[i].both};
                 (void)snprintf(port->address, sizeof(port->address), "%s", spec->ports[i].address);
                 (void)snprintf(port->protocol, sizeof(port->protocol), "%s", spec->ports[i].protocol);
+                port_set_add(&published, port->container, port->protocol);
         }
         for (size_t i = 0; spec->publish_all && i < spec->exposed.length; i++) {
                 NetworkPort *port = &container->ports[container->n_ports++];
@@ -142,7 +138,7 @@ static int settle_ports(Container *container, Error *error) {
                 if (r < 0)
                         return r;
                 port->both = true;
-                if (is_published(spec, port))
+                if (port_set_has(&published, port->container, port->protocol))
                         container->n_ports--;
         }
         return 0;

@@ -6,12 +6,12 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
 #include "base/cleanup.h"
+#include "containers/network/port-set.h"
 
 enum { REQUEST_MAX = 256, DUMP_MAX = 32768 };
 
 typedef struct Sweep {
-        const NetworkPort *ports;
-        size_t n_ports;
+        PortSet ports;
         int fd; /* for deletions; the socket of the dump is busy */
 } Sweep;
 
@@ -49,13 +49,6 @@ static bool is_own_address(in_addr_t address) {
         return fd >= 0 && bind(fd, (const struct sockaddr *)&local, sizeof(local)) >= 0;
 }
 
-static bool is_published(const Sweep *sweep, uint16_t port) {
-        for (size_t i = 0; i < sweep->n_ports; i++)
-                if (sweep->ports[i].host == port && str_equals(sweep->ports[i].protocol, "udp"))
-                        return true;
-        return false;
-}
-
 static int on_flow(const struct nlmsghdr *header, void *userdata) {
         const Sweep *sweep = userdata;
         const struct nlattr *tuple = find_between(mnl_nlmsg_get_payload_offset(header, sizeof(struct nfgenmsg)),
@@ -65,7 +58,8 @@ static int on_flow(const struct nlmsghdr *header, void *userdata) {
         const struct nlattr *port = find_nested(find_nested(tuple, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT);
 
         if (address && protocol && port && mnl_attr_get_u8(protocol) == IPPROTO_UDP &&
-            is_published(sweep, ntohs(mnl_attr_get_u16(port))) && is_own_address(mnl_attr_get_u32(address)))
+            port_set_has(&sweep->ports, ntohs(mnl_attr_get_u16(port)), "udp") &&
+            is_own_address(mnl_attr_get_u32(address)))
                 (void)send_request(sweep->fd, IPCTNL_MSG_CT_DELETE, tuple);
         return MNL_CB_OK;
 }
@@ -74,11 +68,13 @@ static void sweep_flows(const NetworkPort *ports, size_t n_ports) {
         _cleanup_close_ int dump = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
         _cleanup_close_ int deletions = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
         _Alignas(struct nlmsghdr) char bytes[DUMP_MAX];
-        Sweep sweep = {ports, n_ports, deletions};
+        Sweep sweep = {.fd = deletions};
         ssize_t n;
 
         if (dump < 0 || deletions < 0 || !send_request(dump, IPCTNL_MSG_CT_GET, NULL))
                 return;
+        for (size_t i = 0; i < n_ports; i++)
+                port_set_add(&sweep.ports, ports[i].host, ports[i].protocol);
         do
                 n = recv(dump, bytes, sizeof(bytes), 0);
         while (n > 0 && mnl_cb_run(bytes, (size_t)n, 0, 0, on_flow, &sweep) > MNL_CB_STOP);

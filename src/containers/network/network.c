@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/list.h"
@@ -589,19 +590,29 @@ static int connect_namespace(ContainerNetwork *network, const Member *member, co
         return r;
 }
 
-static int hold_ports(ContainerNetwork *network, Member *member, Error *error) {
-        if (network->n_ports + member->n_ports > NETWORK_PORTS_MAX)
-                return error_set(error, -ENOSPC, "more than %d ports would be published on this machine",
-                                 NETWORK_PORTS_MAX);
-        for (size_t i = 0; i < member->n_ports; i++) {
-                int r = strchr(member->ports[i].address, ':')
-                                ? 0 /* its relay will */
-                                : port_hold(&member->ports[i], &member->holders[i], error);
+/* Each port takes up to two descriptors. A quarter of all is kept for the engine's other work. */
+static int check_descriptors(const ContainerNetwork *network, size_t more, Error *error) {
+        const ContainerNetwork *first = network->first ?: network;
+        size_t n_ports = first->n_ports + more;
+        struct rlimit limit;
 
-                if (r < 0)
-                        return r;
-        }
-        return 0;
+        list_foreach (&first->others, node)
+                n_ports += container_of(node, ContainerNetwork, link)->n_ports;
+        if (more == 0 || getrlimit(RLIMIT_NOFILE, &limit) < 0 || 2 * n_ports <= limit.rlim_cur / 4 * 3)
+                return 0;
+        return error_set(error, -EMFILE,
+                         "cannot publish %zu ports on this machine, because the engine may open only %ju files: raise its "
+                         "limit (LimitNOFILE) to %zu, or use --network host",
+                         n_ports, (uintmax_t)limit.rlim_cur, 3 * n_ports);
+}
+
+static int hold_ports(const ContainerNetwork *network, Member *member, Error *error) {
+        int r = check_descriptors(network, member->n_ports, error);
+
+        for (size_t i = 0; r >= 0 && i < member->n_ports; i++)
+                if (!strchr(member->ports[i].address, ':')) /* or else its relay will */
+                        r = port_hold(&member->ports[i], &member->holders[i], error);
+        return r;
 }
 
 /* Containers have IPv4, so who comes over IPv6 is led there by us. */
@@ -632,7 +643,7 @@ static int open_relays(const ContainerNetwork *network, Member *member, const Ne
                 NetworkPort *port = &member->ports[i];
                 int r = port->both || strchr(port->address, ':') ? open_relay(network, member, i, error) : 0;
 
-                if (r < 0 && (!port->both || (r == -EADDRINUSE && place->ports[i].host != 0)))
+                if (r < 0 && (!port->both || r == -EMFILE || (r == -EADDRINUSE && place->ports[i].host != 0)))
                         return r;
                 port->both = port->both && r >= 0;
         }
@@ -743,11 +754,11 @@ int container_network_claim(ContainerNetwork *network, const char *id, const Net
         if (r < 0)
                 return r;
         (void)snprintf(member->address, sizeof(member->address), "%s", place->address);
+        /* when another program took a port meanwhile, the container's rule still stands */
+        (void)hold_ports(network, member, error);
         r = add_member(network, member);
         if (r < 0)
                 return r;
-        /* when another program took a port meanwhile, the container's rule still stands */
-        (void)hold_ports(network, member, error);
         (void)open_relays(network, member, place, error);
         (void)choose_address6(network, member, place, error);
         member = NULL;

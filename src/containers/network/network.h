@@ -14,7 +14,6 @@
 #define NETWORK_BRIDGE_NAME "faering0"
 
 enum {
-        NETWORK_PORTS_MAX = 8192,
         NETWORK_INDEX_MAX = 1023, /* a container can be in all networks */
         NETWORK_MAC_TEXT = 18,
 };

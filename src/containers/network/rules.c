@@ -4,18 +4,42 @@
 
 #include "base/str.h"
 
-/* A port of the machine's becomes one of a container's, whoever asks: others (prerouting) or the machine itself
- * (output). */
-static void format_ports(const RulesInput *input, Buffer *buffer) {
+static bool is_bound(const PublishedPort *port) {
+        return !str_equals(port->address, "0.0.0.0");
+}
+
+static bool has_ports(const RulesInput *input, bool bound) {
+        for (size_t i = 0; i < input->n_ports; i++)
+                if (is_bound(&input->ports[i]) == bound)
+                        return true;
+        return false;
+}
+
+/* Maps, so that a packet costs the same with thousands of ports. `bound`: those at one address of the machine. */
+static void format_map(const RulesInput *input, bool bound, Buffer *buffer) {
+        if (!has_ports(input, bound))
+                return;
+        (void)buffer_printf(buffer, "  map %s inet_proto . inet_service : ipv4_addr . inet_service\n    elements = {\n",
+                            bound ? "bound {\n    type ipv4_addr ." : "ports {\n    type");
         for (size_t i = 0; i < input->n_ports; i++) {
                 const PublishedPort *port = &input->ports[i];
 
-                (void)buffer_append_string(buffer, "    ");
-                if (!str_equals(port->address, "0.0.0.0"))
-                        (void)buffer_printf(buffer, "ip daddr %s ", port->address);
-                (void)buffer_printf(buffer, "fib daddr type local %s dport %u dnat to %s:%u\n", port->protocol,
-                                    port->host, port->target, port->container);
+                if (is_bound(port) == bound)
+                        (void)buffer_printf(buffer, "      %s%s%s . %u : %s . %u,\n", bound ? port->address : "",
+                                            bound ? " . " : "", port->protocol, port->host, port->target, port->container);
         }
+        (void)buffer_append_string(buffer, "    }\n  }\n");
+}
+
+/* A port of the machine's becomes one of a container's, whoever asks: others (prerouting) or the machine itself
+ * (output). */
+static void format_ports(const RulesInput *input, Buffer *buffer) {
+        static const char rule[] = "    meta l4proto { tcp, udp } fib daddr type local dnat ip to ";
+
+        if (has_ports(input, true))
+                (void)buffer_printf(buffer, "%sip daddr . meta l4proto . th dport map @bound\n", rule);
+        if (has_ports(input, false))
+                (void)buffer_printf(buffer, "%smeta l4proto . th dport map @ports\n", rule);
 }
 
 /* Bridges belong to containers and virtual machines, ours and others', whose networks have rules of their own. */
@@ -49,6 +73,8 @@ static void format_internal(const RulesInput *input, Buffer *buffer) {
 }
 
 static void format_bridge(const RulesInput *input, Buffer *buffer) {
+        format_map(input, true, buffer);
+        format_map(input, false, buffer);
         /* route_localnet lets the machine reach containers from 127.0.0.1. Nobody else may come in by that door: who is on
          * the same link can send here what is for 127.0.0.1, and the rules below would lead it to a container. */
         (void)buffer_append_string(buffer,

@@ -2,11 +2,15 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "base/cleanup.h"
+#include "base/list.h"
+#include "base/map.h"
+#include "base/random.h"
 
 enum {
-        FLOWS_MAX = 256, /* of one port; a new client replaces the one that was idle longest */
+        FLOWS_MAX = 16384, /* of all ports; a new client replaces the one that was idle longest */
         IDLE_MSEC = 90000,
         DATAGRAM_MAX = 65536,
 };
@@ -18,6 +22,7 @@ typedef struct Path {
 } Path;
 
 typedef struct Flow {
+        ListNode link;
         UdpRelay *relay;
         Path path;
         uint64_t last_used; /* uv_now() */
@@ -31,30 +36,45 @@ struct UdpRelay {
         int fd;
         uv_poll_t poll;
         uv_timer_t timer;
-        Flow *flows[FLOWS_MAX];
-        size_t n_flows;
+        Map flows; /* by path */
 };
+
+/* Of all relays, the one that was idle longest first. */
+static List all_flows = {&all_flows, &all_flows};
+static size_t n_flows;
 
 static void free_owner(uv_handle_t *handle) {
         free(handle->data);
 }
 
-static void drop_flow(UdpRelay *relay, size_t at) {
-        Flow *flow = relay->flows[at];
+static Slice key_of(const Path *path) {
+        return (Slice){(const char *)path, sizeof(*path)};
+}
 
-        relay->flows[at] = relay->flows[--relay->n_flows];
+static void drop_flow(Flow *flow) {
+        map_remove(&flow->relay->flows, key_of(&flow->path));
+        if (flow->relay->flows.length == 0)
+                (void)uv_timer_stop(&flow->relay->timer);
+        list_unlink(&flow->link);
+        n_flows--;
         uv_close((uv_handle_t *)&flow->poll, free_owner);
         (void)close(flow->fd);
 }
 
 static void drop_idle_flows(uv_timer_t *timer) {
-        UdpRelay *relay = timer->data;
+        list_foreach (&all_flows, node) {
+                Flow *flow = container_of(node, Flow, link);
 
-        for (size_t i = relay->n_flows; i > 0; i--)
-                if (uv_now(timer->loop) - relay->flows[i - 1]->last_used >= IDLE_MSEC)
-                        drop_flow(relay, i - 1);
-        if (relay->n_flows == 0)
-                (void)uv_timer_stop(timer);
+                if (uv_now(timer->loop) - flow->last_used < IDLE_MSEC)
+                        return;
+                drop_flow(flow);
+        }
+}
+
+static void touch_flow(Flow *flow) {
+        flow->last_used = uv_now(flow->poll.loop);
+        list_unlink(&flow->link);
+        list_append(&all_flows, &flow->link);
 }
 
 static struct msghdr make_message(Path *path, struct iovec *data) {
@@ -77,44 +97,41 @@ static void on_reply(uv_poll_t *poll, int status, int events) {
                 (void)uv_poll_start(poll, UV_READABLE, on_reply);
         if (n < 0)
                 return;
-        flow->last_used = uv_now(poll->loop);
+        touch_flow(flow);
         (void)sendmsg(flow->relay->fd, &message, 0);
+}
+
+/* Any stranger can make flows, so they get no more than an eighth of the descriptors. */
+static size_t flows_max(void) {
+        struct rlimit limit;
+
+        return getrlimit(RLIMIT_NOFILE, &limit) < 0 ? FLOWS_MAX : min_of((size_t)limit.rlim_cur / 8, (size_t)FLOWS_MAX);
 }
 
 static Flow *add_flow(UdpRelay *relay, const Path *path) {
         _cleanup_close_ int fd = socket(relay->target.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         _cleanup_free_ Flow *flow = calloc(1, sizeof(*flow));
 
-        if (!flow || fd < 0 || connect(fd, (struct sockaddr *)&relay->target, sizeof(relay->target)) < 0 ||
-            uv_poll_init(relay->poll.loop, &flow->poll, fd) < 0)
+        if (n_flows > flows_max())
+                drop_flow(container_of(all_flows.next, Flow, link));
+        if (!flow || fd < 0 || connect(fd, (struct sockaddr *)&relay->target, sizeof(relay->target)) < 0)
                 return NULL;
+        memcpy(&flow->path, path, sizeof(*path)); /* with its padding, as it is a key */
+        if (map_put(&relay->flows, key_of(&flow->path), flow, NULL) < 0)
+                return NULL;
+        if (uv_poll_init(relay->poll.loop, &flow->poll, fd) < 0) {
+                map_remove(&relay->flows, key_of(path));
+                return NULL;
+        }
         flow->relay = relay;
-        flow->path = *path;
         flow->fd = take_fd(fd);
         flow->poll.data = flow;
+        list_append(&all_flows, &flow->link);
+        n_flows++;
         (void)uv_poll_start(&flow->poll, UV_READABLE, on_reply);
-        if (relay->n_flows == 0)
+        if (relay->flows.length == 1)
                 (void)uv_timer_start(&relay->timer, drop_idle_flows, IDLE_MSEC, IDLE_MSEC);
-        relay->flows[relay->n_flows++] = flow;
         return take_ptr(flow);
-}
-
-static Flow *find_or_add_flow(UdpRelay *relay, const Path *path) {
-        size_t oldest = 0;
-
-        for (size_t i = 0; i < relay->n_flows; i++) {
-                Flow *flow = relay->flows[i];
-
-                if (flow->path.client.sin6_port == path->client.sin6_port &&
-                    IN6_ARE_ADDR_EQUAL(&flow->path.client.sin6_addr, &path->client.sin6_addr) &&
-                    memcmp(flow->path.local, path->local, sizeof(path->local)) == 0)
-                        return flow;
-                if (flow->last_used < relay->flows[oldest]->last_used)
-                        oldest = i;
-        }
-        if (relay->n_flows == FLOWS_MAX)
-                drop_flow(relay, oldest);
-        return add_flow(relay, path);
 }
 
 static void on_datagram(uv_poll_t *poll, int status, int events) {
@@ -123,13 +140,13 @@ static void on_datagram(uv_poll_t *poll, int status, int events) {
         Path path = {0};
         struct msghdr message = make_message(&path, &(struct iovec){bytes, sizeof(bytes)});
         const ssize_t n = recvmsg(relay->fd, &message, 0);
-        Flow *flow = n < 0 ? NULL : find_or_add_flow(relay, &path);
+        Flow *flow = n < 0 ? NULL : map_get(&relay->flows, key_of(&path)) ?: add_flow(relay, &path);
 
         (void)status;
         (void)events;
         if (!flow)
                 return;
-        flow->last_used = uv_now(poll->loop);
+        touch_flow(flow);
         (void)send(flow->fd, bytes, (size_t)n, 0);
 }
 
@@ -139,6 +156,7 @@ int udp_relay_new(uv_loop_t *loop, const RelaySettings *settings, UdpRelay **ret
         struct sockaddr_in6 bound = {0};
         socklen_t length = sizeof(bound);
         const int yes = 1;
+        SipKey seed;
         int r;
 
         if (!relay)
@@ -153,6 +171,8 @@ int udp_relay_new(uv_loop_t *loop, const RelaySettings *settings, UdpRelay **ret
                 return r;
         (void)uv_timer_init(loop, &relay->timer);
         relay->poll.data = relay->timer.data = relay;
+        random_secret(&seed, sizeof(seed));
+        map_set_seed(&relay->flows, seed);
         relay->target = settings->target;
         relay->port = ntohs(bound.sin6_port);
         relay->fd = take_fd(fd);
@@ -172,8 +192,13 @@ static void on_poll_closed(uv_handle_t *handle) {
 }
 
 void udp_relay_close(UdpRelay *relay) {
-        while (relay->n_flows > 0)
-                drop_flow(relay, 0);
+        list_foreach (&all_flows, node) {
+                if (relay->flows.length == 0)
+                        break;
+                if (container_of(node, Flow, link)->relay == relay)
+                        drop_flow(container_of(node, Flow, link));
+        }
+        map_deinit(&relay->flows);
         uv_close((uv_handle_t *)&relay->poll, on_poll_closed);
         (void)close(relay->fd);
 }

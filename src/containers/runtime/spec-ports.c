@@ -22,12 +22,15 @@ int spec_port_parse(const char *text, uint16_t *ret_port, char ret_protocol[stat
         return 0;
 }
 
-static int add_port(ContainerSpec *spec, const SpecPort *port, Error *error) {
-        SpecPort *more;
+/* A range comes as one member for each port, so there is no limit here but that of the request. */
+static int get_ports(const json_t *object, const char *key, json_t **ret, Error *error) {
+        *ret = json_object_get(object, key);
+        return json_is_object(*ret) ? 0 : json_field_get_object(object, key, ret, error);
+}
 
-        if (spec->n_ports >= SPEC_PORTS_MAX)
-                return error_set(error, -EINVAL, "more than %d ports are published", SPEC_PORTS_MAX);
-        more = reallocarray(spec->ports, spec->n_ports + 1, sizeof(*more));
+static int add_port(ContainerSpec *spec, const SpecPort *port) {
+        SpecPort *more = reallocarray(spec->ports, spec->n_ports + 1, sizeof(*more));
+
         if (!more)
                 return -ENOMEM;
         spec->ports = more;
@@ -65,23 +68,26 @@ static int parse_binding(const json_t *binding, SpecPort port, ContainerSpec *sp
         port.host_last = (uint16_t)last;
         port.host = (uint16_t)number;
         r = parse_address(json_text(binding, "HostIp"), &port, error);
-        return r < 0 ? r : add_port(spec, &port, error);
+        return r < 0 ? r : add_port(spec, &port);
 }
 
-int spec_ports_parse(const json_t *bindings, ContainerSpec *spec, Error *error) {
+int spec_ports_parse(const json_t *host_config, ContainerSpec *spec, Error *error) {
+        json_t *bindings, *list;
         const char *key;
-        json_t *list;
+        int r = get_ports(host_config, "PortBindings", &bindings, error);
 
-        json_object_foreach ((json_t *)(uintptr_t)bindings, key, list) {
+        if (r < 0)
+                return r;
+        json_object_foreach (bindings, key, list) {
                 SpecPort port = {0};
-                int r = spec_port_parse(key, &port.container, port.protocol, error);
 
+                r = spec_port_parse(key, &port.container, port.protocol, error);
                 if (r < 0)
                         return r;
                 if (json_is_null(list) || (json_is_array(list) && json_array_size(list) == 0)) {
                         r = parse_address("", &port, error);
                         if (r >= 0)
-                                r = add_port(spec, &port, error);
+                                r = add_port(spec, &port);
                 } else if (!json_is_array(list)) {
                         r = error_set(error, -EINVAL, "PortBindings: %.64s must have a list", key);
                 }
@@ -91,4 +97,27 @@ int spec_ports_parse(const json_t *bindings, ContainerSpec *spec, Error *error) 
                         return r;
         }
         return 0;
+}
+
+int spec_exposed_parse(const json_t *config, const ImageConfig *image, ContainerSpec *spec, Error *error) {
+        json_t *ports, *value;
+        const char *key;
+        int r = get_ports(config, "ExposedPorts", &ports, error);
+
+        if (r < 0)
+                return r;
+        json_object_foreach (ports, key, value) {
+                char protocol[4];
+                uint16_t port;
+
+                r = spec_port_parse(key, &port, protocol, error);
+                if (r >= 0)
+                        r = string_list_add(&spec->exposed, key);
+                if (r < 0)
+                        return r;
+        }
+        for (size_t i = 0; r >= 0 && image && i < image->ports.length; i++)
+                if (!json_object_get(ports, image->ports.items[i]))
+                        r = string_list_add(&spec->exposed, image->ports.items[i]);
+        return r;
 }

@@ -176,29 +176,6 @@ static int parse_stop(const json_t *config, const ImageConfig *image, ContainerS
         return r;
 }
 
-static int parse_exposed(const json_t *config, const ImageConfig *image, ContainerSpec *spec, Error *error) {
-        json_t *ports, *value;
-        const char *key;
-        int r = json_field_get_object(config, "ExposedPorts", &ports, error);
-
-        if (r < 0)
-                return r;
-        json_object_foreach (ports, key, value) {
-                char protocol[4];
-                uint16_t port;
-
-                r = spec_port_parse(key, &port, protocol, error);
-                if (r >= 0)
-                        r = string_list_add(&spec->exposed, key);
-                if (r < 0)
-                        return r;
-        }
-        for (size_t i = 0; r >= 0 && image && i < image->ports.length; i++)
-                if (!string_list_contains(&spec->exposed, image->ports.items[i]))
-                        r = string_list_add(&spec->exposed, image->ports.items[i]);
-        return r;
-}
-
 static int parse_config(const json_t *config, const ImageConfig *image, ContainerSpec *spec, Error *error) {
         int r;
 
@@ -235,7 +212,7 @@ static int parse_config(const json_t *config, const ImageConfig *image, Containe
                 r = parse_environment(config, image, spec, error);
         if (r >= 0)
                 r = parse_stop(config, image, spec, error);
-        return r < 0 ? r : parse_exposed(config, image, spec, error);
+        return r < 0 ? r : spec_exposed_parse(config, image, spec, error);
 }
 
 /* ---- how the host keeps it ---- */
@@ -580,7 +557,6 @@ static int parse_host(const json_t *config, const json_t *host, const ImageConfi
                 parse_devices,   parse_device_rules, parse_swappiness,    parse_sysctls,     parse_log,
                 parse_resources, parse_group,        spec_block_io_parse, parse_annotations,
         };
-        json_t *bindings;
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(lists); i++)
@@ -595,9 +571,7 @@ static int parse_host(const json_t *config, const json_t *host, const ImageConfi
                 r = json_field_get_list(host, "ReadonlyPaths", &spec->read_only_paths, &spec->has_read_only_paths,
                                         error);
         if (r >= 0)
-                r = json_field_get_object(host, "PortBindings", &bindings, error);
-        if (r >= 0)
-                r = spec_ports_parse(bindings, spec, error);
+                r = spec_ports_parse(host, spec, error);
         return r < 0 ? r : spec_mounts_parse(config, host, image, spec, error);
 }
 

@@ -11,7 +11,6 @@
 
 enum {
         SPEC_MOUNTS_MAX = 4096,
-        SPEC_PORTS_MAX = 1024,
         SPEC_LIMITS_MAX = 32,
         SPEC_DEVICES_MAX = 4096,
 };
@@ -223,8 +222,11 @@ void spec_discard_limits(json_t *host_config, unsigned abilities, StringList *wa
 /* "80/tcp", "53/udp", "80". -EINVAL with `error`. */
 int spec_port_parse(const char *text, uint16_t *ret_port, char ret_protocol[static 4], Error *error);
 
-/* PortBindings: {"80/tcp":[{"HostIp":"127.0.0.1","HostPort":"18080"}]} */
-int spec_ports_parse(const json_t *bindings, ContainerSpec *spec, Error *error);
+/* HostConfig's PortBindings: {"80/tcp":[{"HostIp":"127.0.0.1","HostPort":"18080"}]} */
+int spec_ports_parse(const json_t *host_config, ContainerSpec *spec, Error *error);
+
+/* Config's ExposedPorts, and those of `image`, which may be NULL. */
+int spec_exposed_parse(const json_t *config, const ImageConfig *image, ContainerSpec *spec, Error *error);
 
 /* ---- spec-mounts.c ---- */
 
