@@ -131,21 +131,25 @@ static void read_network(const Container *container, Usage *usage) {
         if (!path || container->spec.network == NETWORK_HOST || file_read(path, FILE_SMALL_MAX, &text, NULL) < 0)
                 return;
         rest = buffer_slice(&text);
-        while (rest.length > 0 && slice_split(&rest, '\n', &line) && usage->n_networks < USAGE_NETWORKS_MAX) {
-                UsageNetwork *network = &usage->networks[usage->n_networks];
+        while (rest.length > 0 && slice_split(&rest, '\n', &line)) {
+                UsageNetwork network = {0}, *more;
                 _cleanup_free_ char *copy = slice_dup(line);
                 unsigned long long n[8];
 
                 if (!copy ||
-                    sscanf(copy, " %15[^:]: %llu %llu %llu %llu %*u %*u %*u %*u %llu %llu %llu %llu", network->name,
+                    sscanf(copy, " %15[^:]: %llu %llu %llu %llu %*u %*u %*u %*u %llu %llu %llu %llu", network.name,
                            &n[0], &n[1], &n[2], &n[3], &n[4], &n[5], &n[6], &n[7]) != 9 ||
-                    str_equals(network->name, "lo"))
+                    str_equals(network.name, "lo"))
                         continue;
                 for (size_t i = 0; i < 4; i++) {
-                        network->received[i] = n[i];
-                        network->sent[i] = n[4 + i];
+                        network.received[i] = n[i];
+                        network.sent[i] = n[4 + i];
                 }
-                usage->n_networks++;
+                more = reallocarray(usage->networks, usage->n_networks + 1, sizeof(*more));
+                if (!more)
+                        return;
+                usage->networks = more;
+                more[usage->n_networks++] = network;
         }
 }
 
@@ -163,5 +167,6 @@ void usage_read(const Container *container, Usage *ret) {
 
 void usage_deinit(Usage *usage) {
         free(usage->memory_details);
-        usage->memory_details = NULL;
+        free(usage->networks);
+        *usage = (Usage){0};
 }

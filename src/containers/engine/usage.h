@@ -2,7 +2,7 @@
 /* What a container uses of the machine, read from its control groups (version 1 or 2) and its network. */
 #include "containers/engine/container.h"
 
-enum { USAGE_NETWORKS_MAX = 16, USAGE_CPUS_MAX = 1024 };
+enum { USAGE_CPUS_MAX = 1024 };
 
 typedef struct UsageNetwork {
         char name[16];
@@ -19,7 +19,7 @@ typedef struct Usage {
         bool unified;         /* the names are those of version 2 */
         uint64_t pids, pids_limit;
         uint64_t read, written; /* bytes of disks */
-        UsageNetwork networks[USAGE_NETWORKS_MAX];
+        UsageNetwork *networks;
         size_t n_networks;
 } Usage;
 
