@@ -244,6 +244,13 @@ int string_list_add_slice(StringList *list, Slice slice) {
         return string_list_take(list, slice_dup(slice));
 }
 
+int string_list_add_all(StringList *list, const StringList *from) {
+        for (size_t i = 0; from && i < from->length; i++)
+                if (string_list_add(list, from->items[i]) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 bool string_list_contains(const StringList *list, const char *string) {
         for (size_t i = 0; i < list->length; i++)
                 if (str_equals(list->items[i], string))

@@ -95,6 +95,9 @@ int string_list_add_slice(StringList *list, Slice slice);
 /* Adds `string` itself, which it then owns; frees it on failure. NULL is -ENOMEM. */
 int string_list_take(StringList *list, char *string);
 
+/* Adds a copy of each. `from` may be NULL. -ENOMEM. */
+int string_list_add_all(StringList *list, const StringList *from);
+
 bool string_list_contains(const StringList *list, const char *string);
 void string_list_sort(StringList *list);
 void string_list_swap(StringList *a, StringList *b);
