@@ -208,19 +208,21 @@ void grpc_cancel(GrpcCall *call) {
 
 GrpcCall *grpc_call(GrpcConnection *connection, const char *path, const StringList *headers,
                     const GrpcCallEvents *events, void *userdata) {
-        nghttp2_nv all[6 + GRPC_HEADERS_MAX] = {header(":method", "POST"),
-                                                header(":scheme", "http"),
-                                                header(":path", path),
-                                                header(":authority", "localhost"),
-                                                header("content-type", "application/grpc"),
-                                                header("te", "trailers")};
-        GrpcCall *call = connection->closed ? NULL : call_new(connection, 0);
+        const nghttp2_nv usual[] = {header(":method", "POST"),
+                                    header(":scheme", "http"),
+                                    header(":path", path),
+                                    header(":authority", "localhost"),
+                                    header("content-type", "application/grpc"),
+                                    header("te", "trailers")};
+        _cleanup_free_ nghttp2_nv *all = calloc(ARRAY_SIZE(usual) + (headers ? headers->length / 2 : 0), sizeof(*all));
+        GrpcCall *call = connection->closed || !all ? NULL : call_new(connection, 0);
         nghttp2_data_provider output = {.source.ptr = call, .read_callback = read_output};
-        size_t count = 6;
+        size_t count = ARRAY_SIZE(usual);
 
         if (!call)
                 return NULL;
-        for (size_t i = 0; headers && i + 1 < headers->length && count < ARRAY_SIZE(all); i += 2)
+        memcpy(all, usual, sizeof(usual));
+        for (size_t i = 0; headers && i + 1 < headers->length; i += 2)
                 all[count++] = header(headers->items[i], headers->items[i + 1]);
         call->events = events;
         call->userdata = userdata;
@@ -430,17 +432,24 @@ static int open_session(GrpcConnection *connection, bool calls) {
         const nghttp2_settings_entry settings[] = {{NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_CALLS_MAX},
                                                    {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, WINDOW}};
         nghttp2_session_callbacks *callbacks;
+        nghttp2_option *option;
         int r = nghttp2_session_callbacks_new(&callbacks);
 
         if (r < 0)
                 return -ENOMEM;
+        if (nghttp2_option_new(&option) < 0) {
+                nghttp2_session_callbacks_del(callbacks);
+                return -ENOMEM;
+        }
+        nghttp2_option_set_max_send_header_block_length(option, GRPC_OUTPUT_MAX); /* a whole .dockerignore goes there */
         nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin);
         nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
         nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
         nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
         nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
-        r = calls ? nghttp2_session_client_new(&connection->session, callbacks, connection)
+        r = calls ? nghttp2_session_client_new2(&connection->session, callbacks, connection, option)
                   : nghttp2_session_server_new(&connection->session, callbacks, connection);
+        nghttp2_option_del(option);
         nghttp2_session_callbacks_del(callbacks);
         if (r >= 0)
                 r = nghttp2_submit_settings(connection->session, NGHTTP2_FLAG_NONE, settings, ARRAY_SIZE(settings));
