@@ -5,6 +5,7 @@ container_runtime_sources = files(
   'bundle.c',
   'capability.c',
   'changes.c',
+  'copy-entry.c',
   'copy-tree.c',
   'files-view.c',
   'host-devices.c',

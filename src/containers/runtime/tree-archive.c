@@ -41,6 +41,10 @@ static bool is_opaque(const char *path) {
 }
 
 /* What programs need; overlayfs's own reach no further than the machine. */
+bool tree_keeps_attribute(const char *name) {
+        return str_equals(name, "security.capability") || str_starts_with(name, "user.");
+}
+
 static void add_attributes(struct archive_entry *entry, const char *path) {
         char names[ATTRIBUTES_MAX], value[ATTRIBUTES_MAX];
         ssize_t length = llistxattr(path, names, sizeof(names));
@@ -48,7 +52,7 @@ static void add_attributes(struct archive_entry *entry, const char *path) {
         for (ssize_t at = 0; at < length; at += (ssize_t)strlen(names + at) + 1) {
                 ssize_t n;
 
-                if (!str_equals(names + at, "security.capability") && !str_starts_with(names + at, "user."))
+                if (!tree_keeps_attribute(names + at))
                         continue;
                 n = lgetxattr(path, names + at, value, sizeof(value));
                 if (n >= 0)

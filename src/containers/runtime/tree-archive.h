@@ -32,5 +32,8 @@ typedef struct TreeUnpack {
 /* -ENOENT; -ENOTDIR: it is not a folder; -EROFS; -EBADMSG: not an archive; -EEXIST: with keep_kinds. */
 int tree_unpack(const TreeUnpack *unpack, int from, Error *error);
 
+/* Whether archives and layers keep the extended attribute of that name. */
+bool tree_keeps_attribute(const char *name);
+
 /* Whether a file is one that tree_unpack() takes. */
 bool tree_is_archive(const char *path);
