@@ -21,6 +21,9 @@ struct ImageStore {
         Content content;
         Image **images; /* youngest first */
         size_t length, capacity;
+        Image **drafts;
+        size_t n_drafts, draft_capacity;
+        LayerCache cache;
         unsigned jobs;
         uint64_t trash; /* number of the next piece of rubbish */
         bool sweep_due;
@@ -335,12 +338,32 @@ static int collect_image(const ImageStore *store, const Image *image, StringList
         return r;
 }
 
+static int collect_layer(const char *diff_id, StringList *contents, StringList *layers) {
+        int r = string_list_add(contents, digest_hex(diff_id));
+
+        return r < 0 ? r : string_list_add_slice(layers, (Slice){digest_hex(diff_id), LAYER_NAME_LENGTH});
+}
+
 static int collect_needed(const ImageStore *store, StringList *contents, StringList *layers) {
         int r = 0;
 
+        for (size_t i = 0; r >= 0 && i < store->cache.length; i++)
+                if (store->cache.items[i].diff_id[0])
+                        r = collect_layer(store->cache.items[i].diff_id, contents, layers);
+        for (size_t i = 0; i < store->n_drafts; i++)
+                for (size_t k = 0; r >= 0 && store->drafts[i]->users > 0 && k < store->drafts[i]->config.diff_ids.length; k++)
+                        r = collect_layer(store->drafts[i]->config.diff_ids.items[k], contents, layers);
         for (size_t i = 0; r >= 0 && i < store->length; i++)
                 r = collect_image(store, store->images[i], contents, layers);
         return r;
+}
+
+static int compare_texts(const void *a, const void *b) {
+        return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static bool is_in_sorted(const StringList *list, const char *text) {
+        return list->length > 0 && bsearch(&text, list->items, list->length, sizeof(char *), compare_texts);
 }
 
 static void sweep_folder(ImageStore *store, const char *name, const StringList *needed, size_t compare) {
@@ -352,7 +375,7 @@ static void sweep_folder(ImageStore *store, const char *name, const StringList *
                 _cleanup_free_ char *key = slice_dup((Slice){entry->d_name, min_of(strlen(entry->d_name), compare)});
                 _cleanup_free_ char *path = str_printf("%s/%s", folder, entry->d_name);
 
-                if (entry->d_name[0] != '.' && key && path && !string_list_contains(needed, key))
+                if (entry->d_name[0] != '.' && key && path && !is_in_sorted(needed, key))
                         image_store_discard(store, path);
         }
         if (directory)
@@ -366,6 +389,8 @@ static void sweep(ImageStore *store) {
         store->sweep_due = store->jobs > 0;
         if (store->sweep_due || collect_needed(store, &contents, &layers) < 0)
                 return;
+        string_list_sort(&contents);
+        string_list_sort(&layers);
         sweep_folder(store, "sha256", &contents, DIGEST_HEX_LENGTH);
         sweep_folder(store, "layers", &layers, LAYER_NAME_LENGTH);
         sweep_folder(store, LARGE_FOLDER "/sha256", &contents, DIGEST_HEX_LENGTH);
@@ -480,6 +505,22 @@ static int open_index(ImageStore *store, bool large, Error *error) {
         return r < 0 ? error_set_errno(error, r, "cannot read the list of images") : 0;
 }
 
+/* Release 0.2.0 knows nothing of the cache, and deletes its layers. */
+static int open_cache(ImageStore *store, Error *error) {
+        LayerCache *cache = &store->cache;
+        int r = layer_cache_read(cache, store->directory, error);
+        uint64_t size;
+
+        for (size_t i = cache->length; r >= 0 && i > 0; i--) {
+                const CachedLayer *layer = &cache->items[i - 1];
+
+                if (layer->diff_id[0] && (!content_has(&store->content, layer->diff_id, &size) ||
+                                          image_store_layer_size(store, layer->diff_id, &size, NULL) < 0))
+                        layer_cache_remove(cache, layer->key);
+        }
+        return r;
+}
+
 int image_store_open(uv_loop_t *loop, const char *directory, ImageStore **ret, Error *error) {
         ImageStore *store = calloc(1, sizeof(*store));
         _cleanup_free_ char *layers = str_printf("%s/layers", directory);
@@ -499,6 +540,8 @@ int image_store_open(uv_loop_t *loop, const char *directory, ImageStore **ret, E
                 r = open_index(store, false, error);
         if (r >= 0)
                 r = open_index(store, true, error);
+        if (r >= 0)
+                r = open_cache(store, error);
         if (r < 0) {
                 image_store_free(store);
                 return r;
@@ -513,11 +556,64 @@ ImageStore *image_store_free(ImageStore *store) {
                 return NULL;
         for (size_t i = 0; i < store->length; i++)
                 image_free(store->images[i]);
+        for (size_t i = 0; i < store->n_drafts; i++)
+                image_free(store->drafts[i]);
+        free(store->drafts);
+        layer_cache_deinit(&store->cache);
         free(store->images);
         content_deinit(&store->content);
         free(store->directory);
         free(store);
         return NULL;
+}
+
+/* ---- for builds ---- */
+
+static Image *find_draft(const ImageStore *store, const char *id) {
+        for (size_t i = 0; i < store->n_drafts; i++)
+                if (store->drafts[i]->users > 0 && str_equals(store->drafts[i]->id, id))
+                        return store->drafts[i];
+        return NULL;
+}
+
+int image_store_draft(ImageStore *store, const StringList *diff_ids, Image **ret, Error *error) {
+        _cleanup_(image_freep) Image *image = calloc(1, sizeof(*image));
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (diff_ids->length > IMAGE_LAYERS_MAX)
+                return error_set(error, -EINVAL, "max depth exceeded: an image has %d layers at most", IMAGE_LAYERS_MAX);
+        for (size_t i = store->n_drafts; i > 0; i--)
+                if (store->drafts[i - 1]->users == 0) {
+                        image_free(store->drafts[i - 1]);
+                        store->drafts[i - 1] = store->drafts[--store->n_drafts];
+                }
+        (void)buffer_append_string(&text, "draft");
+        for (size_t i = 0; i < diff_ids->length; i++)
+                (void)buffer_append_string(&text, diff_ids->items[i]);
+        if (!image || buffer_failed(&text) < 0 || digest_of(buffer_slice(&text), image->id) < 0 ||
+            string_list_add_all(&image->config.diff_ids, diff_ids) < 0 ||
+            array_reserve(&store->drafts, &store->draft_capacity, store->n_drafts + 1) < 0)
+                return -ENOMEM;
+        image->is_draft = true;
+        *ret = find_draft(store, image->id);
+        if (!*ret)
+                *ret = store->drafts[store->n_drafts++] = take_ptr(image);
+        (*ret)->users++;
+        return 0;
+}
+
+LayerCache *image_store_cache(ImageStore *store) {
+        return &store->cache;
+}
+
+/* An entry whose files are gone counts as absent, so they may go even if a full disk takes no new list. */
+int image_store_save_cache(ImageStore *store, Error *error) {
+        int r = layer_cache_write(&store->cache, store->directory, error);
+
+        if (store->cache.shrunk)
+                sweep(store);
+        store->cache.shrunk = false;
+        return r;
 }
 
 /* ---- finding ---- */
@@ -580,6 +676,7 @@ int image_store_find(const ImageStore *store, const char *name, Image **ret, Err
         r = find_by_id_prefix(store, name, &found, error);
         if (r < 0)
                 return r;
+        found = found ?: find_draft(store, name);
         if (found) {
                 *ret = found;
                 return 0;
@@ -788,20 +885,12 @@ static int drop_names(Image *image, const char *full, StringList *removed, Error
         return r < 0 ? r : count;
 }
 
-static int list_copy(const StringList *from, StringList *to) {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < from->length; i++)
-                r = string_list_add(to, from->items[i]);
-        return r;
-}
-
 /* Of an image that stays. */
 static int remove_names(ImageStore *store, Image *image, const char *full, StringList *removed, Error *error) {
         _cleanup_string_list_ StringList names = {0}, digests = {0};
         int r, count;
 
-        if (list_copy(&image->names, &names) < 0 || list_copy(&image->digests, &digests) < 0)
+        if (string_list_add_all(&names, &image->names) < 0 || string_list_add_all(&digests, &image->digests) < 0)
                 return error_set_errno(error, -ENOMEM, "cannot remove the name");
         count = drop_names(image, full, removed, error);
         r = count < 0 ? count : index_write(store, image, error);

@@ -6,6 +6,7 @@
  *   layers/HEX16/   one layer's files (HEX16: 16 digits of its diff id), with overlayfs's whiteouts; "size" beside it
  *   images.json     names and the images that they stand for; replaced as a whole
  *   large/          the same three for images that release 0.2.0 cannot read (large.h)
+ *   build-cache.json  layers that are kept for the next build (layer-cache.h)
  *   tmp/            what is half made; emptied at start
  *
  * All here is called on the loop's thread. What takes long is an ImageJob (image-job.h), which works on a thread of its own and
@@ -18,6 +19,7 @@
 #include "base/str.h"
 #include "containers/image/content.h"
 #include "containers/image/image-config.h"
+#include "containers/image/layer-cache.h"
 #include "containers/image/reference.h"
 
 #define IMAGES_MAX 16384
@@ -42,6 +44,7 @@ typedef struct Image {
         unsigned users;                 /* containers made of it, and builds: it is not removed while there are any */
         ImageStep step;
         bool is_large;                  /* it is listed in large/images.json */
+        bool is_draft;                  /* see image_store_draft() */
 } Image;
 
 /* Reads what is there; what a crash left half made is removed. Blocks. -errno with `error`. */
@@ -103,6 +106,20 @@ void image_store_observe(ImageStore *store, ImageObserver observer, void *userda
 /* `name` NULL: the image's id stands for it. */
 void image_store_emit(const ImageStore *store, const char *action, const Image *image, const char *name);
 void image_store_emit_prune(const ImageStore *store, uint64_t bytes);
+
+/* ---- for builds ---- */
+
+/*
+ * An image of these layers that has no settings, is in no list and is found only by its whole id. It exists in memory, as long as
+ * it has users; the caller is counted as one. Its layers and their uncompressed archives stay as long.
+ */
+int image_store_draft(ImageStore *store, const StringList *diff_ids, Image **ret, Error *error);
+
+/* The layers in it stay, too. */
+LayerCache *image_store_cache(ImageStore *store);
+
+/* Writes the cache's list if it has changed. The files of layers that have left it go, unless something needs them. */
+int image_store_save_cache(ImageStore *store, Error *error);
 
 /* ---- for jobs ---- */
 

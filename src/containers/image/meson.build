@@ -22,6 +22,7 @@ image_sources = files(
   'image-store.c',
   'large.c',
   'layer-turn.c',
+  'layer-cache.c',
   'layer.c',
   'image-push.c',
   'libcurl.c',
@@ -39,6 +40,6 @@ image_dependencies = [base_dep, dockerfile_dep, net_dep, os_dep, image_crypto, l
 libimage = static_library('image', image_sources, include_directories: source_root, dependencies: image_dependencies)
 image_dep = declare_dependency(link_with: libimage, dependencies: image_dependencies)
 
-unit_tests += [{'folder': 'containers/image', 'dependencies': [image_dep], 'names': ['challenge', 'host-rules', 'image-store', 'large', 'layer', 'layer-turn', 'login', 'manifest', 'reference', 'registry-answer']}]
+unit_tests += [{'folder': 'containers/image', 'dependencies': [image_dep], 'names': ['challenge', 'host-rules', 'image-store', 'large', 'layer', 'layer-cache', 'layer-turn', 'login', 'manifest', 'reference', 'registry-answer']}]
 fuzzers += [{'name': 'image', 'dependencies': [image_dep]}, {'name': 'layer', 'dependencies': [image_dep]}]
 fuzzers += [{'name': 'registry-answer', 'dependencies': [image_dep]}, {'name': 'host-rules', 'dependencies': [image_dep]}]
