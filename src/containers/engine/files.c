@@ -182,6 +182,19 @@ static int add_mount(Work *work, const char *source, const char *target, bool re
         return r;
 }
 
+/* The folder of an image's VOLUME stays in the layer, as with Docker's classic builder. Links may have put a place elsewhere. */
+static int add_mounted(Work *work, const SpecMount *mount) {
+        _cleanup_close_ int root = open(work->root, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        _cleanup_close_ int place = root < 0 ? -1 : open_beneath(root, mount->target, O_PATH);
+        _cleanup_free_ char *self = str_printf("/proc/self/fd/%d", place), *top = realpath(work->root, NULL);
+        _cleanup_free_ char *real = self && place >= 0 ? realpath(self, NULL) : NULL;
+
+        if (mount->kind == MOUNT_VOLUME && !mount->source)
+                return 0;
+        return string_list_add(&work->mounted,
+                               real && top && str_starts_with(real, top) ? real + strlen(top) : mount->target);
+}
+
 static int find_owner(Work *work, Error *error) {
         _cleanup_free_ ImageUser *user = calloc(1, sizeof(*user));
         _cleanup_close_ int root = open(work->root, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -220,7 +233,7 @@ static int prepare(Work *work, Error *error) {
                 r = add_mount(work, container->volumes[i].source, container->volumes[i].target,
                               container->volumes[i].read_only, container->volumes[i].submounts);
         for (size_t i = 0; container->intermediate && r >= 0 && i < container->spec.n_mounts; i++)
-                r = string_list_add(&work->mounted, container->spec.mounts[i].target);
+                r = add_mounted(work, &container->spec.mounts[i]);
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(host_files); i++) {
                 _cleanup_free_ char *source = str_printf("%s/%s", container->directory, host_files[i]),
                                     *target = str_printf("/etc/%s", host_files[i]);

@@ -28,6 +28,10 @@ int container_find_layers(const Container *container, char **ret, Error *error) 
         if (r < 0)
                 return error_prefix(error, r, "the image of container %.12s is gone", container->id);
         layers = image_lower_directories(engine->images, image);
+        if (layers && image->is_draft) { /* BuildKit's commands see no /.dockerenv */
+                *ret = take_ptr(layers);
+                return 0;
+        }
         r = base && layers ? rootfs_make_base(base, error) : -ENOMEM;
         if (r < 0)
                 return r;
@@ -254,22 +258,25 @@ static int write_bundle(Container *container, const StringList *environment, Err
         return r;
 }
 
-/* Docker makes the working directory when the image has none. crun cannot make a mount point behind a dangling link. */
+/* Docker makes the working directory when the image has none. crun cannot make a mount point behind a dangling link, and it
+ * makes folders sticky, which a build's layer must not keep. */
 static int make_places(Container *container, Error *error) {
         const ContainerSpec *spec = &container->spec;
         _cleanup_free_ char *root = str_printf("%s/merged", container->directory);
         _cleanup_close_ int root_fd = root ? open(root, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+        const unsigned which = container->intermediate ? 0 : PLACE_ONLY_BEHIND_LINKS;
         int r;
 
         if (root_fd < 0)
                 return error_set_errno(error, root ? -errno : -ENOMEM, "cannot open the container's files");
+        (void)place_make(root_fd, "/etc", which);
         /* A mount may hide what is wrong here; if not, the runtime reports it. */
         for (size_t i = 0; i < container->n_volumes; i++)
                 (void)place_make(root_fd, container->volumes[i].target,
-                                 PLACE_ONLY_BEHIND_LINKS | (is_folder(container->volumes[i].source) ? PLACE_FOLDER : PLACE_FILE));
+                                 which | (is_folder(container->volumes[i].source) ? PLACE_FOLDER : PLACE_FILE));
         for (size_t i = 0; i < spec->n_mounts; i++)
                 if (spec->mounts[i].kind == MOUNT_TMPFS)
-                        (void)place_make(root_fd, spec->mounts[i].target, PLACE_ONLY_BEHIND_LINKS);
+                        (void)place_make(root_fd, spec->mounts[i].target, which);
         r = place_make(root_fd, spec->directory ?: "/", PLACE_FOLDER);
         if (r < 0 && r != -ENOTDIR && r != -ELOOP)
                 return error_set_errno(error, r, "cannot make the working directory %s", spec->directory);

@@ -54,7 +54,8 @@ static json_t *process_environment(const BundleInput *input, const StringList *m
 
         if (!has_variable(own, "PATH"))
                 (void)json_array_append_new(array, json_string(PATH_DEFAULT));
-        (void)json_array_append_new(array, json_sprintf("HOSTNAME=%s", input->host_name));
+        if (!string_list_contains(own, "HOSTNAME"))
+                (void)json_array_append_new(array, json_sprintf("HOSTNAME=%s", input->host_name));
         if (tty && !has_variable(own, "TERM") && !has_variable(more, "TERM"))
                 (void)json_array_append_new(array, json_string("TERM=xterm"));
         append_variables(array, input->more_environment);
