@@ -33,7 +33,7 @@ static void try_mount(const char *text) {
 
         if (!text || run_mount_parse(text, &mount, &error) < 0)
                 return;
-        assert(mount.target && mount.target[0]);
+        assert(mount.target ? mount.target[0] : mount.variable || mount.kind == RUN_MOUNT_SSH);
         run_mount_deinit(&mount);
 }
 

@@ -46,8 +46,10 @@ static bool is_wanted(const GrpcCall *call, const char *path) {
 
         for (size_t i = 0; i < call->headers.length; i++)
                 if (str_starts_with(call->headers.items[i], name)) {
+                        const char *wanted = call->headers.items[i] + strlen(name);
+
                         all = false;
-                        if (str_equals(call->headers.items[i] + strlen(name), path))
+                        if (str_starts_with(path, wanted) && strchr("/", path[strlen(wanted)]))
                                 return true;
                 }
         return all;

@@ -230,14 +230,14 @@ def test_a_client_of_buildkit_builds_and_sees_the_steps(engine: Engine, tmp_path
     done = solve("FROM bb AS base\nFROM base\nARG A\nCOPY . /c\nRUN --mount=type=secret,id=key cat /run/secrets/key /c/sub/file && echo $A && "
                  "test -e /c/empty\n", "build-arg:A=given")
     assert done.returncode == 0, done
-    assert "[stage-1 3/3] RUN" in done.stdout and "the secret\na file\ngiven\n" in done.stdout
+    assert "[stage-1 2/2] RUN" in done.stdout and "the secret\na file\ngiven\n" in done.stdout
     assert f"containerimage.digest={engine.json('GET', '/images/named/json')['Id']}" in done.stdout
     assert solve("FROM scratch\nCOPY sub /out/\n", f"archive={tmp_path}/out.tar").returncode == 0
     with tarfile.open(tmp_path / "out.tar") as tar:
         assert tar.extractfile("out/file").read() == b"a file\n"
     done = solve("FROM bb\nRUN exit 7\n")
-    assert done.returncode == 1 and "failed: The command '/bin/sh -c exit 7' returned a non-zero code: 7" in done.stdout
-    assert "not supported by this engine: --build-context" in solve("FROM bb\n", "context:x=local:y").stdout
+    assert done.returncode == 1 and "exit 7\" did not complete successfully: exit code: 7" in done.stdout
+    assert "not supported by this engine: --build-context" in solve("FROM x\n", "context:x=https://localhost/y.git").stdout
     done = solve("FROM other\nRUN --mount=from=other,target=/x test -e /x/bin\nCOPY --from=other /bin/sh /s\n", "context:other=docker-image://bb")
     assert done.returncode == 0, done
 

@@ -1,6 +1,8 @@
 """Docker's own buildx against our engine, which answers it as BuildKit would."""
+import re
 import tarfile
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -102,3 +104,104 @@ def test_a_failing_step_is_named_and_leaves_nothing(docker: Docker):
     assert "reason-42" in said and "after-42" not in said and said.endswith(" code: 3\n")
     assert docker("images", "-q", "failed") == "" and docker("ps", "-aq") == ""
     assert "unknown instruction: CPOY" in docker.fails("build", "-", input="FROM bb\nCPOY a b\n")
+
+
+def sent(progress: str) -> str:
+    return re.findall(r"transferring context: (\S*)", progress)[-1]
+
+
+def test_only_files_that_are_needed_and_have_changed_are_sent(docker: Docker):
+    docker.write({"app/Dockerfile": "FROM bb\nCOPY src /src\nCOPY link /linked\n", "app/src/large": "x" * 3_000_000, "app/src/small": "1" * 100,
+                  "app/src/gone": "", "app/data/unused": "x" * 5_000_000, "app/data/linked": ""})
+    (docker.folder / "app/link").symlink_to("data/linked")
+    assert sent(build(docker, "app")) == "3.00MB"
+    docker.write({"app/src/small": "2" * 200})
+    (docker.folder / "app/src/gone").unlink()
+    assert sent(build(docker, "-t", "sent", "app")) == "200B"
+    assert docker("run", "--rm", "sent", "sh", "-c", "ls /src /linked; head -c 3 /src/small").split() == ["/linked", "/src:", "large", "small", "222"]
+
+
+def test_every_line_of_a_long_dockerignore_counts(docker: Docker):
+    docker.write({"app/Dockerfile": "FROM scratch\nCOPY . /\n", "app/kept": "", "app/secret": "",
+                  "app/Dockerfile.dockerignore": "".join(f"some/folder/{number}\n" for number in range(3000)) + "Dockerfile*\nsecret\n"})
+    build(docker, "-o", "out", "app")
+    assert [path.name for path in (docker.folder / "out").iterdir()] == ["kept"]
+
+
+def test_the_cache_outlasts_images_and_a_restart_but_not_its_own_prune(docker: Docker):
+    docker("builder", "prune", "--all", "--force")
+    text = "FROM bb AS maker\nRUN cat /proc/sys/kernel/random/uuid >/id\nFROM bb\nCOPY --from=maker /id /\nCMD cat /id\n"
+    before = docker("images", "-aq").split()
+    first = docker("build", "-q", "-", input=text)
+    assert sorted(docker("images", "-aq").split()) == sorted([*before, first[7:19]]), "steps are no images"
+    docker("image", "prune", "--force")
+    docker.engine.kill()
+    docker.engine.start()
+    assert docker("build", "-q", "-", input=text) == first
+    assert "COPY --from=maker" in docker("buildx", "du", "--verbose") and "RUN cat" not in docker("builder", "prune", "-f", "--filter", "until=1h")
+    assert len(docker.engine.json("GET", "/system/df")["BuildCache"]) == 2
+    docker("builder", "prune", "--force")
+    assert [one["Shared"] for one in docker.engine.json("GET", "/system/df")["BuildCache"]] == [True, True], "both steps have the image's layer"
+    assert docker("build", "-q", "--no-cache-filter", "maker", "-", input=text) != first
+    docker("builder", "prune", "--all", "--force")
+    assert not docker.engine.json("GET", "/system/df")["BuildCache"] and len(docker("run", "--rm", first)) == 36
+
+
+def test_source_date_epoch_gives_the_image_its_time(docker: Docker):
+    docker.environment["SOURCE_DATE_EPOCH"] = "86400"
+    build(docker, "-t", "dated", "-", input="FROM bb\nARG SOURCE_DATE_EPOCH\nRUN echo $SOURCE_DATE_EPOCH >/epoch\nCMD cat /epoch\n")
+    assert docker.inspect("dated")["Created"].startswith("1970-01-02T00:00:00") and docker("run", "--rm", "dated") == "86400"
+
+
+def test_flags_of_newer_frontends(docker: Docker):
+    docker.write({"key": "word", "app/a/b/x.c": "", "app/a/b/x.md": "", "app/a/y.c": "", "app/Dockerfile": """# syntax=docker/dockerfile:1
+FROM bb
+COPY --parents **/*.c /all/
+COPY --parents a/./b/x.md /pivot/
+COPY --exclude=**/*.md --exclude=y.c --chmod=a+x a /some/
+RUN --mount=type=secret,id=key,env=KEY --mount=type=secret,id=none,env=NONE [ $KEY${NONE-unset} = word -a ! -e /run/secrets ]
+CMD find /all /pivot /some -type f -exec stat -c %n:%a {} +
+"""})
+    build(docker, "-t", "newer", "--secret", "id=key,src=key", "app")
+    assert sorted(docker("run", "--rm", "newer").split()) == ["/all/a/b/x.c:644", "/all/a/y.c:644", "/pivot/b/x.md:644", "/some/b/x.c:755"]
+    assert "word" not in str(docker.inspect("newer")["Config"])
+
+
+def test_mounts_leave_no_trace(docker: Docker):
+    docker.write({"app/f": "", "app/Dockerfile": """FROM bb
+RUN mkdir -p /real && busybox ln -s real /link
+RUN --mount=target=/a/b,source=f --mount=target=/link/f,source=f --mount=target=/c,rw --mount=type=tmpfs,target=/c/t \
+    touch /a/beside && busybox cp /bin/busybox /c/t/true && /c/t/true
+COPY . /context
+CMD find /a /real /context -exec stat -c %n:%a {} +
+"""})
+    build(docker, "-t", "traces", "app")
+    assert sorted(docker("run", "--rm", "traces").split()) == ["/a/beside:644", "/a:755", "/context/Dockerfile:644", "/context/f:644", "/context:755",
+                                                               "/real:755"]
+
+
+def test_builds_at_once_keep_their_secrets_and_wait_for_a_locked_cache(docker: Docker):
+    text = """FROM bb
+ARG N
+RUN --mount=type=secret,id=n --mount=type=cache,target=/c,sharing=locked --mount=type=cache,target=/p,sharing=private \
+    mkdir /c/mine /p/mine && [ $(cat /run/secrets/n) = $N ] && find / -xdev >/dev/null && busybox rmdir /c/mine /p/mine
+"""
+    docker.write({"app/Dockerfile": text, **{f"secret-{number}": str(number) for number in range(4)}})
+    with ThreadPoolExecutor(4) as pool:
+        said = pool.map(lambda number: build(docker, "--build-arg", f"N={number}", "--secret", f"id=n,src=secret-{number}", "app"), range(4))
+    assert len(list(said)) == 4
+
+
+@pytest.mark.parametrize("options, text, named", [
+    ([], "# syntax=example.invalid/other\n[no Dockerfile]\n", "the frontend example.invalid/other"),
+    ([], "FROM bb\nRUN echo ran-$((6 * 7))\nADD http://127.0.0.1:1/r.git /src\n", "the git repository http://127.0.0.1:1/r.git"),
+    (["--build-context", "x=http://127.0.0.1:1/x.tar"], "FROM x\n", "--build-context x="),
+])
+def test_what_needs_the_real_buildkit_is_refused_before_any_step(docker: Docker, options: list[str], text: str, named: str):
+    said = docker.fails("build", *options, "-", input=text)
+    assert named in said and "--driver docker-container" in said and "ran-42" not in said
+
+
+def test_what_has_no_effect_is_reported(docker: Docker):
+    said = build(docker, "--cache-from", "some/image", "-", input="FROM bb\nCOPY --from=bb --chown=nosuch /etc/data /d\n")
+    assert "--cache-from" in said and "nosuch" in said and "root stands for it" in said

@@ -21,7 +21,8 @@ void build_query_deinit(BuildQuery *query) {
 }
 
 BuildOptions build_query_options(const BuildQuery *query) {
-        return (BuildOptions){.context = -1,
+        return (BuildOptions){.rules = query->rules,
+                              .context = -1,
                               .remote = query->remote,
                               .dockerfile = query->dockerfile,
                               .target = query->target,
@@ -163,10 +164,12 @@ static int check_names(const StringList *names, Error *error) {
 
 int build_query_read(HttpRequest *request, BuildQuery *ret, Error *error) {
         const Slice secrets = http_request_header(request, "X-Faering-Secrets");
+        _cleanup_free_ char *version = api_query(request, "version");
         bool force = api_query_bool(request, "forcerm", false);
         int r = refuse(request, error);
 
-        *ret = (BuildQuery){.remote = images_query(request, "remote"),
+        *ret = (BuildQuery){.rules = str_equals(version ?: "", "2") ? BUILD_BUILDKIT : BUILD_CLASSIC,
+                            .remote = images_query(request, "remote"),
                             .dockerfile = images_query(request, "dockerfile"),
                             .target = images_query(request, "target"),
                             .platform = images_query(request, "platform"),

@@ -6,6 +6,7 @@
 #include "net/http-server.h"
 
 typedef struct BuildQuery {
+        BuildRules rules;
         char *remote, *dockerfile, *target, *platform;
         StringList names, arguments, labels;
         json_t *host_config, *credentials;

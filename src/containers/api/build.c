@@ -59,6 +59,27 @@ static void on_progress(void *userdata, const char *id, const char *status, uint
         build_answer_progress(&((BuildRequest *)userdata)->answer, id, status, current, total);
 }
 
+static void say(BuildRequest *one, const char *what, const char *name) {
+        _cleanup_free_ char *text = str_printf("%s %s\n", what, name);
+
+        if (text)
+                build_answer_say(&one->answer, false, slice_from(text));
+}
+
+static void on_warning(void *userdata, const char *text) {
+        say(userdata, "[WARNING]:", text);
+}
+
+static void on_step(void *userdata, const char *title, unsigned line) {
+        (void)line;
+        if (title)
+                say(userdata, "Step", title);
+}
+
+static void on_cached(void *userdata) {
+        say(userdata, " --->", "Using cache");
+}
+
 static void on_stage(void *userdata, const Image *image) {
         build_answer_image(&((BuildRequest *)userdata)->answer, image->id);
 }
@@ -70,13 +91,6 @@ static int find_secret(void *userdata, const char *id, Buffer *contents) {
         if (url_query_get(slice_from(one->query.secrets ?: ""), id, &encoded) <= 0)
                 return -ENOENT;
         return decode_base64(contents, BASE64_URL, buffer_slice(&encoded));
-}
-
-static void say(BuildRequest *one, const char *what, const char *name) {
-        _cleanup_free_ char *text = str_printf("%s %s\n", what, name);
-
-        if (text)
-                build_answer_say(&one->answer, false, slice_from(text));
 }
 
 static int tag(BuildRequest *one, Image *image, const char *name, Error *error) {
@@ -100,6 +114,8 @@ static void on_done(void *userdata, int r, int code, const Error *error, Image *
 
         if (r >= 0) {
                 memcpy(id, digest_hex(image->id), sizeof(id) - 1);
+                if (one->query.rules == BUILD_BUILDKIT)
+                        on_stage(one, image);
                 say(one, "Successfully built", id);
         }
         for (size_t i = 0; r >= 0 && i < one->query.names.length; i++)
@@ -115,6 +131,9 @@ static void on_done(void *userdata, int r, int code, const Error *error, Image *
 
 static void begin(BuildRequest *one, const StringList *peers) {
         static const BuildEvents events = {.say = on_say,
+                                           .warn = on_warning,
+                                           .step = on_step,
+                                           .cached = on_cached,
                                            .output = on_output,
                                            .progress = on_progress,
                                            .find_secret = find_secret,

@@ -3,6 +3,7 @@
 
 static void serve(ContainersApi *api, HttpRequest *request, const char *session) {
         _cleanup_buffer_ Buffer early = BUFFER_INIT;
+        _cleanup_free_ char *key = slice_dup(http_request_header(request, "X-Docker-Expose-Session-Sharedkey"));
         Stream *stream;
 
         if (!slice_equals(http_request_header(request, "Upgrade"), slice_from("h2c")))
@@ -12,7 +13,7 @@ static void serve(ContainersApi *api, HttpRequest *request, const char *session)
         else if (http_request_upgrade(request, 101, "Connection: Upgrade\r\nUpgrade: h2c\r\n", &stream, &early) < 0)
                 api_fail(request, 500, "out of memory");
         else
-                buildkit_serve(&api->buildkit, stream, buffer_slice(&early), session);
+                buildkit_serve(&api->buildkit, stream, buffer_slice(&early), session, key ?: "");
 }
 
 void api_grpc(ContainersApi *api, HttpRequest *request, const char *argument) {

@@ -1,4 +1,5 @@
 /* GET /system/df */
+#include "containers/api/build-cache.h"
 #include "containers/api/handlers.h"
 #include "containers/api/sizes.h"
 #include "containers/build/prune.h"
@@ -7,6 +8,8 @@
 typedef struct DiskUsage {
         ContainersApi *api;
         HttpRequest *request; /* NULL: nobody waits any more */
+        Buffer text;          /* the answer so far */
+        JsonWriter json;
 } DiskUsage;
 
 static void on_gone(HttpRequest *request) {
@@ -34,8 +37,7 @@ static void write_volumes(JsonWriter *json, const Engine *engine, const Sizes *s
 
 static void on_measured(void *userdata, Sizes *sizes) {
         DiskUsage *usage = userdata;
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        JsonWriter json = json_writer(&text);
+        JsonWriter json = usage->json;
         const Engine *engine = usage->api->engine;
         uint64_t layers = 0;
         Image *image;
@@ -43,103 +45,64 @@ static void on_measured(void *userdata, Sizes *sizes) {
         if (usage->request && !engine->stopping) {
                 for (size_t i = 0; (image = image_store_at(engine->images, i)); i++)
                         layers += image->size;
-                json_begin_object(&json);
                 json_field_u64(&json, "LayersSize", layers);
                 images_write_usage(&json, engine->images);
                 write_containers(&json, engine, sizes);
                 write_volumes(&json, engine, sizes);
-                json_key(&json, "BuildCache");
-                json_begin_array(&json);
-                json_end_array(&json);
-                json_field_u64(&json, "BuilderSize", 0);
                 json_end_object(&json);
                 http_request_set_gone(usage->request, NULL, false);
-                api_respond_json(usage->request, 200, &text);
+                api_respond_json(usage->request, 200, &usage->text);
         }
+        buffer_deinit(&usage->text);
         free(usage);
 }
 
-void api_disk_usage(ContainersApi *api, HttpRequest *request, const char *argument) {
-        DiskUsage *usage = calloc(1, sizeof(*usage));
-        const Engine *engine = api->engine;
+static int measure(DiskUsage *usage) {
+        const Engine *engine = usage->api->engine;
         _cleanup_string_list_ StringList names = {0}, paths = {0};
-        int r = usage ? volume_list(engine->settings->state_dir, &names, NULL) : -ENOMEM;
+        int r = volume_list(engine->settings->state_dir, &names, NULL);
 
-        (void)argument;
         map_foreach (&engine->by_id, entry)
                 if (r >= 0)
                         r = string_list_take(&paths,
                                              str_printf("%s/upper", ((const Container *)entry->value)->directory));
         for (size_t i = 0; r >= 0 && i < names.length; i++)
                 r = string_list_take(&paths, volume_files(engine->settings->state_dir, names.items[i]));
+        return r < 0 ? r : sizes_measure(engine->loop, &paths, on_measured, usage);
+}
+
+static void on_cache_measured(void *userdata, int r, const Error *error, const CacheRecords *records) {
+        DiskUsage *usage = userdata;
+
         if (r >= 0) {
-                *usage = (DiskUsage){.api = api, .request = request};
-                http_request_set_data(request, usage);
-                http_request_set_gone(request, on_gone, false);
-                r = sizes_measure(engine->loop, &paths, on_measured, usage);
+                json_begin_object(&usage->json);
+                build_cache_write_usage(&usage->json, records);
+                r = measure(usage);
         }
-        if (r < 0) {
-                http_request_set_gone(request, NULL, false);
-                free(usage);
-                api_fail_errno(request, r, NULL);
+        if (r >= 0)
+                return;
+        if (usage->request) {
+                http_request_set_gone(usage->request, NULL, false);
+                api_fail_errno(usage->request, r, error);
         }
+        buffer_deinit(&usage->text);
+        free(usage);
 }
 
-/* ---- docker builder prune ---- */
-
-typedef struct PruneRequest {
-        BuildPrune prune;
-        HttpRequest *request; /* NULL: it is gone */
-} PruneRequest;
-
-static void on_prune_gone(HttpRequest *request) {
-        ((PruneRequest *)http_request_data(request))->request = NULL;
-}
-
-static void answer_prune(PruneRequest *one, uint64_t bytes) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        JsonWriter json = json_writer(&text);
-
-        json_begin_object(&json);
-        json_key(&json, "CachesDeleted");
-        json_begin_array(&json);
-        for (size_t i = 0; i < one->prune.names.length; i++)
-                json_write_string(&json, slice_from(one->prune.names.items[i]));
-        json_end_array(&json);
-        json_field_u64(&json, "SpaceReclaimed", bytes);
-        json_end_object(&json);
-        if (one->request) {
-                http_request_set_gone(one->request, NULL, false);
-                api_respond_json(one->request, 200, &text);
-        }
-        string_list_deinit(&one->prune.names);
-        free(one);
-}
-
-static void on_pruned(BuildPrune *prune, uint64_t bytes) {
-        answer_prune(container_of(prune, PruneRequest, prune), bytes);
-}
-
-void api_build_prune(ContainersApi *api, HttpRequest *request, const char *argument) {
-        PruneRequest *one = calloc(1, sizeof(*one));
+void api_disk_usage(ContainersApi *api, HttpRequest *request, const char *argument) {
+        DiskUsage *usage = calloc(1, sizeof(*usage));
         Error error = ERROR_NONE;
         int r;
 
         (void)argument;
-        if (!one) {
+        if (!usage) {
                 api_fail(request, 500, "out of memory");
                 return;
         }
-        *one = (PruneRequest){.prune = {.done = on_pruned}, .request = request};
-        http_request_set_data(request, one);
-        http_request_set_gone(request, on_prune_gone, false);
-        r = build_prune_start(api->engine, &one->prune, &error);
-        if (r > 0) {
-                answer_prune(one, 0);
-        } else if (r < 0) {
-                http_request_set_gone(request, NULL, false);
-                api_fail_errno(request, r, &error);
-                string_list_deinit(&one->prune.names);
-                free(one);
-        }
+        *usage = (DiskUsage){.api = api, .request = request, .json = json_writer(&usage->text)};
+        http_request_set_data(request, usage);
+        http_request_set_gone(request, on_gone, false);
+        r = build_cache_start(api->engine, NULL, on_cache_measured, usage, &error);
+        if (r < 0)
+                on_cache_measured(usage, r, &error, NULL);
 }

@@ -3,6 +3,7 @@ container_api_sources = files(
   'api.c',
   'attach.c',
   'build-answer.c',
+  'build-cache.c',
   'build-query.c',
   'build.c',
   'buildkit.c',

@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 
 #include "base/buffer.h"
+#include "containers/build/rules.h"
+#include "containers/dockerfile/dockerfile.h"
 #include "containers/dockerfile/ignore.h"
 #include "containers/dockerfile/path.h"
 #include "containers/image/download.h"
@@ -73,10 +75,9 @@ static int drop_ignored(int root, const char *dockerfile, Error *error) {
         return r;
 }
 
-int context_unpack(int archive, const char *folder, const ContextDockerfile *wanted, Dockerfile *ret, Error *error) {
+int context_unpack(int archive, const char *folder, const ContextDockerfile *wanted, Buffer *text, Error *error) {
         const char *name = wanted->name;
         _cleanup_free_ char *path = path_resolve("", name ?: CONTEXT_DOCKERFILE);
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_close_ int root = -1;
         LayerResult unpacked;
         int r;
@@ -88,45 +89,36 @@ int context_unpack(int archive, const char *folder, const ContextDockerfile *wan
         if (r < 0)
                 return error_prefix(error, r, "Error processing tar file");
         if (wanted->text)
-                return dockerfile_parse(slice_from(wanted->text), ret, error);
+                return buffer_append_string(text, wanted->text);
         root = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
         if (root < 0)
                 return error_set_errno(error, -errno, "cannot open %s", folder);
-        r = read_beneath(root, path + 1, &text, error);
+        r = read_beneath(root, path + 1, text, error);
         if (r == -ENOENT || r == -ENOTDIR || r == -EISDIR)
                 return error_set(error, -EINVAL, "Cannot locate specified Dockerfile: %s", name ?: CONTEXT_DOCKERFILE);
-        if (r >= 0 && buffer_length(&text) == 0)
+        if (r >= 0 && buffer_length(text) == 0)
                 return error_set(error, -EINVAL, "the Dockerfile (%s) cannot be empty", name ?: CONTEXT_DOCKERFILE);
-        if (r >= 0)
-                r = dockerfile_parse(buffer_slice(&text), ret, error);
         return r < 0 ? r : drop_ignored(root, path + 1, error);
 }
 
 int context_fetch(const char *url, const char *folder, const ContextDockerfile *wanted,
-                  int (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata, Dockerfile *ret,
+                  int (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata, Buffer *text,
                   Error *error) {
         _cleanup_free_ char *above = str_printf("%s/..", folder), *path = NULL, *called = NULL;
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_close_ int archive = -1;
         int r;
 
         if (!above)
                 return -ENOMEM;
-        if (!str_starts_with(url, "http://") && !str_starts_with(url, "https://"))
-                return error_set(error, -EOPNOTSUPP, "%.200s is not supported as a context: give an http or https URL",
-                                 url);
-        if (str_ends_with(url, ".git") || strstr(url, ".git#"))
-                return error_set(error, -EOPNOTSUPP,
-                                 "git repositories are not supported as a context: clone %.200s first", url);
+        if (build_is_git(url) || !build_is_url(url))
+                return build_refuse(error, "the git repository %.200s as a context, unless you clone it first", url);
         r = download_file(url, above, progress, userdata, &called, &path, error);
         if (r < 0)
                 return r;
-        if (!tree_is_archive(path)) {
-                r = wanted->text ? buffer_append_string(&text, wanted->text)
-                                 : file_read(path, DOCKERFILE_SIZE_MAX, &text, error);
-                return r < 0 ? r : dockerfile_parse(buffer_slice(&text), ret, error);
-        }
+        if (!tree_is_archive(path))
+                return wanted->text ? buffer_append_string(text, wanted->text)
+                                    : file_read(path, DOCKERFILE_SIZE_MAX, text, error);
         archive = open(path, O_RDONLY | O_CLOEXEC);
         return archive < 0 ? error_set_errno(error, -errno, "cannot open %s", path)
-                           : context_unpack(archive, folder, wanted, ret, error);
+                           : context_unpack(archive, folder, wanted, text, error);
 }

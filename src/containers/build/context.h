@@ -1,6 +1,7 @@
 #pragma once
 /* The folder of files that a client sends to a build, and the Dockerfile in it. Blocks; on a thread of its own. */
-#include "containers/dockerfile/dockerfile.h"
+#include "base/buffer.h"
+#include "base/error.h"
 
 #define CONTEXT_DOCKERFILE "Dockerfile"
 
@@ -10,12 +11,12 @@ typedef struct ContextDockerfile {
 } ContextDockerfile;
 
 /*
- * Unpacks `archive` into the empty `folder` and reads its Dockerfile. What .dockerignore names, and was
+ * Unpacks `archive` into the empty `folder` and appends its Dockerfile to `text`. What .dockerignore names, and was
  * sent only because the builder needs it, is removed. -ENOENT: no such Dockerfile; -EBADMSG: no archive.
  */
-int context_unpack(int archive, const char *folder, const ContextDockerfile *wanted, Dockerfile *ret, Error *error);
+int context_unpack(int archive, const char *folder, const ContextDockerfile *wanted, Buffer *text, Error *error);
 
 /* The same for what is at a URL: an archive, or a Dockerfile that has no context. `progress`: see download_file(). */
 int context_fetch(const char *url, const char *folder, const ContextDockerfile *wanted,
-                  int (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata, Dockerfile *ret,
+                  int (*progress)(void *userdata, uint64_t current, uint64_t total), void *userdata, Buffer *text,
                   Error *error);

@@ -1,12 +1,19 @@
 #pragma once
 /* What the files of the builder share. */
-#include "containers/build/arguments.h"
 #include "containers/build/build.h"
-#include "containers/build/place.h"
-#include "containers/build/stages.h"
+#include "containers/build/sources.h"
 #include "containers/engine/files.h"
 #include "containers/image/image-job.h"
-#include "containers/image/manifest.h"
+
+/* Something that has returned 0 is over. It comes in a later turn of the loop. */
+typedef void (*BuildDone)(Build *build, int r, const Error *error);
+
+/* Takes a build through its Dockerfile, by one set of rules. */
+typedef struct BuildDriver {
+        /* 0: it goes on, and ends with a call of build->end. > 0: it is done, and build->result is set. */
+        int (*start)(Build *build, Error *error);
+        void (*free)(Build *build);
+} BuildDriver;
 
 typedef struct BuildMounts BuildMounts;
 
@@ -16,94 +23,46 @@ struct Build {
         void *userdata;
 
         /* copies of the options */
+        BuildRules rules;
         int archive;
-        char *remote, *dockerfile_name, *text, *target, *platform;
-        StringList given, labels, images, peers;
+        char *remote, *dockerfile_name, *text, *target, *platform, *host_name;
+        StringList given, labels, contexts, peers, cache_from, fresh_stages;
         json_t *host_config, *credentials;
-        char stage_platform[PLATFORM_TEXT_MAX]; /* "": none was asked for */
-        StringList cache_from;
-        bool no_cache, pull, keep, keep_failed;
+        bool no_cache, pull, keep, keep_failed, files_only;
 
-        char *folder; /* for all that is temporary; "context" is in it */
+        char *folder;  /* for all that is temporary */
+        char *context; /* in that folder; NULL: the client is asked for it */
         Dockerfile dockerfile;
-        size_t at, until;     /* the next instruction, and where it ends */
-        unsigned step, steps; /* as they are shown */
-        BuildArguments arguments;
-        BuildStages stages;
+        bool newest; /* see BuildScope */
+        const BuildDriver *driver;
+        void *state; /* the driver's */
+        BuildDone end;
+        Image *result; /* the driver is one of its users */
+        bool cancelled;
 
-        /* the stage */
-        char *stage_name;
-        json_t *config;
-        char *author;
-        Image *image; /* NULL: empty */
-        bool in_stage, command_set;
-        bool cache_over;      /* one step was done anew: so are the others */
-        Dockerfile *triggers; /* ONBUILD of the image: one instruction each */
-        size_t n_triggers, trigger;
-
-        /* the instruction under way */
+        /* what is under way on a thread, or with the client */
         ImageJob *job;
-        void (*worked)(Build *build, int r, const Error *error); /* it, or the image that it made, is there */
-        char *note;                                              /* what it does, as `docker history` has it */
-        char *step_folder;
-        unsigned folders;
-        Sources sources;
-        Placing placing;
-        int layer;
+        BuildDone worked;
+        Image *made;                  /* by the last job */
+        char *pulled, *pull_platform; /* the image that a login is awaited for */
+        char *taken_folder;           /* the client's last one */
+
+        /* the step under way */
+        const Step *step; /* NULL: none */
+        Image *image;     /* the files before it; NULL: none */
+        Sources *sources; /* one for each input */
+        char *step_folder, *lower;
+        unsigned steps_begun;
+        int layer; /* what it has changed */
+        StringList warnings;
+        BuildDone performed;
+
+        /* its command */
         char container[CONTAINER_ID_LENGTH + 1]; /* "": none */
-        char *command;                           /* its line */
-        json_t *words;                           /* the same as a list */
-        const Instruction *instruction;          /* where it stands */
         BuildMounts *mounts;                     /* NULL: none */
         int status;
         FilesCall files;
         EngineCall removal, ending;
         int failure; /* told once the container is gone */
         Error failure_text;
-        const char *from; /* COPY --from; NULL: the context */
-        char *pulled;     /* the image that a login is awaited for */
-        bool cancelled;
 };
-
-/*
- * An instruction: > 0 it is done; 0 it goes on, and build_resume() follows in a later turn; < 0 it has failed. Variables in it are
- * filled in.
- */
-int build_command(Build *build, const Instruction *instruction, Error *error);   /* RUN */
-int build_copy(Build *build, const Instruction *instruction, Error *error);      /* COPY, ADD */
-int build_directory(Build *build, const Instruction *instruction, Error *error); /* WORKDIR */
-
-/* Goes on with the next instruction, or with r < 0 ends the build. */
-void build_resume(Build *build, int r, const Error *error);
-
-_printf_(2, 3) void build_say(Build *build, const char *format, ...);
-
-/* "/bin/sh -c #(nop) WORKDIR /app", as `docker history` has what ran nothing. Takes `note`; NULL without memory. */
-char *build_note(const Build *build, char *note, const char *gap);
-
-/* Takes `note` (NULL is -ENOMEM): what the instruction does. 1: an earlier build has done the same; its image is taken. 0: it has to be done. */
-int build_probe(Build *build, char *note, Error *error);
-
-/* An empty file for a layer's archive. */
-int build_open_layer(const Build *build, Error *error);
-
-/* Makes the image of the step; then `done`. `layer`: see image_commit_start(). */
-int build_commit(Build *build, int layer, void (*done)(Build *build, int r, const Error *error), Error *error);
-
-/* Work on a thread. `done` comes on the loop's. */
-int build_work(Build *build, ImageJobRun run, void (*done)(Build *build, int r, const Error *error), Error *error);
-
-/* Of something that the thread of `job` (an ImageJob) fetches: see download_file(). */
-int build_progress(void *job, uint64_t current, uint64_t total);
-
-/* The variables that an instruction sees: those of the image before those of ARG. */
-int build_variables(const Build *build, StringList *ret);
-
-/* What a name of an image stands for: itself, unless the build was given another. */
-const char *build_image_name(const Build *build, const char *name);
-
-/* Names of images for FROM and --from. 1: *ret is it, NULL for "scratch". 0: it has to be fetched. */
-int build_find_image(Build *build, const char *name, bool numbers, Image **ret, Error *error);
-
-/* Fetches an image; then `done`. */
-int build_pull(Build *build, const char *name, void (*done)(Build *build, int r, const Error *error), Error *error);

@@ -1,36 +1,32 @@
 #include "containers/build/mounts.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
-#include "base/buffer.h"
-#include "containers/build/internal.h"
-#include "containers/build/prune.h"
-#include "containers/dockerfile/mount.h"
-#include "containers/dockerfile/path.h"
+#include "containers/build/arguments.h"
+#include "containers/build/tree-copy.h"
+#include "containers/build/work.h"
 #include "containers/engine/volume-store.h"
-#include "containers/runtime/tree-archive.h"
 #include "os/file.h"
 
-enum { MOUNTS_MAX = 64, CACHE_MODE = 0755, SECRET_MODE = 0400, AGENT_MODE = 0600 };
+enum { CACHE_MODE = 0755, SCRIPT_MODE = 0755, SECRET_MODE = 0400, AGENT_MODE = 0600 };
 
 typedef struct ReadyMount {
-        RunMount mount;
-        Sources sources; /* of a bind */
-        char *path;      /* on the host; of a cache the name of its volume; NULL: it is left out */
+        const RunMount *mount;
+        Sources *sources; /* NULL: it shows no files of a context or an image */
+        char *copy;       /* where a copy of them is; NULL: it needs none */
+        char *path;       /* on the host; of a cache the name of its volume; NULL: it is left out */
 } ReadyMount;
 
 struct BuildMounts {
         Build *build;
-        ReadyMount items[MOUNTS_MAX];
+        size_t at;            /* the next that the client may be asked for */
+        char *script;         /* NULL: the command is none */
+        StringList variables; /* "NAME=secret" */
+        ContainerWait wait;   /* for a cache that another build has locked */
+        BuildDone done;
         size_t length;
-        size_t at; /* the one under way */
-        char *folder;
-        Buffer key;
-        ContainerWait wait; /* for a cache that another build has locked */
-        void (*done)(Build *build, int r, const Error *error);
+        ReadyMount items[];
 };
 
 static char *secrets_folder(const char *run_dir) {
@@ -45,18 +41,15 @@ void build_mounts_sweep(const char *run_dir) {
 }
 
 static bool is_client_s(const ReadyMount *one) {
-        return one->mount.kind == RUN_MOUNT_SECRET || one->mount.kind == RUN_MOUNT_SSH;
+        return one->mount->kind == RUN_MOUNT_SECRET || one->mount->kind == RUN_MOUNT_SSH;
 }
 
-const char *build_mounts_agent(const Build *build) {
-        for (size_t i = 0; build->mounts && i < build->mounts->length; i++)
-                if (build->mounts->items[i].mount.kind == RUN_MOUNT_SSH && build->mounts->items[i].path)
-                        return build->mounts->items[i].mount.target;
-        return NULL;
+bool build_mounts_have_variables(const Build *build) {
+        return build->mounts && build->mounts->variables.length > 0;
 }
 
 void build_mounts_drop(Build *build) {
-        BuildMounts *mounts = build->mounts;
+        BuildMounts *mounts = take_ptr(build->mounts);
 
         if (!mounts)
                 return;
@@ -68,242 +61,253 @@ void build_mounts_drop(Build *build) {
 
                 if (is_client_s(one) && one->path)
                         (void)unlink(one->path);
-                run_mount_deinit(&one->mount);
-                sources_deinit(&one->sources);
+                free(one->copy);
                 free(one->path);
         }
-        if (mounts->folder)
-                image_store_discard(build->engine->images, mounts->folder);
-        free(mounts->folder);
-        buffer_deinit(&mounts->key);
+        string_list_deinit(&mounts->variables);
+        free(mounts->script);
         free(mounts);
-        build->mounts = NULL;
 }
 
-const char *build_mounts_key(const Build *build) {
-        return build->mounts ? buffer_string(&build->mounts->key) ?: "" : "";
+/* ---- as the container gets them ---- */
+
+static int add_mount(json_t *list, const char *type, const char *source, const char *target, bool writable) {
+        return json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:b, s:{s:b}}", "Type", type, "Source", source,
+                                                     "Target", target, "ReadOnly", !writable, "VolumeOptions", "NoCopy",
+                                                     true));
 }
 
-json_t *build_mounts_format(const Build *build) {
-        json_t *list = json_array();
+/* Unlike that of a container, a build's tmpfs may hold programs. */
+static int format_one(const ReadyMount *one, json_t *host) {
+        const RunMount *mount = one->mount;
 
-        for (size_t i = 0; build->mounts && i < build->mounts->length; i++) {
-                const ReadyMount *one = &build->mounts->items[i];
-                const RunMount *mount = &one->mount;
-                json_t *object;
+        if (mount->kind == RUN_MOUNT_TMPFS)
+                return json_object_set_new(json_object_get(host, "Tmpfs"), mount->target,
+                                           mount->size > 0 ? json_sprintf("exec,size=%ju", (uintmax_t)mount->size)
+                                                           : json_string("exec"));
+        if (!one->path)
+                return 0;
+        return add_mount(json_object_get(host, "Mounts"), mount->kind == RUN_MOUNT_CACHE ? "volume" : "bind", one->path,
+                         mount->target, mount->writable);
+}
 
-                if (mount->kind == RUN_MOUNT_TMPFS)
-                        object = json_pack("{s:s, s:s, s:{s:I}}", "Type", "tmpfs", "Target", mount->target,
-                                           "TmpfsOptions", "SizeBytes", (json_int_t)mount->size);
-                else if (!one->path)
+int build_mounts_format(const Build *build, json_t *host, json_t *environment, Error *error) {
+        const BuildMounts *mounts = build->mounts;
+        _cleanup_free_ char *script = NULL;
+        bool has_agent = variables_find(&build->step->environment, "SSH_AUTH_SOCK") != NULL;
+
+        if (json_object_set_new(host, "Mounts", json_array()) < 0 ||
+            json_object_set_new(host, "Tmpfs", json_object()) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < mounts->length; i++) {
+                const ReadyMount *one = &mounts->items[i];
+
+                if (format_one(one, host) < 0)
+                        return error_set(error, -EINVAL, "a path of RUN --mount is not UTF-8");
+                if (has_agent || one->mount->kind != RUN_MOUNT_SSH || !one->path)
                         continue;
-                else
-                        object = json_pack("{s:s, s:s, s:s, s:b, s:{s:b}}", "Type",
-                                           mount->kind == RUN_MOUNT_CACHE ? "volume" : "bind", "Source", one->path,
-                                           "Target", mount->target, "ReadOnly", !mount->writable, "VolumeOptions",
-                                           "NoCopy", true);
-                if (json_array_append_new(list, object) < 0) {
-                        json_decref(list);
-                        return NULL;
-                }
+                has_agent = true;
+                if (json_array_append_new(environment, json_sprintf("SSH_AUTH_SOCK=%s", one->mount->target)) < 0)
+                        return -ENOMEM;
         }
-        return list;
+        for (size_t i = 0; i < mounts->variables.length; i++)
+                if (json_array_append_new(environment, json_string(mounts->variables.items[i])) < 0)
+                        return error_set(error, -EINVAL, "a secret for a variable is not UTF-8: mount it as a file");
+        if (!mounts->script)
+                return 0;
+        script = str_printf(STEP_SCRIPT_FOLDER "/%s", build->step->documents.items[0]);
+        return script && add_mount(json_object_get(host, "Mounts"), "bind", mounts->script, script, false) >= 0
+                       ? 0
+                       : -ENOMEM;
 }
 
-/* ---- what they are of ---- */
+/* ---- caches, which are volumes: they can be looked at and removed as such ---- */
 
-static int find_sources(ImageJob *job, void *input, Error *error) {
-        Build *build = input;
-        BuildMounts *mounts = build->mounts;
-        int r = sources_own_mounts(error);
+/* As in BuildKit, another owner or other first contents make another cache. `twin` counts private ones of the same id. */
+static char *name_cache(const ReadyMount *one, unsigned twin) {
+        const RunMount *mount = one->mount;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        char digest[DIGEST_TEXT_MAX];
 
-        for (size_t i = 0; r >= 0 && i < mounts->length; i++) {
-                ReadyMount *one = &mounts->items[i];
+        (void)buffer_append_string(&text, mount->id);
+        if (mount->uid || mount->gid || mount->has_mode || one->sources || twin > 0)
+                (void)buffer_printf(&text, "\n%u %u %o %s %u", mount->uid, mount->gid, mount->mode,
+                                    one->sources ? one->sources->sum : "", twin);
+        if (buffer_failed(&text) < 0 || digest_of(buffer_slice(&text), digest) < 0)
+                return NULL;
+        return str_printf("build-cache-%.12s", digest_hex(digest));
+}
 
-                if (one->mount.kind != RUN_MOUNT_BIND)
-                        continue;
-                one->sources.userdata = job;
-                r = sources_find(&one->sources, error);
-                if (r >= 0 && one->sources.length > 1)
-                        r = error_set(error, -EINVAL, "source=%s means several files", one->mount.source);
-                (void)buffer_printf(&mounts->key, "\n%s", one->sources.sum);
+/* The container of another build's command that has the volume; NULL: none. */
+static Container *find_user(const Engine *engine, const char *volume) {
+        map_foreach (&engine->by_id, entry) {
+                Container *container = entry->value;
+                const bool is_over = container->removing ||
+                                     (container->state != CONTAINER_CREATED && !container_is_alive(container));
+
+                for (size_t i = 0; container->intermediate && !is_over && i < container->n_volumes; i++)
+                        if (str_equals(container->volumes[i].name ?: "", volume))
+                                return container;
         }
-        return r < 0 ? error_prefix(error, r, "RUN --mount failed") : buffer_failed(&mounts->key);
+        return NULL;
 }
 
-static int find_next(Build *build, Error *error);
-
-static int take_image(Build *build, ReadyMount *one, const Image *image) {
-        one->sources.lower = image ? image_lower_directories(build->engine->images, image) : strdup("");
-        build->mounts->at++;
-        return one->sources.lower ? 0 : -ENOMEM;
-}
-
-static void on_pulled(Build *build, int r, const Error *error) {
-        BuildMounts *mounts = build->mounts;
-        ReadyMount *one = &mounts->items[mounts->at];
-        Error text = *error;
-        Image *image;
-
-        if (r >= 0)
-                r = image_store_find(build->engine->images, one->mount.from, &image, &text);
-        if (r >= 0)
-                r = take_image(build, one, image);
-        if (r >= 0)
-                r = find_next(build, &text);
-        if (r < 0)
-                mounts->done(build, r, &text);
-}
-
-/* Images first, as some may have to be fetched. 0: it goes on. */
-static int find_next(Build *build, Error *error) {
-        BuildMounts *mounts = build->mounts;
-
-        for (; mounts->at < mounts->length; mounts->at++) {
-                ReadyMount *one = &mounts->items[mounts->at];
-                Image *image = NULL;
-                const char *name;
-                int r;
-
-                if (one->mount.kind != RUN_MOUNT_BIND || !one->mount.from)
-                        continue;
-                name = build_image_name(build, one->mount.from);
-                if (name != one->mount.from) {
-                        char *copy = strdup(name);
-
-                        free(one->mount.from);
-                        one->mount.from = copy;
-                        if (!copy)
-                                return -ENOMEM;
-                }
-                r = build_find_image(build, one->mount.from, true, &image, error);
-                if (r < 0)
-                        return error_prefix(error, r, "invalid from flag value %s", one->mount.from);
-                if (r == 0)
-                        return build_pull(build, one->mount.from, on_pulled, error);
-                r = take_image(build, one, image);
-                mounts->at--; /* the loop counts it, too */
-                if (r < 0)
-                        return r;
-        }
-        return build_work(build, find_sources, mounts->done, error);
-}
-
-static int add_mount(Build *build, const char *text, Error *error) {
-        BuildMounts *mounts = build->mounts;
-        const char *directory = json_string_value(json_object_get(build->config, "WorkingDir")) ?: "/";
-        ReadyMount *one;
-        char *target;
+/* Each use changes the time of its folder, by which a prune knows its age. */
+static int make_cache(const Build *build, const ReadyMount *one, Error *error) {
+        const char *state_dir = build->engine->settings->state_dir;
+        const RunMount *mount = one->mount;
+        _cleanup_free_ char *files = volume_files(state_dir, one->path);
+        json_auto_t *labels = json_pack("{s:s}", BUILD_CACHE_LABEL, mount->id);
         int r;
 
-        if (mounts->length == MOUNTS_MAX)
-                return error_set(error, -E2BIG, "a RUN has at most %d mounts", MOUNTS_MAX);
-        one = &mounts->items[mounts->length];
-        r = run_mount_parse(text, &one->mount, error);
+        if (!files || !labels)
+                return -ENOMEM;
+        if (volume_exists(state_dir, one->path))
+                return chown(files, (uid_t)-1, (gid_t)-1) < 0 ? error_set_errno(error, -errno, "cannot use %s", files)
+                                                              : 0;
+        r = volume_make(build->engine, one->path, labels, NULL, error);
         if (r < 0)
                 return r;
-        mounts->length++;
-        (void)buffer_printf(&mounts->key, "\n%s", text);
-        target = path_resolve(directory, one->mount.target);
-        if (!target)
-                return -ENOMEM;
-        free(one->mount.target);
-        one->mount.target = target;
-        if (one->mount.kind != RUN_MOUNT_BIND)
-                return 0;
-        one->sources.progress = build_progress;
-        one->sources.folder = str_printf("%s/%zu", mounts->folder, mounts->length);
-        if (!one->mount.from)
-                one->sources.context = str_printf("%s/context", build->folder);
-        r = one->sources.folder ? file_make_folder(one->sources.folder, 0700, error) : -ENOMEM;
-        return r < 0 ? r : string_list_add(&one->sources.patterns, one->mount.source ?: ".");
-}
-
-int build_mounts_find(Build *build, const Instruction *instruction,
-                      void (*done)(Build *build, int r, const Error *error), Error *error) {
-        bool binds = false;
-        int r = 0;
-
-        if (!instruction_flag(instruction, "mount"))
-                return 1;
-        build->mounts = calloc(1, sizeof(*build->mounts));
-        if (!build->mounts)
-                return -ENOMEM;
-        list_init(&build->mounts->wait.link);
-        build->mounts->build = build;
-        build->mounts->done = done;
-        build->mounts->folder = str_printf("%s/mounts-%u", build->folder, build->folders++);
-        if (!build->mounts->folder)
-                return -ENOMEM;
-        for (size_t i = 0; r >= 0 && i < instruction->flags.length; i++)
-                if (str_starts_with(instruction->flags.items[i], "mount="))
-                        r = add_mount(build, instruction->flags.items[i] + strlen("mount="), error);
-        for (size_t i = 0; i < build->mounts->length; i++)
-                binds |= build->mounts->items[i].mount.kind == RUN_MOUNT_BIND;
-        return r < 0 ? r : binds ? find_next(build, error) : 1;
-}
-
-/* ---- making them ready ---- */
-
-/* The container gets a copy: of an image that others have, or of a context that others need as it is. */
-static int copy_source(const ReadyMount *one, Error *error) {
-        _cleanup_free_ char *folder = str_printf("%s/copy", one->sources.folder);
-        _cleanup_close_ int archive = open(one->sources.folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-        const TreeUnpack unpack = {.path = folder};
-        int r = !folder ? -ENOMEM : archive < 0 ? -errno : file_make_folder(folder, 0755, error);
-
-        if (r >= 0)
-                r = sources_pack(&one->sources, one->sources.items[0].path, "source", archive, error);
-        return r < 0 ? r : tree_unpack(&unpack, archive, error);
-}
-
-static bool needs_copy(const ReadyMount *one) {
-        return one->mount.kind == RUN_MOUNT_BIND && (one->sources.lower || one->mount.writable);
-}
-
-static int copy_sources(ImageJob *job, void *input, Error *error) {
-        const Build *build = input;
-        int r = sources_own_mounts(error);
-
-        (void)job;
-        for (size_t i = 0; r >= 0 && i < build->mounts->length; i++)
-                if (needs_copy(&build->mounts->items[i]))
-                        r = copy_source(&build->mounts->items[i], error);
-        return r;
-}
-
-static int place_bind(ReadyMount *one) {
-        const char *path = one->sources.items[0].path;
-
-        one->path = needs_copy(one) ? str_printf("%s/copy/source", one->sources.folder)
-                                    : str_printf("%s%s", one->sources.context, str_equals(path, "/") ? "" : path);
-        return one->path ? 0 : -ENOMEM;
-}
-
-/* Caches are volumes: they can be looked at and removed as such. */
-static int place_cache(const Build *build, ReadyMount *one, Error *error) {
-        const char *state_dir = build->engine->settings->state_dir;
-        const RunMount *mount = &one->mount;
-        _cleanup_free_ char *files = NULL;
-        char digest[DIGEST_TEXT_MAX];
-        json_t *labels;
-        int r = digest_of(slice_from(mount->id), digest);
-
-        one->path = r >= 0 ? str_printf("build-cache-%.12s", digest_hex(digest)) : NULL;
-        if (!one->path || volume_exists(state_dir, one->path))
-                return one->path ? 0 : -ENOMEM;
-        labels = json_pack("{s:s}", BUILD_CACHE_LABEL, mount->id);
-        r = volume_make(build->engine, one->path, labels, NULL, error);
-        json_decref(labels);
-        files = volume_files(state_dir, one->path);
-        if (r < 0 || !files)
-                return r < 0 ? r : -ENOMEM;
-        if (chown(files, mount->uid, mount->gid) < 0 || chmod(files, mount->has_mode ? mount->mode : CACHE_MODE) < 0)
+        if (one->copy ? rename(one->copy, files) < 0
+                      : chown(files, mount->uid, mount->gid) < 0 ||
+                                chmod(files, mount->has_mode ? mount->mode : CACHE_MODE) < 0)
                 return error_set_errno(error, -errno, "cannot make a cache for %s", mount->target);
         return 0;
 }
 
-static int make_next(Build *build, Error *error);
+/* *ret_holder: the container that it has to wait for, or NULL. */
+static int choose_cache(const Build *build, ReadyMount *one, Container **ret_holder) {
+        for (unsigned twin = 0;; twin++) {
+                free(one->path);
+                one->path = name_cache(one, twin);
+                if (!one->path)
+                        return -ENOMEM;
+                *ret_holder = one->mount->sharing == RUN_MOUNT_SHARED ? NULL : find_user(build->engine, one->path);
+                if (!*ret_holder || one->mount->sharing == RUN_MOUNT_LOCKED)
+                        return 0;
+        }
+}
+
+static void go_on(Build *build, int r, const Error *error);
+
+static void on_unlocked(ContainerWait *wait, int status) {
+        BuildMounts *mounts = container_of(wait, BuildMounts, wait);
+
+        (void)status;
+        list_init(&wait->link);
+        go_on(mounts->build, 0, &ERROR_NONE);
+}
+
+/* It takes all of them at once or none, so two builds cannot wait for each other. 1: it has them. */
+static int take_caches(Build *build, Error *error) {
+        BuildMounts *mounts = build->mounts;
+
+        for (size_t i = 0; i < mounts->length; i++) {
+                ReadyMount *one = &mounts->items[i];
+                Container *holder;
+                int r;
+
+                if (one->mount->kind != RUN_MOUNT_CACHE)
+                        continue;
+                if (choose_cache(build, one, &holder) < 0)
+                        return -ENOMEM;
+                if (holder) {
+                        mounts->wait = (ContainerWait){.condition = WAIT_NEXT_EXIT, .done = on_unlocked};
+                        list_init(&mounts->wait.link);
+                        engine_wait(holder, &mounts->wait);
+                        return 0;
+                }
+                r = make_cache(build, one, error);
+                if (r < 0)
+                        return r;
+        }
+        return 1;
+}
+
+/* ---- what only the client has ---- */
+
+/* In the run directory, which is memory: a socket, or a file that is removed after the command. */
+static int place_secret(const Build *build, ReadyMount *one, Error *error) {
+        _cleanup_free_ char *folder = secrets_folder(build->engine->settings->run_dir);
+        int r = folder ? file_make_folder(folder, 0700, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        one->path = str_printf("%s%s-%zu", folder, strrchr(build->folder, '/'), build->mounts->at);
+        return one->path ? 0 : -ENOMEM;
+}
+
+static int add_variable(BuildMounts *mounts, const RunMount *mount, Slice contents, Error *error) {
+        if (contents.length > 0 && memchr(contents.data, '\0', contents.length))
+                return error_set(error, -EINVAL, "the secret %s has a zero byte: mount it as a file", mount->id);
+        return string_list_take(&mounts->variables,
+                                str_printf("%s=%.*s", mount->variable, (int)contents.length, contents.data ?: ""));
+}
+
+/* `r` is the result of asking for it. */
+static int fill_secret(BuildMounts *mounts, int r, Slice contents, Error *error) {
+        ReadyMount *one = &mounts->items[mounts->at++];
+        const RunMount *mount = one->mount;
+        const bool is_secret = mount->kind == RUN_MOUNT_SECRET;
+        const mode_t mode = mount->has_mode ? mount->mode : is_secret ? SECRET_MODE : AGENT_MODE;
+
+        if (r < 0 || !mount->target)
+                free(take_ptr(one->path));
+        if (r == -ENOENT && mount->required)
+                return error_set(error, r, "%s %s: not found", is_secret ? "secret" : "SSH agent", mount->id);
+        if (r < 0 && r != -ENOENT)
+                return r;
+        r = mount->variable ? add_variable(mounts, mount, contents, error) : 0;
+        if (r < 0 || !one->path)
+                return r;
+        r = is_secret ? file_replace(one->path, mode, contents, false, error) : 0;
+        if (r >= 0 && (chown(one->path, mount->uid, mount->gid) < 0 || chmod(one->path, mode) < 0))
+                return error_set_errno(error, -errno, "cannot set the owner of %s", mount->target);
+        return r;
+}
+
+void build_take_secret(Build *build, int r, Slice contents) {
+        Error error = ERROR_NONE;
+
+        go_on(build, fill_secret(build->mounts, r, contents, &error), &error);
+}
+
+/* 1: it is there, or left out. 0: the client is asked. */
+static int get_secret(Build *build, ReadyMount *one, Error *error) {
+        const BuildEvents *events = build->events;
+        const bool is_secret = one->mount->kind == RUN_MOUNT_SECRET;
+        _cleanup_buffer_ Buffer contents = BUFFER_INIT;
+        int r = place_secret(build, one, error);
+
+        if (r < 0)
+                return r;
+        if (events->secret)
+                return is_secret ? events->secret(build->userdata, one->mount->id)
+                                 : events->agent(build->userdata, one->mount->id, one->path);
+        r = is_secret && events->find_secret ? events->find_secret(build->userdata, one->mount->id, &contents)
+                                             : -ENOENT;
+        r = fill_secret(build->mounts, r, buffer_slice(&contents), error);
+        return r < 0 ? r : 1;
+}
+
+/* 1: all are there. */
+static int make_next(Build *build, Error *error) {
+        BuildMounts *mounts = build->mounts;
+        int r = build_check(build, error);
+
+        if (r < 0)
+                return r;
+        while (mounts->at < mounts->length) {
+                if (!is_client_s(&mounts->items[mounts->at])) {
+                        mounts->at++;
+                        continue;
+                }
+                r = get_secret(build, &mounts->items[mounts->at], error);
+                if (r <= 0)
+                        return r;
+        }
+        return take_caches(build, error);
+}
 
 static void go_on(Build *build, int r, const Error *error) {
         Error text = *error;
@@ -314,131 +318,83 @@ static void go_on(Build *build, int r, const Error *error) {
                 build->mounts->done(build, min_of(r, 0), &text);
 }
 
-static void on_unlocked(ContainerWait *wait, int status) {
-        BuildMounts *mounts = container_of(wait, BuildMounts, wait);
-        const Error none = ERROR_NONE;
+/* ---- files of contexts and images ---- */
 
-        (void)status;
-        list_init(&wait->link);
-        go_on(mounts->build, 0, &none);
+static int copy_source(const ReadyMount *one, Error *error) {
+        Sources *sources = one->sources;
+        const TreeCopy copy = {
+                .from = sources->items[0].path, .to = one->copy, .rules = BUILD_BUILDKIT, .gives = !sources->lower};
+        int r = sources_mount(sources, error);
+
+        if (r >= 0 && one->mount->kind == RUN_MOUNT_CACHE && sources->items[0].kind != SOURCE_FOLDER)
+                return error_set(error, -ENOTDIR, "the source of the cache %s is no folder", one->mount->target);
+        return r < 0 ? r : tree_copy(&copy, error);
 }
 
-/* A container that runs with the volume; NULL: none. */
-static Container *find_user(const Engine *engine, const char *volume) {
-        map_foreach (&engine->by_id, entry) {
-                Container *container = entry->value;
+static int copy_sources(ImageJob *job, void *input, Error *error) {
+        const Build *build = input;
+        int r = tree_own_mounts(error);
 
-                for (size_t i = 0; container_is_running(container) && i < container->n_volumes; i++)
-                        if (str_equals(container->volumes[i].name ?: "", volume))
-                                return container;
-        }
-        return NULL;
-}
-
-/* In the run directory, which is memory: a socket, or a file that is removed after the command. */
-static int place_secret(Build *build, ReadyMount *one, Error *error) {
-        _cleanup_free_ char *folder = secrets_folder(build->engine->settings->run_dir);
-        int r = folder ? file_make_folder(folder, 0700, error) : -ENOMEM;
-
-        if (r >= 0)
-                one->path = str_printf("%s/%s-%zu", folder, strrchr(build->mounts->folder, '/') + 1, build->mounts->at);
-        return r < 0 ? r : one->path ? 0 : -ENOMEM;
-}
-
-static int ask_for(Build *build, ReadyMount *one, Error *error) {
-        const BuildEvents *events = build->events;
-        bool is_secret = one->mount.kind == RUN_MOUNT_SECRET;
-        int r = place_secret(build, one, error);
-
-        if (r < 0)
-                return r;
-        return is_secret ? events->secret(build->userdata, one->mount.id)
-                         : events->agent(build->userdata, one->mount.id, one->path);
-}
-
-static int refuse_missing(const ReadyMount *one, Error *error) {
-        return !one->mount.required
-                       ? 0
-                       : error_set(error, -ENOENT, "%s %s: not found",
-                                   one->mount.kind == RUN_MOUNT_SECRET ? "secret" : "SSH agent", one->mount.id);
-}
-
-/* `r` is the result of asking for it. */
-static int fill_secret(ReadyMount *one, int r, Slice contents, Error *error) {
-        const RunMount *mount = &one->mount;
-        bool is_secret = mount->kind == RUN_MOUNT_SECRET;
-        mode_t mode = mount->has_mode ? mount->mode : is_secret ? SECRET_MODE : AGENT_MODE;
-
-        if (r < 0) {
-                free(take_ptr(one->path));
-                return r == -ENOENT ? refuse_missing(one, error) : r;
-        }
-        r = is_secret ? file_replace(one->path, mode, contents, false, error) : 0;
-        if (r >= 0 && (chown(one->path, mount->uid, mount->gid) < 0 || chmod(one->path, mode) < 0))
-                return error_set_errno(error, -errno, "cannot set the owner of %s", mount->target);
+        (void)job;
+        for (size_t i = 0; r >= 0 && i < build->mounts->length; i++)
+                if (build->mounts->items[i].copy)
+                        r = copy_source(&build->mounts->items[i], error);
         return r;
 }
 
-void build_take_secret(Build *build, int r, Slice contents) {
-        Error error = ERROR_NONE;
+/* Only a context that stays as it is can be mounted itself. A cache needs a copy only when it may be new. */
+static bool needs_copy(const Build *build, const ReadyMount *one) {
+        _cleanup_free_ char *name = NULL;
 
-        r = fill_secret(&build->mounts->items[build->mounts->at++], r, contents, &error);
-        go_on(build, r, &error);
+        if (one->mount->kind == RUN_MOUNT_BIND)
+                return one->sources->lower || one->mount->writable;
+        name = name_cache(one, 0);
+        return !name || one->mount->sharing == RUN_MOUNT_PRIVATE ||
+               !volume_exists(build->engine->settings->state_dir, name);
 }
 
-static int use_given_secret(Build *build, ReadyMount *one, Error *error) {
-        _cleanup_buffer_ Buffer contents = BUFFER_INIT;
-        int r = -ENOENT;
-
-        if (one->mount.kind == RUN_MOUNT_SECRET && build->events->find_secret)
-                r = build->events->find_secret(build->userdata, one->mount.id, &contents);
-        if (r >= 0)
-                r = place_secret(build, one, error);
-        return fill_secret(one, r, buffer_slice(&contents), error);
-}
-
-/* 1: all are there. */
-static int make_next(Build *build, Error *error) {
-        BuildMounts *mounts = build->mounts;
-        int r = 0;
-
-        if (build->cancelled || build->engine->stopping)
-                return error_set(error, -ECANCELED, "Build cancelled");
-        while (r >= 0 && mounts->at < mounts->length) {
-                ReadyMount *one = &mounts->items[mounts->at];
-                Container *user;
-
-                if (is_client_s(one)) {
-                        if (build->events->secret)
-                                return ask_for(build, one, error);
-                        r = use_given_secret(build, one, error);
-                } else if (one->mount.kind == RUN_MOUNT_BIND) {
-                        r = place_bind(one);
-                } else if (one->mount.kind == RUN_MOUNT_CACHE) {
-                        r = one->path ? 0 : place_cache(build, one, error);
-                        user = r >= 0 && one->mount.sharing == RUN_MOUNT_LOCKED ? find_user(build->engine, one->path)
-                                                                                : NULL;
-                        if (user) {
-                                mounts->wait = (ContainerWait){.condition = WAIT_NEXT_EXIT, .done = on_unlocked};
-                                list_init(&mounts->wait.link);
-                                engine_wait(user, &mounts->wait);
-                                return 0;
-                        }
-                }
-                mounts->at++;
+/* 1: it needs a copy. */
+static int take_input(const Build *build, ReadyMount *one, Sources *sources) {
+        one->sources = sources;
+        if (needs_copy(build, one)) {
+                one->copy = str_printf("%s/copy-%zu", build->step_folder, sources->input->mount);
+                if (!one->copy)
+                        return -ENOMEM;
         }
-        return r < 0 ? r : 1;
+        one->path = strdup(one->copy ?: sources->items[0].path);
+        return one->path ? one->copy != NULL : -ENOMEM;
 }
 
-int build_mounts_make(Build *build, void (*done)(Build *build, int r, const Error *error), Error *error) {
+static int write_script(const Build *build, Error *error) {
         BuildMounts *mounts = build->mounts;
+
+        mounts->script = str_printf("%s/script", build->step_folder);
+        if (!mounts->script)
+                return -ENOMEM;
+        return file_replace(mounts->script, SCRIPT_MODE, slice_from(build->step->documents.items[1]), false, error);
+}
+
+int build_mounts_make(Build *build, BuildDone done, Error *error) {
+        const Step *step = build->step;
+        BuildMounts *mounts = calloc(1, sizeof(*mounts) + step->n_mounts * sizeof(ReadyMount));
         bool copies = false;
+        int r;
 
         if (!mounts)
-                return 1;
-        mounts->done = done;
-        mounts->at = 0;
-        for (size_t i = 0; i < mounts->length; i++)
-                copies |= needs_copy(&mounts->items[i]);
+                return -ENOMEM;
+        *mounts = (BuildMounts){.build = build, .done = done, .length = step->n_mounts};
+        list_init(&mounts->wait.link);
+        build->mounts = mounts;
+        for (size_t i = 0; i < step->n_mounts; i++)
+                mounts->items[i].mount = &step->mounts[i];
+        for (size_t i = 0; i < step->n_inputs; i++) {
+                r = take_input(build, &mounts->items[step->inputs[i].mount], &build->sources[i]);
+                if (r < 0)
+                        return r;
+                copies |= r > 0;
+        }
+        r = step->documents.length > 0 ? write_script(build, error) : 0;
+        if (r < 0)
+                return r;
         return copies ? build_work(build, copy_sources, go_on, error) : make_next(build, error);
 }

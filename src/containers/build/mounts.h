@@ -1,29 +1,20 @@
 #pragma once
-/*
- * The mounts of a RUN, in two steps: first it is found what they are of, which the build's cache has to know; then, if the command is to
- * run, they are made ready. Both answer like an instruction (internal.h): > 0 done, 0 it goes on and `done` follows, < 0 failed.
- */
-#include <jansson.h>
+/* The mounts of a RUN whose inputs have been found: copies, caches, and what only the client has. */
+#include "containers/build/internal.h"
 
-#include "containers/dockerfile/dockerfile.h"
+/* The label of a cache's volume; its value is the cache's id. */
+#define BUILD_CACHE_LABEL "faering.build-cache"
 
-typedef struct Build Build;
+/* > 0: they are ready. 0: `done` follows. The container must be made in the same turn, because that locks its caches. */
+int build_mounts_make(Build *build, BuildDone done, Error *error);
 
-/* Between the two, what came of the first is in build->mounts. */
-int build_mounts_find(Build *build, const Instruction *instruction,
-                      void (*done)(Build *build, int r, const Error *error), Error *error);
-int build_mounts_make(Build *build, void (*done)(Build *build, int r, const Error *error), Error *error);
+/* Adds them to Docker's HostConfig and Env for the container. */
+int build_mounts_format(const Build *build, json_t *host, json_t *environment, Error *error);
 
-/* A text that changes with them; "" of none. */
-const char *build_mounts_key(const Build *build);
+/* Whether the command has secrets in its variables. */
+bool build_mounts_have_variables(const Build *build);
 
-/* Docker's "Mounts" for the container; NULL without memory. */
-json_t *build_mounts_format(const Build *build);
-
-/* Where the command finds the SSH agent; NULL: there is none. */
-const char *build_mounts_agent(const Build *build);
-
-/* The step is over. */
+/* The command is over. */
 void build_mounts_drop(Build *build);
 
 /* Removes secrets that a killed engine has left. */

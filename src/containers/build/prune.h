@@ -1,16 +1,13 @@
 #pragma once
-/* docker builder prune: the caches of RUN --mount are all that builds leave beside images. */
+/* Lists and removes what builds keep: the layers of steps, the mirrors of contexts, and the caches of RUN --mount. */
+#include "containers/build/cache-records.h"
 #include "containers/engine/engine.h"
 
-/* The label of their volumes; its value is the cache's id. */
-#define BUILD_CACHE_LABEL "faering.build-cache"
+/* In a later turn. The records are borrowed; those that were removed are marked with `goes`. r < 0 with a text. */
+typedef void (*BuildCacheDone)(void *userdata, int r, const Error *error, const CacheRecords *records);
 
-typedef struct BuildPrune BuildPrune;
-struct BuildPrune {
-        StringList names; /* of what is removed; the caller's to release */
-        /* In a later turn: `bytes` are free now. */
-        void (*done)(BuildPrune *prune, uint64_t bytes);
-};
+/* Measures all of it, and removes what `policy` selects; NULL: nothing. -errno: `done` does not come. */
+int build_cache_start(Engine *engine, const CachePolicy *policy, BuildCacheDone done, void *userdata, Error *error);
 
-/* Removes those that no container has. > 0: there are none, and `done` does not come; so it is for -errno. */
-int build_prune_start(Engine *engine, BuildPrune *prune, Error *error);
+/* After a build: writes the list of layers, and removes the layers and mirrors that are beyond their limits. */
+void build_prune_old(Engine *engine);

@@ -2,165 +2,220 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fts.h>
 #include <limits.h>
-#include <sched.h>
 #include <stdio.h>
-#include <sys/mount.h>
-#include <sys/stat.h>
 #include <sys/xattr.h>
 
 #include "base/array.h"
+#include "containers/build/tree.h"
 #include "containers/dockerfile/glob.h"
 #include "containers/dockerfile/path.h"
 #include "containers/image/download.h"
-#include "containers/runtime/files-view.h"
-#include "containers/runtime/rootfs.h"
 #include "containers/runtime/tree-archive.h"
 #include "os/file.h"
 
-enum { BLOCK = 65536, ITEMS_MAX = 65536, TEXT_MODE = 0644 };
+#define SUM_ATTRIBUTE "trusted.faering.sum"
 
-void sources_deinit(Sources *sources) {
-        for (size_t i = 0; i < sources->length; i++) {
-                free(sources->items[i].path);
-                free(sources->items[i].name);
-        }
-        free(sources->items);
-        free(sources->folder);
-        free(sources->context);
-        free(sources->lower);
-        free(sources->checksum);
-        string_list_deinit(&sources->patterns);
-        string_list_deinit(&sources->document_names);
-        string_list_deinit(&sources->document_texts);
+enum { BLOCK = 65536, TEXT_MODE = 0644 };
+
+static void source_deinit(Source *source) {
+        free(source->path);
+        free(source->name);
+        free(source->pattern);
 }
 
-/* Takes path and name. */
-static int add(Sources *sources, SourceKind kind, char *path, char *name, bool outside, Error *error) {
-        int r = path && name ? array_reserve(&sources->items, &sources->capacity, sources->length + 1) : -ENOMEM;
+void sources_deinit(Sources *sources) {
+        for (size_t i = 0; i < sources->length; i++)
+                source_deinit(&sources->items[i]);
+        free(sources->items);
+        free(sources->folder);
+        free(sources->root);
+        free(sources->lower);
+}
 
-        if (r >= 0 && sources->length >= ITEMS_MAX)
-                r = error_set(error, -E2BIG, "more than %d files are named", ITEMS_MAX);
-        if (r < 0) {
-                free(path);
-                free(name);
-                return r;
-        }
-        sources->items[sources->length++] = (Source){.kind = kind, .path = path, .name = name, .outside = outside};
+/* Takes the source. */
+static int add(Sources *sources, Source *source) {
+        if (!source->path || !source->name ||
+            array_reserve(&sources->items, &sources->capacity, sources->length + 1) < 0)
+                return -ENOMEM;
+        sources->items[sources->length++] = *source;
+        *source = (Source){0};
         return 0;
 }
 
 /* ---- sums ---- */
 
-static int sum_contents(Digester *digester, const char *path, Error *error) {
-        char block[BLOCK];
+static int sum_contents(const char *path, char ret[static DIGEST_TEXT_MAX], Error *error) {
+        _cleanup_digester_ Digester digester = {0};
         _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-        ssize_t n = fd < 0 ? -1 : 0;
-
-        while (fd >= 0 && (n = read(fd, block, sizeof(block))) > 0)
-                digester_add(digester, block, (size_t)n);
-        return n < 0 ? error_set_errno(error, -errno, "cannot read %s", path) : 0;
-}
-
-/* Times do not count: a fresh clone has others. Owners count only where they are kept. */
-static int sum_entry(Digester *digester, const FTSENT *found, const char *name, bool owners, Error *error) {
-        const struct stat *info = found->fts_statp;
-        char target[PATH_MAX], facts[128];
+        char block[BLOCK];
         ssize_t n;
 
-        digester_add(digester, name, strlen(name) + 1);
-        n = snprintf(facts, sizeof(facts), "%o %lld %u %u %llx", info->st_mode,
-                     (long long)(S_ISREG(info->st_mode) ? info->st_size : 0), owners ? info->st_uid : 0,
-                     owners ? info->st_gid : 0, (unsigned long long)(S_ISCHR(info->st_mode) ? info->st_rdev : 0));
-        digester_add(digester, facts, (size_t)n + 1);
-        n = lgetxattr(found->fts_accpath, "security.capability", target, sizeof(target));
-        if (n > 0)
-                digester_add(digester, target, (size_t)n);
-        if (S_ISLNK(info->st_mode)) {
-                n = readlink(found->fts_accpath, target, sizeof(target));
-                digester_add(digester, target, (size_t)max_of(n, (ssize_t)0));
-        }
-        return S_ISREG(info->st_mode) ? sum_contents(digester, found->fts_accpath, error) : 0;
+        if (fd < 0)
+                return error_set_errno(error, -errno, "cannot read %s", path);
+        if (digester_init(&digester) < 0)
+                return -ENOMEM;
+        while ((n = read(fd, block, sizeof(block))) > 0)
+                digester_add(&digester, block, (size_t)n);
+        if (n < 0)
+                return error_set_errno(error, -errno, "cannot read %s", path);
+        digester_end(&digester, ret);
+        return 0;
 }
 
-static int compare_names(const FTSENT **a, const FTSENT **b) {
-        return strcmp((*a)->fts_name, (*b)->fts_name);
+static int sum_file(const char *path, bool remembers, char ret[static DIGEST_TEXT_MAX], Error *error) {
+        int r;
+
+        if (remembers && lgetxattr(path, SUM_ATTRIBUTE, ret, DIGEST_TEXT_MAX) == DIGEST_TEXT_MAX)
+                return 0;
+        r = sum_contents(path, ret, error);
+        if (r >= 0 && remembers)
+                (void)lsetxattr(path, SUM_ATTRIBUTE, ret, DIGEST_TEXT_MAX, 0); /* or it is read again next time */
+        return r;
 }
 
-static int sum_item(const Sources *sources, const Source *item, Digester *digester, Error *error) {
-        char *const paths[] = {item->path, NULL};
-        FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, compare_names);
-        FTSENT *found;
-        int r = 0;
+typedef struct Summing {
+        const Sources *sources;
+        Digester digester;
+} Summing;
 
-        if (!tree)
-                return error_set_errno(error, -errno, "cannot read %s", item->path);
-        while (r >= 0 && (found = fts_read(tree))) {
-                const char *name = found->fts_level > 0          ? found->fts_path + strlen(item->path)
-                                   : item->kind == SOURCE_FOLDER ? ""
-                                                                 : item->name;
+/* Times do not count: a fresh clone has others. Owners count only where they are kept. */
+static int sum_entry(void *userdata, const TreeEntry *entry, Error *error) {
+        Summing *summing = userdata;
+        const Sources *sources = summing->sources;
+        const struct stat *info = entry->info;
+        char more[PATH_MAX], facts[160], sum[DIGEST_TEXT_MAX] = "";
+        ssize_t n;
+        int r;
 
-                if (found->fts_info == FTS_NS || found->fts_info == FTS_DNR || found->fts_info == FTS_ERR)
-                        r = error_set_errno(error, -found->fts_errno, "cannot read %s", found->fts_path);
-                else if (found->fts_info != FTS_DP)
-                        r = sum_entry(digester, found, name, sources->lower != NULL, error);
+        if (entry->is_left || (S_ISDIR(info->st_mode) && !entry->below[0]))
+                return 0;
+        r = sources->progress(sources->userdata, 0, 0);
+        if (r >= 0 && S_ISREG(info->st_mode))
+                r = sum_file(entry->path, sources->remembers, sum, error);
+        if (r < 0)
+                return r;
+        n = S_ISLNK(info->st_mode) ? readlink(entry->path, more, sizeof(more))
+                                   : lgetxattr(entry->path, "security.capability", more, sizeof(more));
+        n = max_of(n, (ssize_t)0);
+        (void)snprintf(facts, sizeof(facts), "%o %u %u %jx %zd %.*s", info->st_mode, sources->lower ? info->st_uid : 0,
+                       sources->lower ? info->st_gid : 0, (uintmax_t)info->st_rdev, n, DIGEST_LENGTH, sum);
+        digester_add(&summing->digester, entry->below, strlen(entry->below) + 1);
+        digester_add(&summing->digester, facts, strlen(facts) + 1);
+        digester_add(&summing->digester, more, (size_t)n);
+        return 0;
+}
+
+static int sum_items(Sources *sources, Error *error) {
+        Summing summing = {.sources = sources};
+        char digest[DIGEST_TEXT_MAX];
+        int r = digester_init(&summing.digester);
+
+        for (size_t i = 0; r >= 0 && i < sources->length; i++) {
+                const Source *item = &sources->items[i];
+                const char *name = item->kind == SOURCE_FOLDER ? "/" : item->name;
+                const TreeWalk walk = {.top = item->path,
+                                       .pattern = item->pattern,
+                                       .excludes = &sources->step->excludes,
+                                       .visit = sum_entry,
+                                       .userdata = &summing};
+
+                digester_add(&summing.digester, name, strlen(name) + 1);
+                r = tree_walk(&walk, error);
         }
-        (void)fts_close(tree);
+        if (r >= 0) {
+                digester_end(&summing.digester, digest);
+                (void)snprintf(sources->sum, sizeof(sources->sum), "%s:%s",
+                               sources->length != 1                      ? "multi"
+                               : sources->items[0].kind == SOURCE_FOLDER ? "dir"
+                                                                         : "file",
+                               digest_hex(digest));
+        }
+        digester_deinit(&summing.digester);
         return r;
 }
 
 /* ---- in the root ---- */
 
-/* `path` begins with '/' and may be a link. */
-static int add_path(Sources *sources, const char *path, const char *shown, Error *error) {
-        const char *slash = strrchr(path, '/');
-        char real[PATH_MAX];
+static int refuse_missing(const Sources *sources, const char *path, Error *error) {
+        if (sources->step->rules == BUILD_BUILDKIT)
+                return error_set(error, -ENOENT, "\"%s\": not found%s", path,
+                                 sources->lower ? "" : " in the build context, or excluded by .dockerignore");
+        return error_set(
+                error, -ENOENT, "%sstat %s: file does not exist",
+                sources->lower ? "" : "file not found in build context or excluded by .dockerignore: ", path + 1);
+}
+
+/* `path` is clean and absolute, and may be a link. `pattern`: see Source. */
+static int add_path(Sources *sources, const char *path, const char *pattern, Error *error) {
+        _cleanup_(source_deinit)
+                Source source = {.name = strdup(strrchr(path, '/') + 1), .pattern = pattern ? strdup(pattern) : NULL};
         struct stat info;
-        SourceKind kind;
+        int r = tree_follow(sources->root, path, &source.path, error);
 
-        if (!realpath(path, real) || stat(real, &info) < 0)
-                return errno != ENOENT && errno != ENOTDIR
-                               ? error_set_errno(error, -errno, "cannot read %s", shown)
-                               : error_set(error, -ENOENT, "%sstat %s: file does not exist",
-                                           sources->context
-                                                   ? "file not found in build context or excluded by .dockerignore: "
-                                                   : "",
-                                           shown);
-        kind = S_ISDIR(info.st_mode)                                               ? SOURCE_FOLDER
-               : sources->is_add && S_ISREG(info.st_mode) && tree_is_archive(real) ? SOURCE_ARCHIVE
-                                                                                   : SOURCE_FILE;
-        return add(sources, kind, strdup(real), strdup(slash[1] ? slash + 1 : "/"), false, error);
+        if (r < 0 || (pattern && !source.pattern))
+                return r < 0 ? r : -ENOMEM;
+        if (lstat(source.path, &info) < 0)
+                return errno == ENOENT || errno == ENOTDIR ? refuse_missing(sources, path, error)
+                                                           : error_set_errno(error, -errno, "cannot read %s", path);
+        if (S_ISDIR(info.st_mode))
+                source.kind = SOURCE_FOLDER;
+        else if (sources->step->unpacks_files && S_ISREG(info.st_mode) && tree_is_archive(source.path))
+                source.kind = SOURCE_ARCHIVE;
+        return add(sources, &source);
 }
 
-static size_t depth_of(const char *path) {
-        size_t depth = 0;
+/* BuildKit follows links in the folders before the first wildcard. The classic builder follows none. */
+static int add_matches(Sources *sources, const char *path, const char *pattern, Error *error) {
+        const size_t wildcard = sources->step->rules == BUILD_BUILDKIT ? strcspn(path, "*?[") : 1;
+        const size_t plain = (size_t)((const char *)memrchr(path, '/', wildcard) - path);
+        _cleanup_free_ char *folder = slice_dup((Slice){path, plain}), *top = NULL;
+        _cleanup_string_list_ StringList matches = {0};
+        int r = folder ? tree_follow(sources->root, folder, &top, error) : -ENOMEM;
 
-        for (; *path; path++)
-                depth += *path == '/';
-        return depth;
-}
+        if (r < 0)
+                return r;
+        if (access(top, F_OK) < 0)
+                return refuse_missing(sources, folder, error);
+        r = tree_match(top, path + plain + 1, &matches, error);
+        for (size_t i = 0; r >= 0 && i < matches.length; i++) {
+                _cleanup_free_ char *match = str_printf("%s%s", folder, matches.items[i]);
 
-static int add_matches(Sources *sources, const char *pattern, Error *error) {
-        char root[] = "/";
-        char *const paths[] = {root, NULL};
-        FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, compare_names);
-        size_t depth = depth_of(pattern);
-        FTSENT *found;
-        int r = 0;
-
-        if (!tree)
-                return -errno;
-        while (r >= 0 && (found = fts_read(tree))) {
-                if (found->fts_info == FTS_DP || found->fts_level == 0)
-                        continue;
-                if (glob_match(pattern, found->fts_path, false))
-                        r = add_path(sources, found->fts_path, found->fts_path + 1, error);
-                if (found->fts_info == FTS_D && (size_t)found->fts_level >= depth)
-                        (void)fts_set(tree, found, FTS_SKIP);
+                r = match ? add_path(sources, match, pattern, error) : -ENOMEM;
         }
-        (void)fts_close(tree);
         return r;
+}
+
+/* The classic builder matches a pattern as it is written, so "a/" matches nothing. */
+static int add_written(Sources *sources, const char *written, const char *pattern, Error *error) {
+        _cleanup_free_ char *path = path_resolve("", written);
+
+        if (!path)
+                return -ENOMEM;
+        if (sources->step->kind == INSTRUCTION_RUN || !glob_is_pattern(path))
+                return add_path(sources, path, pattern, error);
+        if (sources->step->rules == BUILD_CLASSIC && str_ends_with(written, "/"))
+                return 0;
+        return add_matches(sources, path, pattern, error);
+}
+
+/* With --parents, "a/./b/c" means "b/c" of the folder "a". Without the dot, the folder is the root. */
+static int add_with_parents(Sources *sources, const char *written, Error *error) {
+        const char *dot = strstr(written, "/./");
+        _cleanup_free_ char *folder = slice_dup((Slice){written, dot ? (size_t)(dot - written) : 0}),
+                            *pattern = path_resolve("", dot ? dot + 3 : written), *whole = path_resolve("", written),
+                            *path = NULL;
+        struct stat info;
+        int r;
+
+        if (!folder || !pattern || !whole)
+                return -ENOMEM;
+        if (!glob_is_pattern(whole)) {
+                r = tree_follow(sources->root, whole, &path, error);
+                if (r < 0 || lstat(path, &info) < 0)
+                        return r < 0 ? r : refuse_missing(sources, whole, error);
+        }
+        return add_written(sources, folder, pattern[1] ? pattern + 1 : NULL, error);
 }
 
 static bool leads_out(const char *path) {
@@ -173,179 +228,74 @@ static bool leads_out(const char *path) {
         return depth < 0;
 }
 
-static int find_in_root(void *userdata, Error *error) {
-        Sources *sources = userdata;
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < sources->patterns.length; i++) {
-                const char *pattern = sources->patterns.items[i];
-                _cleanup_free_ char *path = path_resolve("", pattern);
-
-                if (!path)
-                        return -ENOMEM;
-                if (sources->context && leads_out(pattern))
-                        return error_set(error, -EINVAL, "forbidden path outside the build context: %s ()", pattern);
-                r = glob_is_pattern(path) ? add_matches(sources, path, error)
-                                          : add_path(sources, path, path + 1, error);
-        }
-        return r;
-}
-
-typedef struct Summing {
-        const Sources *sources;
-        Digester *digester;
-        bool outside;
-} Summing;
-
-static int sum_items(void *userdata, Error *error) {
-        const Summing *summing = userdata;
-        const Sources *sources = summing->sources;
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < sources->length; i++)
-                if (sources->items[i].outside == summing->outside)
-                        r = sum_item(sources, &sources->items[i], summing->digester, error);
-        return r;
-}
-
 /* ---- outside ---- */
 
-static bool is_url(const char *text) {
-        return str_starts_with(text, "http://") || str_starts_with(text, "https://");
-}
+static int add_url(Sources *sources, const char *url, Error *error) {
+        const Step *step = sources->step;
+        _cleanup_(source_deinit) Source source = {.outside = true};
+        char sum[DIGEST_TEXT_MAX];
+        int r = download_file(url, sources->folder, sources->progress, sources->userdata, &source.name, &source.path,
+                              error);
 
-static int check_sum(const char *path, const char *wanted, Error *error) {
-        _cleanup_digester_ Digester digester = {0};
-        char got[DIGEST_TEXT_MAX];
-        int r = digester_init(&digester);
-
-        if (r >= 0)
-                r = sum_contents(&digester, path, error);
         if (r < 0)
                 return r;
-        digester_end(&digester, got);
-        return str_equals(got, wanted) ? 0 : error_set(error, -EBADMSG, "digest mismatch %s: %s", got, wanted);
-}
-
-static int fetch_one(Sources *sources, const char *url, Error *error) {
-        char *name, *path;
-        int r;
-
-        if (!sources->is_add)
-                return error_set(error, -EINVAL, "source can't be a URL for COPY");
-        r = download_file(url, sources->folder, sources->progress, sources->userdata, &name, &path, error);
+        r = step->checksum ? sum_contents(source.path, sum, error) : 0;
         if (r < 0)
                 return r;
-        r = sources->checksum ? check_sum(path, sources->checksum, error) : 0;
-        if (r < 0) {
-                free(name);
-                free(path);
+        if (step->checksum && !str_equals(sum, step->checksum))
+                return error_set(error, -EBADMSG, "digest mismatch %s: %s", sum, step->checksum);
+        if (step->rules == BUILD_BUILDKIT) {
+                free(source.name);
+                source.name = build_url_name(url);
+        }
+        if (step->unpacks_urls && tree_is_archive(source.path))
+                source.kind = SOURCE_ARCHIVE;
+        return add(sources, &source);
+}
+
+static int add_document(Sources *sources, const char *name, const char *text, Error *error) {
+        _cleanup_(source_deinit) Source source = {.path = str_printf("%s/text-%zu", sources->folder, sources->length),
+                                                  .name = strdup(strrchr(name, '/') ? strrchr(name, '/') + 1 : name),
+                                                  .outside = true};
+        int r = source.path ? file_replace(source.path, TEXT_MODE, slice_from(text), false, error) : -ENOMEM;
+
+        if (r < 0)
                 return r;
-        }
-        return add(sources, SOURCE_FILE, path, name, true, error);
-}
-
-static int fetch_all(Sources *sources, Error *error) {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < sources->patterns.length;) {
-                char *pattern = sources->patterns.items[i];
-
-                if (!is_url(pattern)) {
-                        i++;
-                        continue;
-                }
-                r = fetch_one(sources, pattern, error);
-                free(pattern);
-                memmove(&sources->patterns.items[i], &sources->patterns.items[i + 1],
-                        (sources->patterns.length - i) * sizeof(char *));
-                sources->patterns.length--;
-        }
-        return r;
-}
-
-static int write_documents(Sources *sources, Error *error) {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < sources->document_names.length; i++) {
-                _cleanup_free_ char *path = str_printf("%s/text-%zu", sources->folder, i);
-
-                r = path ? file_replace(path, TEXT_MODE, slice_from(sources->document_texts.items[i]), false, error)
-                         : -ENOMEM;
-                if (r >= 0)
-                        r = add(sources, SOURCE_FILE, take_ptr(path), strdup(sources->document_names.items[i]), true,
-                                error);
-        }
-        return r;
+        if (str_equals(source.name ?: "", ".") || str_equals(source.name ?: "", ".."))
+                return error_set(error, -EINVAL, "a here-document cannot be called %s", name);
+        return add(sources, &source);
 }
 
 /* ---- all ---- */
 
-int sources_own_mounts(Error *error) {
-        if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
-                return error_set_errno(error, -errno, "cannot mount anything for the build");
-        return 0;
+int sources_mount(Sources *sources, Error *error) {
+        if (!sources->lower)
+                return 0;
+        free(take_ptr(sources->root));
+        return tree_mount(sources->folder, sources->lower, &sources->root, error);
 }
 
-int sources_visit(const Sources *sources, int (*run)(void *userdata, Error *error), void *userdata, Error *error) {
-        _cleanup_free_ char *place = str_printf("%s/source", sources->folder),
-                            *merged = str_printf("%s/source/merged", sources->folder);
-        const FilesView view = {.root = sources->context ?: merged};
-        int r = place && merged ? 0 : -ENOMEM;
+static int add_one(Sources *sources, const char *written, Error *error) {
+        const Step *step = sources->step;
 
-        if (r >= 0 && !sources->context && access(merged, F_OK) < 0)
-                r = file_make_folder(place, 0700, error);
-        if (r >= 0 && !sources->context) {
-                (void)rootfs_unmount(place, NULL); /* an earlier visit's */
-                r = rootfs_mount(place, sources->lower, true, error);
-        }
-        return r < 0 ? r : files_view_run(&view, run, userdata, error);
-}
-
-typedef struct Packing {
-        TreePack pack;
-        int archive;
-} Packing;
-
-static int pack(void *userdata, Error *error) {
-        const Packing *packing = userdata;
-
-        return tree_pack(&packing->pack, packing->archive, error);
-}
-
-int sources_pack(const Sources *sources, const char *path, const char *name, int archive, Error *error) {
-        Packing packing = {.pack = {.path = path, .name = name}, .archive = archive};
-        int r = sources_visit(sources, pack, &packing, error);
-
-        return r >= 0 && lseek(archive, 0, SEEK_SET) < 0 ? -errno : r;
+        if (step->kind == INSTRUCTION_ADD && build_is_url(written))
+                return add_url(sources, written, error);
+        if (step->rules == BUILD_CLASSIC && !sources->lower && leads_out(written))
+                return error_set(error, -EINVAL, "forbidden path outside the build context: %s ()", written);
+        return step->parents ? add_with_parents(sources, written, error) : add_written(sources, written, NULL, error);
 }
 
 int sources_find(Sources *sources, Error *error) {
-        _cleanup_digester_ Digester digester = {0};
-        Summing summing = {.sources = sources, .digester = &digester, .outside = true};
-        char digest[DIGEST_TEXT_MAX];
-        int r = fetch_all(sources, error);
+        const Step *step = sources->step;
+        int r = sources_mount(sources, error);
 
-        if (r >= 0)
-                r = write_documents(sources, error);
-        if (r >= 0 && sources->patterns.length > 0)
-                r = sources_visit(sources, find_in_root, sources, error);
-        if (r >= 0 && sources->length == 0)
-                r = error_set(error, -ENOENT, "no source files were specified");
-        if (r >= 0)
-                r = digester_init(&digester);
-        if (r >= 0)
-                r = sum_items(&summing, error);
-        summing.outside = false;
-        if (r >= 0 && sources->patterns.length > 0)
-                r = sources_visit(sources, sum_items, &summing, error);
+        for (size_t i = 0; r >= 0 && i < sources->input->paths.length; i++)
+                r = add_one(sources, sources->input->paths.items[i], error);
+        for (size_t i = 0; r >= 0 && step->kind != INSTRUCTION_RUN && i < step->documents.length; i += 2)
+                r = add_document(sources, step->documents.items[i], step->documents.items[i + 1], error);
         if (r < 0)
                 return r;
-        digester_end(&digester, digest);
-        (void)snprintf(sources->sum, sizeof(sources->sum), "%s:%s",
-                       sources->length > 1                       ? "multi"
-                       : sources->items[0].kind == SOURCE_FOLDER ? "dir"
-                                                                 : "file",
-                       digest_hex(digest));
-        return 0;
+        if (sources->length == 0 && step->rules == BUILD_CLASSIC)
+                return error_set(error, -ENOENT, "no source files were specified");
+        return sum_items(sources, error);
 }

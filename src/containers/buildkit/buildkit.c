@@ -2,7 +2,7 @@
 #include "containers/buildkit/buildkit.h"
 
 #include "containers/build/mounts.h"
-#include "containers/build/prune.h"
+#include "containers/buildkit/cache-calls.h"
 #include "containers/buildkit/internal.h"
 #include "containers/image/manifest.h"
 #include "grpc/frame.h"
@@ -62,78 +62,18 @@ static void ping(BuildkitClient *client, GrpcCall *call, Slice message) {
         grpc_answer(call, buffer_slice(&answer));
 }
 
-/* Images of steps are images here, and caches are volumes: docker system df has them there. */
 static void nothing(BuildkitClient *client, GrpcCall *call, Slice message) {
         (void)client;
         (void)message;
         grpc_answer(call, (Slice){"", 0});
 }
 
-/* ---- docker builder prune ---- */
-
-typedef struct PruneCall {
-        BuildPrune prune;
-        GrpcCall *call; /* NULL: it is over */
-} PruneCall;
-
-static void on_prune_closed(GrpcCall *call, GrpcStatus status, const char *text) {
-        PruneCall *one = call->userdata;
-
-        (void)status;
-        (void)text;
-        if (one)
-                one->call = NULL;
-}
-
-/* A moby.buildkit.v1.UsageRecord for each; the first has the size of all. */
-static void answer_prune(PruneCall *one, uint64_t bytes) {
-        for (size_t i = 0; one->call && i < one->prune.names.length; i++) {
-                _cleanup_buffer_ Buffer record = BUFFER_INIT;
-
-                proto_add_text(&record, 1, one->prune.names.items[i]);
-                proto_add_number(&record, 4, i == 0 ? bytes : 0);
-                (void)grpc_send(one->call, buffer_slice(&record));
-        }
-        if (one->call) {
-                one->call->userdata = NULL;
-                grpc_finish(one->call, GRPC_OK, "", (Slice){NULL, 0});
-        }
-        string_list_deinit(&one->prune.names);
-        free(one);
-}
-
-static void on_pruned(BuildPrune *prune, uint64_t bytes) {
-        answer_prune(container_of(prune, PruneCall, prune), bytes);
-}
-
-static void on_more(GrpcCall *call, Slice message) {
-        (void)call;
-        (void)message;
+static void disk_usage(BuildkitClient *client, GrpcCall *call, Slice message) {
+        buildkit_disk_usage(client->buildkit->engine, call, message);
 }
 
 static void prune(BuildkitClient *client, GrpcCall *call, Slice message) {
-        static const GrpcCallEvents events = {.message = on_more, .closed = on_prune_closed};
-        PruneCall *one = calloc(1, sizeof(*one));
-        Error error = ERROR_NONE;
-        int r;
-
-        (void)message;
-        if (!one) {
-                grpc_finish(call, GRPC_INTERNAL, "out of memory", (Slice){NULL, 0});
-                return;
-        }
-        *one = (PruneCall){.prune = {.done = on_pruned}, .call = call};
-        call->events = &events;
-        call->userdata = one;
-        r = build_prune_start(client->buildkit->engine, &one->prune, &error);
-        if (r > 0) {
-                answer_prune(one, 0);
-        } else if (r < 0) {
-                call->userdata = NULL;
-                grpc_finish(call, GRPC_UNKNOWN, error.text[0] ? error.text : strerror(-r), (Slice){NULL, 0});
-                string_list_deinit(&one->prune.names);
-                free(one);
-        }
+        buildkit_prune(client->buildkit->engine, call, message);
 }
 
 enum { SMALL_MESSAGE_MAX = 64 * 1024 };
@@ -145,7 +85,7 @@ typedef struct Method {
 } Method;
 
 static const Method methods[] = {
-        {CONTROL "DiskUsage", nothing, false},
+        {CONTROL "DiskUsage", disk_usage, false},
         {CONTROL "Info", info, false},
         {CONTROL "ListWorkers", list_workers, false},
         {CONTROL "Prune", prune, false},
@@ -199,6 +139,7 @@ static void on_called(void *userdata, GrpcCall *call) {
 
 static void client_free(BuildkitClient *client) {
         free(client->session);
+        free(client->key);
         free(client);
 }
 
@@ -216,29 +157,22 @@ static void on_client_closed(void *userdata) {
         client_free(client);
 }
 
-GrpcConnection *buildkit_find_session(const Buildkit *buildkit, const char *session) {
-        list_foreach (&buildkit->clients, node) {
-                const BuildkitClient *client = container_of(node, BuildkitClient, link);
-
-                if (client->session && str_equals(client->session, session))
-                        return client->connection;
-        }
-        return NULL;
-}
-
 bool buildkit_has_room(const Buildkit *buildkit) {
         return buildkit->n_clients < BUILDKIT_CLIENTS_MAX && !buildkit->engine->stopping;
 }
 
-void buildkit_serve(Buildkit *buildkit, Stream *stream, Slice early, const char *session) {
+void buildkit_serve(Buildkit *buildkit, Stream *stream, Slice early, const char *session, const char *key) {
         static const GrpcConnectionEvents serves = {.called = on_called, .closed = on_client_closed},
                                           calls = {.closed = on_client_closed};
         BuildkitClient *client = calloc(1, sizeof(*client));
 
-        if (client && session)
+        if (client && session) {
                 client->session = strdup(session);
-        if (!client || (session && !client->session)) {
-                free(client);
+                client->key = strdup(key[0] ? key : session);
+        }
+        if (!client || (session && (!client->session || !client->key))) {
+                if (client)
+                        client_free(client);
                 grpc_drop(stream);
                 return;
         }

@@ -8,7 +8,7 @@
 #include "grpc/connection.h"
 #include "net/stream.h"
 
-enum { BUILDKIT_CLIENTS_MAX = 256 };
+enum { BUILDKIT_CLIENTS_MAX = 4096 };
 
 typedef struct Buildkit {
         Engine *engine;
@@ -25,8 +25,9 @@ void buildkit_close(Buildkit *buildkit);
 /* Whether one more client may come. */
 bool buildkit_has_room(const Buildkit *buildkit);
 
-/* Take the stream. `early` has come on it already. `session`: what the client calls its session; NULL: it calls us. */
-void buildkit_serve(Buildkit *buildkit, Stream *stream, Slice early, const char *session);
+/* Take the stream. `early` has come on it already. `session`: what the client calls its session; NULL: it calls us. `key` is the
+ * same for all sessions of one project, or empty. */
+void buildkit_serve(Buildkit *buildkit, Stream *stream, Slice early, const char *session, const char *key);
 
 /* The client of a session; NULL: it has not come yet, or is gone. Valid in this turn of the loop. */
 GrpcConnection *buildkit_find_session(const Buildkit *buildkit, const char *session);

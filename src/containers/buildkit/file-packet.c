@@ -40,10 +40,11 @@ static uint64_t format_mode(mode_t mode) {
 }
 
 static int read_stat(Slice message, FileStat *ret) {
+        const Slice whole = message;
         ProtoField field;
         int r;
 
-        *ret = (FileStat){.path = {"", 0}, .link = {"", 0}, .mode = S_IFREG};
+        *ret = (FileStat){.path = {"", 0}, .link = {"", 0}, .attributes = {"", 0}, .mode = S_IFREG};
         while ((r = proto_next(&message, &field)) > 0) {
                 if (field.is_bytes != (field.number == 1 || field.number == 7 || field.number == 10))
                         continue;
@@ -70,6 +71,15 @@ static int read_stat(Slice message, FileStat *ret) {
                         break;
                 case 7:
                         ret->link = field.bytes;
+                        break;
+                case 8:
+                        ret->major = (uint32_t)field.value;
+                        break;
+                case 9:
+                        ret->minor = (uint32_t)field.value;
+                        break;
+                case 10:
+                        ret->attributes = whole;
                         break;
                 default:
                         break;

@@ -15,7 +15,9 @@ typedef struct FileStat {
         uint32_t mode;    /* as the system has it, with the type */
         uint32_t uid, gid;
         uint64_t size;
-        int64_t modified; /* nanoseconds since 1970 */
+        uint32_t major, minor; /* of a device */
+        Slice attributes;      /* the whole message, if its fields number 10 have extended attributes; else empty */
+        int64_t modified;      /* nanoseconds since 1970 */
 } FileStat;
 
 typedef struct FilePacket {

@@ -4,15 +4,17 @@
 #include "containers/buildkit/agent.h"
 #include "containers/buildkit/buildkit.h"
 #include "containers/buildkit/context.h"
+#include "containers/buildkit/folder.h"
 #include "containers/buildkit/output.h"
 #include "containers/buildkit/progress.h"
 
-enum { JOB_AGENTS_MAX = 8 };
+enum { JOB_AGENTS_MAX = 64 };
 
 typedef struct BuildkitClient {
         Buildkit *buildkit;
         GrpcConnection *connection;
         char *session; /* NULL: it calls us */
+        char *key;     /* of a session: see buildkit_serve() */
         ListNode link;
 } BuildkitClient;
 
@@ -37,10 +39,14 @@ typedef struct BuildkitJob {
         unsigned held;  /* functions that still need it */
         Buffer failure; /* what it said, when it failed: a google.rpc.Status */
 
-        ClientContext *context; /* these four: under way, or NULL */
+        ClientContext *context; /* these five: under way, or NULL */
         PeersQuery *peers;
         Build *build;
+        ClientFolder *folder; /* while the build waits for it */
         Output *output;
+        Mirror *mirrors; /* that the build has */
+        size_t n_mirrors;
+        char *ignored;        /* the Dockerfile's own .dockerignore; NULL: it has none */
         uint64_t transferred; /* bytes of the context, and later of the output */
         int archive;
         Agent *agents[JOB_AGENTS_MAX]; /* for the command under way */
@@ -51,6 +57,9 @@ typedef struct BuildkitJob {
         unsigned line;               /* where the build is in it */
         Image *image;                /* counted among its users */
 } BuildkitJob;
+
+/* The client of a session; see buildkit_find_session(). */
+const BuildkitClient *buildkit_find_client(const Buildkit *buildkit, const char *session);
 
 /* The one of that name, or a new one. NULL without memory. */
 BuildkitJob *buildkit_job(BuildkitClient *client, const char *reference);

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/array.h"
-#include "containers/build/sources.h"
+#include "containers/build/tree.h"
 #include "containers/buildkit/file-packet.h"
 #include "containers/image/image-job.h"
 #include "containers/runtime/tree-archive.h"
@@ -22,10 +22,10 @@ struct Output {
         void *userdata;
         const Buildkit *buildkit;
         const char *session;
-        Sources sources; /* of the image */
-        char *files;     /* where they are laid out for OUTPUT_FOLDER */
-        ImageJob *job;   /* while they are got ready */
-        GrpcCall *call;  /* while they are sent */
+        char *folder, *lower; /* of its own, and the image's layers */
+        char *files;          /* where they are laid out for OUTPUT_FOLDER */
+        ImageJob *job;        /* while they are got ready */
+        GrpcCall *call;       /* while they are sent */
 
         int file;         /* that is sent */
         uint32_t id;      /* its number */
@@ -38,11 +38,12 @@ struct Output {
 };
 
 static void output_free(Output *output) {
-        if (output->sources.folder)
-                image_store_discard(output->images, output->sources.folder);
+        if (output->folder)
+                image_store_discard(output->images, output->folder);
         if (output->file >= 0)
                 (void)close(output->file);
-        sources_deinit(&output->sources);
+        free(output->folder);
+        free(output->lower);
         string_list_deinit(&output->paths);
         free(output->files);
         free(output->wanted);
@@ -198,11 +199,15 @@ static int list_files(Output *output) {
 static int extract(ImageJob *job, void *input, Error *error) {
         Output *output = input;
         const TreeUnpack unpack = {.path = output->files};
-        int r = sources_own_mounts(error);
+        _cleanup_free_ char *root = NULL;
+        int r = tree_own_mounts(error) ?: tree_mount(output->folder, output->lower, &root, error);
 
         (void)job;
-        if (r >= 0)
-                r = sources_pack(&output->sources, "/", "", output->file, error);
+        if (r < 0)
+                return r;
+        r = tree_pack(&(TreePack){.path = root, .name = ""}, output->file, error);
+        if (r >= 0 && lseek(output->file, 0, SEEK_SET) < 0)
+                return -errno;
         return r < 0 || output->kind == OUTPUT_ARCHIVE ? r : tree_unpack(&unpack, output->file, error);
 }
 
@@ -262,12 +267,12 @@ int output_start(const Buildkit *buildkit, const char *session, const Image *ima
                            .buildkit = buildkit,
                            .session = session,
                            .file = -1};
-        output->sources.folder = image_store_temporary_path(images, name);
-        output->sources.lower = image_lower_directories(images, image);
-        output->files = output->sources.folder ? str_printf("%s/files", output->sources.folder) : NULL;
-        r = output->files && output->sources.lower ? file_make_folder(output->files, 0700, error) : -ENOMEM;
+        output->folder = image_store_temporary_path(images, name);
+        output->lower = image_lower_directories(images, image);
+        output->files = output->folder ? str_printf("%s/files", output->folder) : NULL;
+        r = output->files && output->lower ? file_make_folder(output->files, 0700, error) : -ENOMEM;
         if (r >= 0) {
-                output->file = open(output->sources.folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+                output->file = open(output->folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
                 r = output->file < 0 ? error_set_errno(error, -errno, "cannot make an archive") : 0;
         }
         if (r >= 0)

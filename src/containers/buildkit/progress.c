@@ -7,7 +7,7 @@
 enum { KEPT_MAX = 1024 * 1024, OUTPUT_PIECE = 256 * 1024 };
 
 /* Numbers of the fields of moby.buildkit.v1.StatusResponse. */
-enum { STATUS_VERTEX = 1, STATUS_PART = 2, STATUS_OUTPUT = 3 };
+enum { STATUS_VERTEX = 1, STATUS_PART = 2, STATUS_OUTPUT = 3, STATUS_WARNING = 4 };
 
 void progress_deinit(Progress *progress) {
         buffer_deinit(&progress->kept);
@@ -86,6 +86,15 @@ void progress_output(Progress *progress, bool is_error, Slice text) {
                 tell(progress, STATUS_OUTPUT, &log);
                 text = (Slice){text.data + length, text.length - length};
         }
+}
+
+void progress_warn(Progress *progress, const char *text) {
+        _cleanup_buffer_ Buffer warning = BUFFER_INIT;
+
+        proto_add_text(&warning, 1, progress->digest);
+        proto_add_number(&warning, 2, 1);
+        proto_add_text(&warning, 3, text);
+        tell(progress, STATUS_WARNING, &warning);
 }
 
 void progress_part(Progress *progress, const char *name, uint64_t current, uint64_t total, bool ended) {

@@ -25,5 +25,8 @@ void progress_end(Progress *progress, const char *failure);
 
 void progress_output(Progress *progress, bool is_error, Slice text);
 
+/* The client shows it with the last step, and again at the end. */
+void progress_warn(Progress *progress, const char *text);
+
 /* A part of the step: bytes that come or go. `total` 0: nobody knows. */
 void progress_part(Progress *progress, const char *name, uint64_t current, uint64_t total, bool ended);

@@ -3,10 +3,9 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "containers/build/rules.h"
 
-enum { ATTRIBUTES_MAX = 4096 };
-
-#define IMAGE_CONTEXT "docker-image://"
+enum { ATTRIBUTES_MAX = 65536 };
 
 void solve_request_deinit(SolveRequest *request) {
         free(request->reference);
@@ -21,7 +20,7 @@ void solve_request_deinit(SolveRequest *request) {
 
 /* The numbers of its fields, in the two messages. */
 typedef struct Numbers {
-        unsigned reference, definition, session, frontend, attributes, exporter;
+        unsigned reference, definition, session, frontend, attributes, exporter, cache;
 } Numbers;
 
 static int take_text(Slice bytes, char **ret) {
@@ -66,6 +65,15 @@ static bool has_steps(Slice message) {
         return false;
 }
 
+static void read_cache(Slice message, SolveRequest *request) {
+        ProtoField field;
+
+        while (proto_next(&message, &field) > 0) {
+                request->exports_cache |= field.number == 4;
+                request->imports_cache |= field.number == 5;
+        }
+}
+
 static int take_field(const ProtoField *field, const Numbers *numbers, SolveRequest *request) {
         if (!field->is_bytes)
                 return 0;
@@ -79,6 +87,8 @@ static int take_field(const ProtoField *field, const Numbers *numbers, SolveRequ
                 return add_pair(&request->attributes, field->bytes);
         if (field->number == numbers->exporter)
                 return read_exporter(field->bytes, request);
+        if (field->number == numbers->cache)
+                read_cache(field->bytes, request);
         if (field->number == numbers->definition)
                 request->has_definition = has_steps(field->bytes);
         return 0;
@@ -97,7 +107,8 @@ int solve_request_read(Slice message, bool from_gateway, SolveRequest *ret) {
                                         .session = 5,
                                         .frontend = 6,
                                         .attributes = 7,
-                                        .exporter = 13},
+                                        .exporter = 13,
+                                        .cache = 8},
                              gateway = {.definition = 1, .frontend = 2, .attributes = 3};
         _cleanup_solve_request_ SolveRequest request = {0}, old = {0};
         ProtoField field;
@@ -135,7 +146,9 @@ const char *attribute_find(const StringList *list, const char *name) {
 void solve_options_deinit(SolveOptions *options) {
         string_list_deinit(&options->arguments);
         string_list_deinit(&options->labels);
-        string_list_deinit(&options->images);
+        string_list_deinit(&options->contexts);
+        string_list_deinit(&options->fresh_stages);
+        string_list_deinit(&options->warnings);
         json_decref(options->host_config);
 }
 
@@ -145,22 +158,15 @@ static int refuse(const char *name, const char *value, Error *error) {
                 const char *name, *option;
         } refused[] = {
                 {"attest:", "attestations (--attest, --provenance, --sbom)"},
-                {"context:", "--build-context of other than docker-image://"},
                 {"contextsubdir", "a subfolder of a remote context"},
-                {"hostname", "a host name for RUN (BUILDKIT_SANDBOX_HOSTNAME)"},
                 {"requestid", "--call, --check and --print"},
         };
 
-        if (str_starts_with(name, "context:") && str_starts_with(value, IMAGE_CONTEXT))
-                return 0;
         for (size_t i = 0; i < ARRAY_SIZE(refused); i++)
                 if (str_starts_with(name, refused[i].name) && value[0])
-                        return error_set(error, -EOPNOTSUPP, "not supported by this engine: %s", refused[i].option);
-        if (str_equals(name, "no-cache") && value[0])
-                return error_set(error, -EOPNOTSUPP,
-                                 "not supported by this engine: --no-cache-filter (use --no-cache)");
+                        return build_refuse(error, "%s", refused[i].option);
         if (str_equals(name, "platform") && strchr(value, ','))
-                return error_set(error, -EOPNOTSUPP, "not supported by this engine: several platforms");
+                return build_refuse(error, "several platforms at once");
         return 0;
 }
 
@@ -200,20 +206,34 @@ static json_t *read_limits(const char *text) {
         return list;
 }
 
+/* Without names, it is for all stages. */
+static int read_fresh_stages(const char *text, SolveOptions *options) {
+        Slice rest = slice_from(text), one;
+
+        options->no_cache = !text[0];
+        while (rest.length > 0 && slice_split(&rest, ',', &one))
+                if (string_list_add_slice(&options->fresh_stages, one) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
 static int take_attribute(const char *name, const char *value, SolveOptions *options) {
         json_t *host = options->host_config;
         uint64_t size;
 
-        if (str_starts_with(name, "build-arg:BUILDKIT_"))
-                return 0; /* for BuildKit itself */
+        if (str_equals(name, "hostname") || str_equals(name, "build-arg:BUILDKIT_SANDBOX_HOSTNAME"))
+                options->host_name = value;
+        if (str_equals(name, "build-arg:BUILDKIT_CACHE_MOUNT_NS") &&
+            string_list_add(&options->warnings, "BUILDKIT_CACHE_MOUNT_NS has no effect: give the caches an id=") < 0)
+                return -ENOMEM;
         if (str_starts_with(name, "build-arg:"))
                 return string_list_take(&options->arguments, str_printf("%s=%s", name + strlen("build-arg:"), value));
         if (str_starts_with(name, "label:"))
                 return string_list_take(&options->labels, str_printf("%s=%s", name + strlen("label:"), value));
-        if (str_starts_with(name, "context:") && str_starts_with(value, IMAGE_CONTEXT)) {
-                int r = string_list_add(&options->images, name + strlen("context:"));
+        if (str_starts_with(name, "context:")) {
+                int r = string_list_add(&options->contexts, name + strlen("context:"));
 
-                return r < 0 ? r : string_list_add(&options->images, value + strlen(IMAGE_CONTEXT));
+                return r < 0 ? r : string_list_add(&options->contexts, value);
         }
         if (str_equals(name, "filename"))
                 options->filename = value;
@@ -226,7 +246,7 @@ static int take_attribute(const char *name, const char *value, SolveOptions *opt
         else if (str_equals(name, "dockerfilekey"))
                 options->own_dockerfile = true;
         else if (str_equals(name, "no-cache"))
-                options->no_cache = true;
+                return read_fresh_stages(value, options);
         else if (str_equals(name, "image-resolve-mode"))
                 options->pull = str_equals(value, "pull");
         else if (str_equals(name, "force-network-mode") && !str_equals(value, "sandbox"))
@@ -249,16 +269,40 @@ int solve_options_read(const SolveRequest *request, SolveOptions *ret, Error *er
         *ret = (SolveOptions){.filename = "Dockerfile", .host_config = json_object()};
         if (!ret->host_config)
                 return -ENOMEM;
-        if (request->has_definition || !str_equals(request->frontend ?: "", "dockerfile.v0"))
-                return error_set(error, -EOPNOTSUPP,
-                                 "not supported by this engine: %s. It builds Dockerfiles only (frontend dockerfile.v0)",
-                                 request->has_definition ? "a definition in LLB" : request->frontend ?: "no frontend");
+        if (request->has_definition)
+                return build_refuse(error, "a definition in LLB");
+        if (!str_equals(request->frontend ?: "", "dockerfile.v0"))
+                return build_refuse(error, "the frontend %.200s", attribute_find(list, "source") ?: request->frontend ?: "");
         for (size_t i = 0; r >= 0 && i + 1 < list->length; i += 2) {
                 r = refuse(list->items[i], list->items[i + 1], error);
                 if (r >= 0)
                         r = take_attribute(list->items[i], list->items[i + 1], ret);
         }
         return r;
+}
+
+int solve_outputs_check(const SolveRequest *wanted, StringList *warnings, Error *error) {
+        static const char *const idle[] = {"annotation", "compression", "force-compression", "oci-mediatypes",
+                                           "rewrite-timestamp"};
+        const char *type = wanted->exporters.length > 0 ? wanted->exporters.items[0] : "moby";
+
+        if (wanted->exporters.length > 1)
+                return build_refuse(error, "more than one --output");
+        if (slice_find_word(slice_from("moby image local tar"), ' ', slice_from(type)) < 0)
+                return build_refuse(error,
+                                    "--output type=%.64s (it has image, local and tar, and docker save writes an "
+                                    "image to a file)",
+                                    type);
+        for (size_t i = 0; i < wanted->exporter_attributes.length; i += 2)
+                for (size_t k = 0; k < ARRAY_SIZE(idle); k++)
+                        if (str_starts_with(wanted->exporter_attributes.items[i], idle[k]) &&
+                            string_list_take(warnings, str_printf("the output's option %s has no effect on this engine",
+                                                                  wanted->exporter_attributes.items[i])) < 0)
+                                return -ENOMEM;
+        if (wanted->imports_cache || wanted->exports_cache)
+                return string_list_add(warnings, "--cache-from, --cache-to and BUILDKIT_INLINE_CACHE have no effect: "
+                                                 "this engine uses only its own build cache");
+        return 0;
 }
 
 /* ---- the answer of one that failed ---- */

@@ -12,7 +12,8 @@ typedef struct SolveRequest {
         StringList attributes; /* of the frontend: names and values in turn */
         StringList exporters;
         StringList exporter_attributes; /* names and values in turn */
-        bool has_definition;            /* steps of its own, instead of a frontend */
+        bool imports_cache, exports_cache;
+        bool has_definition; /* steps of its own, instead of a frontend */
 } SolveRequest;
 
 void solve_request_deinit(SolveRequest *request);
@@ -26,10 +27,12 @@ const char *attribute_find(const StringList *list, const char *name);
 
 typedef struct SolveOptions {
         StringList arguments, labels; /* "NAME=value" */
-        StringList images;            /* names in the Dockerfile and the images that they stand for, in turn */
+        StringList contexts;          /* names in the Dockerfile and what stands for them, in turn */
+        StringList fresh_stages;      /* --no-cache-filter */
+        StringList warnings;          /* about what has no effect here */
         json_t *host_config;          /* Docker's */
         const char *filename;         /* of the Dockerfile; these are the request's */
-        const char *target, *platform;
+        const char *target, *platform, *host_name;
         const char *url;     /* the context's; NULL: it is the client's folder */
         bool own_dockerfile; /* the Dockerfile is the client's, although the context is not */
         bool no_cache, pull;
@@ -39,6 +42,9 @@ void solve_options_deinit(SolveOptions *options);
 
 /* -EOPNOTSUPP: an attribute that the builder cannot carry out, by its name; -EINVAL. */
 int solve_options_read(const SolveRequest *request, SolveOptions *ret, Error *error);
+
+/* The same for the outputs of `wanted`. It adds warnings. */
+int solve_outputs_check(const SolveRequest *wanted, StringList *warnings, Error *error);
 
 /* google.rpc.Status of a build that failed in a line of the Dockerfile, so that the client can show it. `line` 0: in none. */
 int solve_failure_write(Buffer *to, unsigned code, const char *text, const char *filename, Slice dockerfile,

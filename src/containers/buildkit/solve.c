@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "containers/build/plan.h"
 #include "containers/buildkit/internal.h"
 #include "containers/image/reference.h"
 
@@ -28,6 +29,7 @@ static void job_free(BuildkitJob *job) {
         free(job->agent_id);
         free(job->agent_path);
         free(job->dockerfile);
+        free(job->ignored);
         free(job->reference);
         free(job);
 }
@@ -245,66 +247,22 @@ static void end(BuildkitJob *job, int r, const Error *error, Image *image) {
 
 /* ---- while it is built ---- */
 
-static bool makes_layer(const Instruction *instruction) {
-        switch (instruction->kind) {
-        case INSTRUCTION_FROM:
-        case INSTRUCTION_RUN:
-        case INSTRUCTION_COPY:
-        case INSTRUCTION_ADD:
-        case INSTRUCTION_WORKDIR:
-                return true;
-        default:
-                return false;
-        }
-}
-
-/* "[build 2/3] RUN make": the stage is named where there are several. NULL: settings are no steps. */
-static char *name_step(const Dockerfile *dockerfile, size_t at) {
-        const Instruction *all = dockerfile->instructions, *from = NULL;
-        unsigned stage = 0, stages = 0, number = 0, total = 0;
-        char name[80] = "";
-
-        if (!makes_layer(&all[at]))
-                return NULL;
-        for (size_t i = 0; i < dockerfile->length; i++) {
-                if (all[i].kind == INSTRUCTION_FROM) {
-                        stages++;
-                        if (i <= at) {
-                                from = &all[i];
-                                stage = stages - 1;
-                                number = total = 0;
-                        }
-                }
-                if (stages == stage + 1 && makes_layer(&all[i])) {
-                        total++;
-                        number += i <= at;
-                }
-        }
-        if (stages > 1 && from && from->arguments.length == 3)
-                (void)snprintf(name, sizeof(name), "%.64s ", from->arguments.items[2]);
-        else if (stages > 1)
-                (void)snprintf(name, sizeof(name), "stage-%u ", stage);
-        return str_printf("[%s%u/%u] %s", name, number, total, all[at].original);
-}
-
-static void on_step(void *userdata, const Dockerfile *dockerfile, size_t at) {
+static void on_step(void *userdata, const char *title, unsigned line) {
         BuildkitJob *job = userdata;
-        char *name = name_step(dockerfile, at);
 
-        job->line = dockerfile->instructions[at].line;
-        if (name)
-                progress_begin(&job->progress, name);
+        job->line = line;
+        if (title)
+                progress_begin(&job->progress, strdup(title));
         else
                 progress_end(&job->progress, "");
 }
 
-static void on_cached(void *userdata) {
-        ((BuildkitJob *)userdata)->progress.cached = true;
+static void on_warning(void *userdata, const char *text) {
+        progress_warn(&((BuildkitJob *)userdata)->progress, text);
 }
 
-static void on_say(void *userdata, Slice text) {
-        (void)userdata; /* the same as the steps */
-        (void)text;
+static void on_cached(void *userdata) {
+        ((BuildkitJob *)userdata)->progress.cached = true;
 }
 
 static void on_output(void *userdata, bool is_error, Slice text) {
@@ -421,9 +379,41 @@ static int on_login(void *userdata, const char *host) {
                           str_equals(host, REFERENCE_HOST_DEFAULT) ? "registry-1.docker.io" : host, &events);
 }
 
-static void on_stage(void *userdata, const Image *image) {
-        (void)userdata;
-        (void)image;
+#define TRANSFERRING "transferring context:"
+
+static void on_context_progress(void *userdata, uint64_t bytes) {
+        BuildkitJob *job = userdata;
+
+        job->transferred = bytes;
+        progress_part(&job->progress, TRANSFERRING, bytes, 0, false);
+}
+
+static void on_folder_done(void *userdata, int r, const Error *error, Mirror mirror) {
+        BuildkitJob *job = userdata;
+
+        job->folder = NULL;
+        job->mirrors[job->n_mirrors++] = mirror;
+        progress_part(&job->progress, TRANSFERRING, job->transferred, 0, true);
+        build_take_folder(job->build, r, mirror.files, error);
+}
+
+static int on_folder(void *userdata, const char *name, const StringList *paths, Error *error) {
+        static const ClientFolderEvents events = {.progress = on_context_progress, .done = on_folder_done};
+        BuildkitJob *job = userdata;
+        const BuildkitClient *client = buildkit_find_client(job->buildkit, job->wanted.session);
+        const ClientFolderRequest request = {.name = name,
+                                             .key = client ? client->key : NULL,
+                                             .paths = paths,
+                                             .ignored = str_equals(name, PLAN_CONTEXT) ? job->ignored : NULL};
+        Mirror *mirrors = reallocarray(job->mirrors, job->n_mirrors + 1, sizeof(*mirrors));
+
+        if (!mirrors)
+                return -ENOMEM;
+        job->mirrors = mirrors;
+        if (!client)
+                return error_set(error, -ECANCELED, "the client is gone");
+        return client_folder_start(job->buildkit->engine->images, client->connection, &request, &events, job,
+                                   &job->folder, error);
 }
 
 static void on_done(void *userdata, int r, int code, const Error *error, Image *image) {
@@ -431,13 +421,17 @@ static void on_done(void *userdata, int r, int code, const Error *error, Image *
 
         (void)code;
         job->build = NULL;
+        while (job->n_mirrors > 0)
+                mirror_release(&job->mirrors[--job->n_mirrors]);
+        free(take_ptr(job->mirrors));
         end(job, r, error, image);
 }
 
 /* ---- its beginning ---- */
 
 static void start(BuildkitJob *job, const StringList *peers) {
-        static const BuildEvents events = {.say = on_say,
+        static const BuildEvents events = {.warn = on_warning,
+                                           .folder = on_folder,
                                            .step = on_step,
                                            .cached = on_cached,
                                            .output = on_output,
@@ -446,10 +440,10 @@ static void start(BuildkitJob *job, const StringList *peers) {
                                            .agent = on_agent,
                                            .agents_end = on_agents_end,
                                            .progress = on_progress,
-                                           .stage = on_stage,
                                            .done = on_done};
         const SolveOptions *from = &job->options;
-        const BuildOptions options = {.context = take_fd(job->archive),
+        const BuildOptions options = {.rules = BUILD_BUILDKIT,
+                                      .context = take_fd(job->archive),
                                       .remote = client_context_is_remote(from) ? from->url : NULL,
                                       .dockerfile = from->filename,
                                       .text = job->dockerfile,
@@ -457,7 +451,10 @@ static void start(BuildkitJob *job, const StringList *peers) {
                                       .platform = from->platform,
                                       .arguments = &from->arguments,
                                       .labels = &from->labels,
-                                      .images = &from->images,
+                                      .host_name = from->host_name,
+                                      .contexts = &from->contexts,
+                                      .fresh_stages = &from->fresh_stages,
+                                      .files_only = !wants(job, "moby") && !wants(job, "image"),
                                       .peers = peers,
                                       .host_config = from->host_config,
                                       .no_cache = from->no_cache,
@@ -485,31 +482,30 @@ static void ask_peers(BuildkitJob *job) {
                 start(job, &none);
 }
 
-#define TRANSFERRING "transferring context:"
+static int keep_texts(BuildkitJob *job, Slice dockerfile, Slice ignored, Error *error) {
+        _cleanup_dockerfile_ Dockerfile parsed = {0};
 
-static void on_context_progress(void *userdata, uint64_t bytes) {
-        BuildkitJob *job = userdata;
-
-        job->transferred = bytes;
-        progress_part(&job->progress, TRANSFERRING, bytes, 0, false);
+        if (dockerfile.data && memchr(dockerfile.data, '\0', dockerfile.length))
+                return dockerfile_parse(dockerfile, &parsed, error); /* which says what it is instead of a text */
+        job->dockerfile = dockerfile.data ? slice_dup(dockerfile) : NULL;
+        job->ignored = ignored.data ? slice_dup(ignored) : NULL;
+        return (dockerfile.data && !job->dockerfile) || (ignored.data && !job->ignored) ? -ENOMEM : 0;
 }
 
-static void on_context(void *userdata, int r, const Error *error, int archive, Slice dockerfile) {
+static void on_context(void *userdata, int r, const Error *error, int archive, Slice dockerfile, Slice ignored) {
         BuildkitJob *job = userdata;
+        Error text = *error;
 
         job->context = NULL;
         job->archive = archive;
-        if (r >= 0 && dockerfile.data) {
-                job->dockerfile = slice_dup(dockerfile);
-                r = job->dockerfile ? 0 : -ENOMEM;
-        }
+        if (r >= 0)
+                r = keep_texts(job, dockerfile, ignored, &text);
         if (r < 0) {
-                end(job, r, error, NULL);
+                end(job, r, &text, NULL);
                 return;
         }
         if (job->transferred > 0)
                 progress_part(&job->progress, TRANSFERRING, job->transferred, 0, true);
-        progress_end(&job->progress, "");
         ask_peers(job);
 }
 
@@ -523,17 +519,21 @@ void buildkit_job_continue(BuildkitJob *job) {
         if (!job->has_request || job->begun || job->answered || !client)
                 return;
         job->begun = true;
-        r = solve_options_read(&job->request, &job->options, &error);
-        if (r >= 0 && !client_context_is_needed(&job->options)) {
+        r = solve_options_read(&job->request, &job->options, &error)
+                    ?: solve_outputs_check(&job->wanted, &job->options.warnings, &error);
+        if (r < 0) {
+                end(job, r, &error, NULL);
+                return;
+        }
+        progress_begin(&job->progress, str_printf("[internal] load build definition from %s", job->options.filename));
+        for (size_t i = 0; i < job->options.warnings.length; i++)
+                progress_warn(&job->progress, job->options.warnings.items[i]);
+        if (!client_context_is_needed(&job->options)) {
                 ask_peers(job);
                 return;
         }
-        if (r >= 0) {
-                progress_begin(&job->progress,
-                               str_printf("[internal] load %s and build context", job->options.filename));
-                r = client_context_start(job->buildkit->engine->images, client, &job->options, &events, job,
-                                         &job->context, &error);
-        }
+        r = client_context_start(job->buildkit->engine->images, client, &job->options, &events, job, &job->context,
+                                 &error);
         if (r < 0)
                 end(job, r, &error, NULL);
 }
@@ -550,6 +550,8 @@ static void stop(BuildkitJob *job) {
                 end(job, -ECANCELED, &error, NULL);
         } else if (job->context) {
                 client_context_cancel(job->context);
+        } else if (job->folder) {
+                client_folder_cancel(job->folder);
         } else if (job->build) {
                 build_cancel(job->build);
         } else if (job->output) {
@@ -601,26 +603,9 @@ static void refuse(GrpcCall *call, GrpcStatus status, const char *text) {
         grpc_finish(call, status, text, (Slice){NULL, 0});
 }
 
-static int check_exporters(const SolveRequest *request, Error *error) {
-        static const char *const known[] = {"moby", "image", "local", "tar"};
-        const char *type = request->exporters.length > 0 ? request->exporters.items[0] : known[0];
-
-        if (request->exporters.length > 1)
-                return error_set(error, -EOPNOTSUPP, "not supported by this engine: more than one --output");
-        for (size_t i = 0; i < ARRAY_SIZE(known); i++)
-                if (str_equals(type, known[i]))
-                        return 0;
-        return error_set(
-                error, -EOPNOTSUPP,
-                "not supported by this engine: --output type=%.64s. It has image, local and tar; docker save writes "
-                "an image to a file",
-                type);
-}
-
 void buildkit_solve(BuildkitClient *client, GrpcCall *call, Slice message) {
         _cleanup_solve_request_ SolveRequest request = {0};
         BuildkitJob *job;
-        Error error = ERROR_NONE;
 
         if (solve_request_read(message, false, &request) < 0 || !request.reference || !request.session) {
                 refuse(call, GRPC_INVALID_ARGUMENT, "this is not a request for a build");
@@ -638,8 +623,6 @@ void buildkit_solve(BuildkitClient *client, GrpcCall *call, Slice message) {
         job->has_wanted = true;
         if (job->wanted.has_definition || (job->wanted.frontend && job->wanted.frontend[0]))
                 job->has_request = solve_request_read(message, false, &job->request) >= 0;
-        if (check_exporters(&job->wanted, &error) < 0)
-                answer(job, GRPC_UNKNOWN, error.text, (Slice){NULL, 0});
         buildkit_job_continue(job);
         conclude(job);
         job_release(job);

@@ -51,10 +51,10 @@ static void test_attributes_reach_the_builder(void **state) {
         (void)state;
         assert_int_equal(read_options(attributes, ARRAY_SIZE(attributes), &request, &options, &error), 0);
         assert_string_equal(options.filename, "Other");
-        assert_int_equal(options.arguments.length, 1);
+        assert_int_equal(options.arguments.length, 2);
         assert_string_equal(options.arguments.items[0], "A=b=c");
         assert_string_equal(options.labels.items[0], "l=v");
-        assert_string_equal(attribute_find(&options.images, "base"), "bb:1");
+        assert_string_equal(attribute_find(&options.contexts, "base"), "docker-image://bb:1");
         assert_true(options.no_cache && options.pull && !options.own_dockerfile && !options.url);
         assert_string_equal(options.platform, "linux/arm");
         host = json_dumps(options.host_config, JSON_COMPACT | JSON_SORT_KEYS);
@@ -68,8 +68,6 @@ static void test_attributes_reach_the_builder(void **state) {
 static void test_what_the_builder_does_not_do_is_refused_by_name(void **state) {
         static const char *const cases[][3] = {
                 {"attest:sbom", "x", "--sbom"},
-                {"context:other", "local:other", "--build-context"},
-                {"no-cache", "stage", "--no-cache-filter"},
                 {"requestid", "frontend.outline", "--call"},
                 {"platform", "linux/amd64,linux/arm64", "several platforms"},
         };
@@ -81,7 +79,7 @@ static void test_what_the_builder_does_not_do_is_refused_by_name(void **state) {
                 Error error = ERROR_NONE;
 
                 assert_int_equal(read_options(cases[i], 2, &request, &options, &error), -EOPNOTSUPP);
-                assert_non_null(strstr(error.text, cases[i][2]));
+                assert_true(strstr(error.text, cases[i][2]) && strstr(error.text, "docker-container"));
                 solve_options_deinit(&options);
                 solve_request_deinit(&request);
         }

@@ -58,7 +58,7 @@ const char *instruction_name(InstructionKind kind) {
         return kinds[kind].name;
 }
 
-static void instruction_deinit(Instruction *instruction) {
+void instruction_deinit(Instruction *instruction) {
         free(instruction->original);
         string_list_deinit(&instruction->flags);
         string_list_deinit(&instruction->arguments);
@@ -67,6 +67,27 @@ static void instruction_deinit(Instruction *instruction) {
                 free(instruction->documents[i].text);
         }
         free(instruction->documents);
+}
+
+int instruction_copy(const Instruction *instruction, Instruction *ret) {
+        *ret = (Instruction){.kind = instruction->kind,
+                             .line = instruction->line,
+                             .original = strdup(instruction->original),
+                             .is_list = instruction->is_list,
+                             .literal = instruction->literal,
+                             .documents = calloc(instruction->n_documents + 1, sizeof(HereDocument))};
+        if (!ret->original || !ret->documents || string_list_add_all(&ret->flags, &instruction->flags) < 0 ||
+            string_list_add_all(&ret->arguments, &instruction->arguments) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < instruction->n_documents; i++) {
+                const HereDocument *from = &instruction->documents[i];
+                HereDocument *to = &ret->documents[ret->n_documents++];
+
+                *to = (HereDocument){.name = strdup(from->name), .text = strdup(from->text), .expands = from->expands};
+                if (!to->name || !to->text)
+                        return -ENOMEM;
+        }
+        return 0;
 }
 
 void dockerfile_deinit(Dockerfile *dockerfile) {
@@ -155,6 +176,35 @@ static int read_directive(Source *source, Slice line, Error *error) {
                 source->escape = value.data[0];
         }
         return string_list_add(&source->directives, name);
+}
+
+static Slice skip_byte_order_mark(Slice text) {
+        return text.length >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? (Slice){text.data + 3, text.length - 3}
+                                                                             : text;
+}
+
+/* BuildKit also looks behind a line "#!", and takes "//" for "#". */
+Slice dockerfile_find_syntax(Slice text) {
+        Source source = {.rest = skip_byte_order_mark(text)};
+        Slice line, name;
+
+        while (next_line(&source, &line) && line.length > 2) {
+                const size_t mark = line.data[0] == '#' ? 1 : memcmp(line.data, "//", 2) == 0 ? 2 : 0;
+                Slice value = {line.data + mark, line.length - mark};
+
+                if (source.line == 1 && memcmp(line.data, "#!", 2) == 0)
+                        continue;
+                if (mark == 0 || !slice_split(&value, '=', &name) || !value.data)
+                        break;
+                name = trim(name);
+                value = trim(value);
+                if (name.length == 6 && strncasecmp(name.data, "syntax", 6) == 0)
+                        return next_word(&value);
+                if (!(name.length == 6 && strncasecmp(name.data, "escape", 6) == 0) &&
+                    !(name.length == 5 && strncasecmp(name.data, "check", 5) == 0))
+                        break;
+        }
+        return (Slice){"", 0};
 }
 
 /* Cuts the mark off a line that goes on. One that is escaped itself is none. */
@@ -493,7 +543,7 @@ static int read_instruction(Source *source, const char *text, unsigned line, Ins
                 r = read_documents(source, ret, error);
         if (r >= 0 && ret->kind == INSTRUCTION_ONBUILD)
                 r = keep_trigger(ret);
-        return r < 0 ? r : instruction_check(ret, error);
+        return r < 0 ? r : instruction_check(ret, instruction_name(ret->kind), error);
 }
 
 static int add_instruction(Source *source, Dockerfile *dockerfile, const char *text, unsigned line, Error *error) {
@@ -531,15 +581,15 @@ static int parse(Source *source, Dockerfile *dockerfile, Error *error) {
 
 int dockerfile_parse(Slice text, Dockerfile *ret, Error *error) {
         _cleanup_dockerfile_ Dockerfile dockerfile = {0};
-        Source source = {.rest = text, .escape = '\\'};
+        Source source = {.rest = skip_byte_order_mark(text), .escape = '\\'};
         int r;
 
         if (text.length > DOCKERFILE_SIZE_MAX)
                 return error_set(error, -EINVAL, "the Dockerfile has more than %d MiB", DOCKERFILE_SIZE_MAX >> 20);
+        if (text.length >= 2 && (memcmp(text.data, "\xff\xfe", 2) == 0 || memcmp(text.data, "\xfe\xff", 2) == 0))
+                return error_set(error, -EINVAL, "the Dockerfile is in UTF-16: save it as UTF-8");
         if (text.length > 0 && memchr(text.data, '\0', text.length))
                 return error_set(error, -EINVAL, "the Dockerfile is not text: it contains a zero byte");
-        if (text.length >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0)
-                source.rest = (Slice){text.data + 3, text.length - 3};
         r = parse(&source, &dockerfile, error);
         string_list_deinit(&source.directives);
         if (r < 0)

@@ -65,8 +65,15 @@ void dockerfile_deinit(Dockerfile *dockerfile);
 /* -EINVAL with `error`: "dockerfile parse error on line 2: unknown instruction: NOSUCH". */
 int dockerfile_parse(Slice text, Dockerfile *ret, Error *error);
 
+/* The frontend that a line "# syntax=NAME" at the top names, also in a text that is no Dockerfile. Empty: there is none. */
+Slice dockerfile_find_syntax(Slice text);
+
 /* Adds a LABEL before the instruction `at`, taken as it stands. -ENOMEM. */
 int dockerfile_insert_label(Dockerfile *dockerfile, size_t at, const char *name, const char *value);
+
+/* A copy, which can be expanded while the original stays. It is the caller's to release, also after -ENOMEM. */
+int instruction_copy(const Instruction *instruction, Instruction *ret);
+void instruction_deinit(Instruction *instruction);
 
 const char *instruction_name(InstructionKind kind);
 

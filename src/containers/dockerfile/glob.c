@@ -19,7 +19,7 @@ bool glob_is_pattern(const char *text) {
 
 /* Whether "[…]" at `set` has the character; *ret_end: behind it. Without an end it has none. */
 static bool set_has(const char *set, char c, const char **ret_end) {
-        bool negated = set[1] == '^' || set[1] == '!', found = false;
+        bool negated = set[1] == '^', found = false;
         const char *at = set + 1 + negated;
 
         do {
@@ -99,4 +99,21 @@ bool glob_match(const char *pattern, const char *path, bool deep) {
                 }
         }
         return reach.at[length];
+}
+
+bool glob_may_match_below(const char *pattern, const char *folder) {
+        char part[GLOB_PATH_MAX + 1];
+        const char *deep = strstr(pattern, "**");
+
+        if (deep)
+                return strncmp(pattern, folder, min_of(strcspn(pattern, "*?[\\"), strlen(folder))) == 0;
+        for (const char *slash = strchr(pattern, '/'); slash; slash = strchr(slash + 1, '/')) {
+                const size_t length = min_of((size_t)(slash - pattern), (size_t)GLOB_PATH_MAX);
+
+                memcpy(part, pattern, length);
+                part[length] = '\0';
+                if (glob_match(part, folder, false))
+                        return true;
+        }
+        return false;
 }

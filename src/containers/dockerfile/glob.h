@@ -8,4 +8,7 @@ enum { GLOB_PATH_MAX = 4096 }; /* longer paths match nothing */
  * "**" stands for any number of folders. The whole path must match. */
 bool glob_match(const char *pattern, const char *path, bool deep);
 
+/* False only if the pattern, taken as `deep`, matches nothing that lies in the folder. */
+bool glob_may_match_below(const char *pattern, const char *folder);
+
 bool glob_is_pattern(const char *text);

@@ -32,8 +32,7 @@ int ignore_parse(Slice text, StringList *ret, Error *error) {
         return r;
 }
 
-/* The path itself, or one of the folders that it lies in. */
-static bool covers(const char *pattern, const char *path) {
+bool ignore_covers(const char *pattern, const char *path) {
         char part[GLOB_PATH_MAX + 1];
         size_t length = strlen(path);
 
@@ -56,7 +55,7 @@ bool ignore_matches(const StringList *patterns, const char *path) {
         for (size_t i = 0; i < patterns->length; i++) {
                 bool except = patterns->items[i][0] == '!';
 
-                if (except == matches && covers(patterns->items[i] + except, path))
+                if (except == matches && ignore_covers(patterns->items[i] + except, path))
                         matches = !except;
         }
         return matches;

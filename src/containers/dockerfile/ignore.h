@@ -8,6 +8,9 @@
 /* Adds the file's patterns; "!" before one makes it an exception. -EINVAL: a "!" alone. */
 int ignore_parse(Slice text, StringList *ret, Error *error);
 
+/* Whether one pattern matches the path itself, or one of the folders that it lies in. */
+bool ignore_covers(const char *pattern, const char *path);
+
 /* `path`: below the folder, "a/b". The last pattern that matches it, or a folder that it lies in, counts. */
 bool ignore_matches(const StringList *patterns, const char *path);
 

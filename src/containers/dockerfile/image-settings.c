@@ -123,6 +123,8 @@ int instruction_expand(Instruction *instruction, const StringList *variables, ch
                         }
                 }
                 return r;
+        case INSTRUCTION_RUN:
+                return expand_list(&instruction->flags, &words, error);
         case INSTRUCTION_ARG:
         case INSTRUCTION_ENV:
         case INSTRUCTION_FROM:

@@ -3,14 +3,14 @@
 #include <errno.h>
 #include <strings.h>
 
-#define FLAGS_MAX 6
+#define FLAGS_MAX 7
 
 static const char *const flags[][FLAGS_MAX + 1] = {
-        [INSTRUCTION_ADD] = {"checksum", "chmod", "chown", "exclude", "keep-git-dir", "link"},
+        [INSTRUCTION_ADD] = {"checksum", "chmod", "chown", "exclude", "keep-git-dir", "link", "unpack"},
         [INSTRUCTION_COPY] = {"chmod", "chown", "exclude", "from", "link", "parents"},
         [INSTRUCTION_FROM] = {"platform"},
         [INSTRUCTION_HEALTHCHECK] = {"interval", "retries", "start-interval", "start-period", "timeout"},
-        [INSTRUCTION_RUN] = {"mount", "network", "security"},
+        [INSTRUCTION_RUN] = {"device", "mount", "network", "security"},
         [INSTRUCTION_WORKDIR] = {NULL}, /* the last one */
 };
 
@@ -82,17 +82,16 @@ static int check_health(const Instruction *instruction, Error *error) {
         return arguments->length > 1 ? 0 : error_set(error, -EINVAL, "Missing command after HEALTHCHECK CMD");
 }
 
-static int check_names(const Instruction *instruction, Error *error) {
+static int check_names(const Instruction *instruction, const char *name, Error *error) {
         size_t step = instruction->kind == INSTRUCTION_ARG ? 1 : 2;
 
         for (size_t i = 0; i < instruction->arguments.length; i += step)
                 if (strchr("=", instruction->arguments.items[i][0]))
-                        return error_set(error, -EINVAL, "%s names can not be blank",
-                                         instruction_name(instruction->kind));
+                        return error_set(error, -EINVAL, "%s names can not be blank", name);
         return 0;
 }
 
-static int check_arguments(const Instruction *instruction, Error *error) {
+static int check_arguments(const Instruction *instruction, const char *name, Error *error) {
         const StringList *arguments = &instruction->arguments;
 
         switch (instruction->kind) {
@@ -105,7 +104,7 @@ static int check_arguments(const Instruction *instruction, Error *error) {
         case INSTRUCTION_ARG:
         case INSTRUCTION_ENV:
         case INSTRUCTION_LABEL:
-                return check_names(instruction, error);
+                return check_names(instruction, name, error);
         case INSTRUCTION_SHELL:
                 return instruction->is_list
                                ? 0
@@ -120,8 +119,7 @@ static int check_arguments(const Instruction *instruction, Error *error) {
         }
 }
 
-int instruction_check(const Instruction *instruction, Error *error) {
-        const char *name = instruction_name(instruction->kind);
+int instruction_check(const Instruction *instruction, const char *name, Error *error) {
         size_t n = instruction->arguments.length;
         int r = check_flags(instruction, error);
 
@@ -152,5 +150,5 @@ int instruction_check(const Instruction *instruction, Error *error) {
                 if (n == 0)
                         return error_set(error, -EINVAL, "%s requires at least one argument", name);
         }
-        return check_arguments(instruction, error);
+        return check_arguments(instruction, name, error);
 }

@@ -3,4 +3,4 @@
 #include "containers/dockerfile/dockerfile.h"
 
 /* -EINVAL with Docker's text. */
-int instruction_check(const Instruction *instruction, Error *error);
+int instruction_check(const Instruction *instruction, const char *name, Error *error);

@@ -4,6 +4,7 @@ dockerfile_sources = files(
   'ignore.c',
   'image-settings.c',
   'instruction-check.c',
+  'mode.c',
   'mount.c',
   'path.c',
   'words.c',
@@ -12,5 +13,5 @@ dockerfile_dependencies = [base_dep, dependency('jansson')]
 libdockerfile = static_library('dockerfile', dockerfile_sources, include_directories: source_root, dependencies: dockerfile_dependencies)
 dockerfile_dep = declare_dependency(link_with: libdockerfile, dependencies: dockerfile_dependencies)
 
-unit_tests += [{'folder': 'containers/dockerfile', 'dependencies': [dockerfile_dep], 'names': ['dockerfile', 'ignore', 'image-settings', 'mount', 'words']}]
+unit_tests += [{'folder': 'containers/dockerfile', 'dependencies': [dockerfile_dep], 'names': ['dockerfile', 'ignore', 'image-settings', 'mode', 'mount', 'words']}]
 fuzzers += [{'name': 'dockerfile', 'dependencies': [dockerfile_dep]}]

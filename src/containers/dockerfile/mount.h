@@ -12,16 +12,18 @@ typedef enum RunMountKind {
 } RunMountKind;
 
 typedef enum RunMountSharing {
-        RUN_MOUNT_SHARED, /* builds use the cache at the same time */
-        RUN_MOUNT_LOCKED, /* they wait for each other */
+        RUN_MOUNT_SHARED,  /* builds use the cache at the same time */
+        RUN_MOUNT_LOCKED,  /* they wait for each other */
+        RUN_MOUNT_PRIVATE, /* each gets one that no other is using */
 } RunMountSharing;
 
 typedef struct RunMount {
         RunMountKind kind;
-        char *target;
-        char *source; /* of a bind; NULL: all */
-        char *from;   /* the image of a bind; NULL: the context */
-        char *id;     /* of a cache, a secret or an agent */
+        char *target;   /* NULL: an agent's usual place, or none for a secret that is only in a variable */
+        char *source;   /* of a bind, or what a new cache begins with; NULL: all */
+        char *from;     /* the stage or image that has the source; NULL: the context, or nothing for a cache */
+        char *variable; /* that gets the secret; NULL: none */
+        char *id;       /* of a cache, a secret or an agent */
         RunMountSharing sharing;
         bool writable, required, has_mode;
         unsigned mode, uid, gid;
@@ -30,5 +32,5 @@ typedef struct RunMount {
 
 void run_mount_deinit(RunMount *mount);
 
-/* "type=cache,target=/root/.cache". -EINVAL; -EOPNOTSUPP: the builder does not do it. */
+/* "type=cache,target=/root/.cache". A target may be relative. -EINVAL. */
 int run_mount_parse(const char *text, RunMount *ret, Error *error);

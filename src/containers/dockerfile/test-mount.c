@@ -35,19 +35,25 @@ static void test_each_kind(void **state) {
         assert_true(mount.required && str_equals(mount.target, "/run/secrets/key"));
         run_mount_deinit(&mount);
         mount = parse("type=ssh");
-        assert_true(mount.kind == RUN_MOUNT_SSH && str_equals(mount.id, "default") && mount.target);
+        assert_true(mount.kind == RUN_MOUNT_SSH && str_equals(mount.id, "default") && !mount.target);
+        run_mount_deinit(&mount);
+        mount = parse("type=secret,id=key,env=KEY");
+        assert_true(str_equals(mount.variable, "KEY") && !mount.target);
+        run_mount_deinit(&mount);
+        mount = parse("Type=Cache,target=/c//,sharing=private,from=base,source=/seed");
+        assert_true(mount.sharing == RUN_MOUNT_PRIVATE && str_equals(mount.id, "/c") && mount.from);
+        run_mount_deinit(&mount);
+        mount = parse("source=a");
+        assert_string_equal(mount.target, ".");
         run_mount_deinit(&mount);
 }
 
 static void test_what_is_wrong_is_named(void **state) {
         static const char *const cases[][2] = {
-                {"type=cache", "target"},
-                {"type=nosuch,target=/a", "nosuch"},
-                {"target=/a,color=red", "color"},
-                {"target=/a,uid=x", "uid"},
-                {"target=/a,rw=perhaps", "perhaps"},
-                {"type=cache,target=/a,sharing=private", "private"},
-                {"type=secret,target=/a,env=KEY", "env="},
+                {"type=secret", "needs an id"},         {"type=nosuch,target=/a", "nosuch"},
+                {"target=/a,color=red", "color"},       {"target=/a,uid=x", "uid"},
+                {"target=/a,rw=perhaps", "perhaps"},    {"target=/a,sharing=private", "sharing="},
+                {"type=tmpfs,target=/a,uid=1", "uid="},
         };
 
         (void)state;

@@ -1,0 +1,145 @@
+/* Starts the jobs of a build, and passes on what they say. */
+#include "containers/build/work.h"
+
+#include <assert.h>
+#include <errno.h>
+
+#include "containers/image/image-pull.h"
+#include "containers/image/reference.h"
+
+void build_say(Build *build, const char *format, ...) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        va_list arguments;
+
+        if (build->rules != BUILD_CLASSIC)
+                return;
+        va_start(arguments, format);
+        (void)buffer_vprintf(&text, format, arguments);
+        va_end(arguments);
+        build->events->say(build->userdata, buffer_slice(&text));
+}
+
+int build_check(const Build *build, Error *error) {
+        return build->cancelled || build->engine->stopping ? error_set(error, -ECANCELED, "Build cancelled") : 0;
+}
+
+/* ---- threads ---- */
+
+static void keep_input(void *input) {
+        (void)input; /* it is the build */
+}
+
+static void on_progress(void *userdata, const char *id, const char *status, uint64_t current, uint64_t total) {
+        Build *build = userdata;
+
+        build->events->progress(build->userdata, id, status, current, total);
+}
+
+static void on_worked(void *userdata, int r, const Error *error, Image *image) {
+        Build *build = userdata;
+        Error text = *error;
+
+        build->job = NULL;
+        build->made = image;
+        for (size_t i = 0; i < build->warnings.length; i++)
+                build->events->warn(build->userdata, build->warnings.items[i]);
+        string_list_deinit(&build->warnings);
+        build->worked(build, build_check(build, &text) ?: r, &text);
+}
+
+const ImageJobEvents build_job_events = {on_progress, on_worked};
+
+int build_progress(void *job, uint64_t current, uint64_t total) {
+        if (image_job_is_cancelled(job))
+                return -ECANCELED;
+        if (total > 0)
+                image_job_say(job, "", "Downloading", current, total);
+        return 0;
+}
+
+int build_work(Build *build, ImageJobRun run, BuildDone done, Error *error) {
+        assert(!build->job);
+        build->worked = done;
+        return image_job_start_step(build->engine->images, run, build, keep_input, &build_job_events, build,
+                                    &build->job, error);
+}
+
+/* ---- images that others have made ---- */
+
+int build_find_image(const Build *build, const char *name, const char *platform, Image **ret, Error *error) {
+        int r = build->pull ? -ENOENT : image_store_find(build->engine->images, name, ret, error);
+
+        if (r >= 0)
+                r = platform_check(platform, &(*ret)->config, name, error);
+        return r == -ENOENT ? 0 : r < 0 ? r : 1;
+}
+
+/* The log-in for the registry of an image, as X-Registry-Config has it. */
+static const json_t *find_credentials(const Build *build, const Reference *reference) {
+        const json_t *found = json_object_get(build->credentials, reference->host);
+
+        if (found || !str_equals(reference->host, REFERENCE_HOST_DEFAULT))
+                return found;
+        return json_object_get(build->credentials, "https://index.docker.io/v1/");
+}
+
+static int pull(Build *build, const Reference *reference, Error *error) {
+        const json_t *login = find_credentials(build, reference);
+        const PullOptions options = {.name = build->pulled,
+                                     .platform = build->pull_platform,
+                                     .peers = &build->peers,
+                                     .username = json_string_value(json_object_get(login, "username")),
+                                     .password = json_string_value(json_object_get(login, "password")),
+                                     .identity_token = json_string_value(json_object_get(login, "identitytoken")),
+                                     .registry_token = json_string_value(json_object_get(login, "registrytoken"))};
+
+        return image_pull_start(build->engine->images, &options, &build_job_events, build, &build->job, error);
+}
+
+static int pull_with(Build *build, json_t *login, Error *error) {
+        Reference reference;
+        int r = build_check(build, error) ?: reference_parse(build->pulled, &reference, error);
+
+        if (r < 0)
+                return r;
+        build->credentials = build->credentials ?: json_object();
+        if (json_object_set_new(build->credentials, reference.host, login ? json_incref(login) : json_object()) < 0)
+                return -ENOMEM;
+        return pull(build, &reference, error);
+}
+
+void build_take_login(Build *build, json_t *login) {
+        Error error = ERROR_NONE;
+        int r = pull_with(build, login, &error);
+
+        if (r < 0)
+                build->worked(build, r, &error);
+}
+
+int build_pull(Build *build, const char *name, const char *platform, BuildDone done, Error *error) {
+        Reference reference;
+        int r = reference_parse(name, &reference, error);
+
+        if (r < 0)
+                return r;
+        free(build->pulled);
+        free(build->pull_platform);
+        build->pulled = strdup(name);
+        build->pull_platform = strdup(platform);
+        if (!build->pulled || !build->pull_platform)
+                return -ENOMEM;
+        build->worked = done;
+        if (build->events->login && !find_credentials(build, &reference))
+                return build->events->login(build->userdata, reference.host);
+        return pull(build, &reference, error);
+}
+
+int build_read_image(const Build *build, const Image *image, json_t **ret, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        int r = content_read(image_store_content(build->engine->images), image->id, MANIFEST_SIZE_MAX, &text, error);
+
+        if (r < 0)
+                return r;
+        *ret = json_loadb(buffer_data(&text) ?: "", buffer_length(&text), 0, NULL);
+        return *ret ? 0 : error_set(error, -EBADMSG, "the configuration %s is damaged", image->id);
+}
