@@ -87,7 +87,10 @@ static json_t *make_list(const StringList *items) {
 }
 
 static void format_target(BuildFlags *flags, const char *dockerfile, const char *remote, Buffer *target) {
-        (void)buffer_append_string(target, "/build?version=1");
+        bool buildkit = false;
+
+        (void)str_parse_bool(slice_from(getenv("DOCKER_BUILDKIT") ?: ""), &buildkit);
+        (void)buffer_printf(target, "/build?version=%d", buildkit ? 2 : 1);
         for (size_t i = 0; i < flags->names.length; i++)
                 containers_add_query(target, "t", flags->names.items[i]);
         containers_add_query(target, "dockerfile", dockerfile);

@@ -59,7 +59,7 @@ static int prune(ContainersGroup *group, const Kind *kind, const StringList *fil
                 r = string_list_add(&all, filters->items[i]);
         if (r >= 0 && extra)
                 r = string_list_add(&all, extra);
-        (void)buffer_printf(&target, "%s?", kind->path);
+        (void)buffer_printf(&target, "%s%s", kind->path, strchr(kind->path, '?') ? "" : "?");
         if (r >= 0)
                 r = containers_add_filters(&all, &target, &error);
         if (r < 0 || !buffer_string(&target)) {
@@ -94,12 +94,11 @@ int containers_prune_volumes(ContainersGroup *group, const StringList *filters, 
         return print_freed(code, freed);
 }
 
-static int prune_build_cache(ContainersGroup *group, const StringList *filters) {
-        static const Kind caches = {"/build/prune", "CachesDeleted", "Deleted build cache objects"};
-        uint64_t freed = 0;
-        int code = prune(group, &caches, filters, NULL, &freed);
+static int prune_build_cache(ContainersGroup *group, const StringList *filters, bool all, uint64_t *freed) {
+        const Kind caches = {all ? "/build/prune?all=1" : "/build/prune", "CachesDeleted",
+                             "Deleted build cache objects"};
 
-        return print_freed(code, freed);
+        return prune(group, &caches, filters, NULL, freed);
 }
 
 int containers_verb_prune(void *userdata, int argc, char **argv) {
@@ -122,13 +121,16 @@ int containers_verb_prune(void *userdata, int argc, char **argv) {
         if (verb_parse(verb_find(containers_verbs, "prune", false), group->program, options, OPTIONS_GNU, argc, argv,
                        &arguments, &code) < 0)
                 return code;
-        if (str_equals(group->kind ?: "", "builder"))
-                return force || containers_confirm("all dangling build cache") ? prune_build_cache(group, &filters)
-                                                                               : CLI_OK;
+        if (str_equals(group->kind ?: "", "builder")) {
+                if (!force && !containers_confirm(all ? "all build cache" : "all dangling build cache"))
+                        return CLI_OK;
+                code = prune_build_cache(group, &filters, all, &freed);
+                return print_freed(code, freed);
+        }
         if (!force &&
             !containers_confirm(of_images ? (all ? "all images without at least one container associated to them"
                                                  : "all dangling images")
-                                : of_all  ? "all stopped containers, unused networks and images"
+                                : of_all  ? "all stopped containers, unused networks, images and build cache"
                                           : "all stopped containers"))
                 return CLI_OK;
         code = of_images ? CLI_OK : prune(group, &containers, &filters, NULL, &freed);
@@ -138,6 +140,8 @@ int containers_verb_prune(void *userdata, int argc, char **argv) {
                 code = prune(group, &volumes, &filters, NULL, &freed);
         if (code == CLI_OK && (of_images || of_all))
                 code = prune(group, &images, &filters, all ? "dangling=false" : NULL, &freed);
+        if (code == CLI_OK && of_all)
+                code = prune_build_cache(group, &filters, all, &freed);
         return print_freed(code, freed);
 }
 
