@@ -13,7 +13,8 @@ from test_container_networks import create
 FORWARD, INPUT = (f"type filter hook {hook} priority filter;" for hook in ("forward", "input"))
 # What ufw and Docker, Debian's example of nftables.conf, and firewalld do with what they do not know. RULES is the place for an administrator's rules.
 FIREWALLS = {
-    "ufw": f"table ip filter {{ chain user {{ RULES }}; chain FORWARD {{ {FORWARD} policy drop; jump user; }}; }}",
+    "ufw": f"table ip filter {{ chain user {{ RULES }}; chain sane {{ ct state != invalid return; drop; }}; "
+           f"chain FORWARD {{ {FORWARD} policy drop; jump sane; jump user; }}; }}",
     "nftables.conf": f"table inet filter {{ chain forward {{ {FORWARD} policy drop; RULES }}; }}",
     "firewalld": f"table inet firewalld {{ chain filter_FORWARD {{ {FORWARD} ct state established accept; RULES reject with icmpx admin-prohibited; }}; }}",
     "a jump": f"table inet mine {{ chain rest {{ RULES counter drop; }}; chain forward {{ {FORWARD} jump rest; }}; }}",

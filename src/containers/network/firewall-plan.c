@@ -89,6 +89,7 @@ static bool may_drop(const json_t *rule) {
 /* NOLINTNEXTLINE(misc-no-recursion): up to JUMPS_MAX */
 static Way follow(const json_t *table, const char *chain, unsigned depth) {
         Way way = {.chain = chain};
+        bool some_return = false;
         json_t *entry;
         size_t i;
 
@@ -97,6 +98,10 @@ static Way follow(const json_t *table, const char *chain, unsigned depth) {
                 const char *target = text_of(json_object_get(deed, "jump") ?: json_object_get(deed, "goto"), "target");
                 Way inner;
 
+                /* What follows a conditional return is no default, but a rule for the other packets: so ufw drops
+                 * those that are not for this machine, and an administrator those of addresses that are not listed. */
+                if (rule && some_return && depth > 0)
+                        return (Way){.fate = FATE_OPEN, .has_drops = true};
                 if (json_object_get(deed, "return"))
                         return (Way){FATE_OPEN, chain, rule, way.has_drops};
                 if (json_object_get(deed, "accept"))
@@ -105,6 +110,7 @@ static Way follow(const json_t *table, const char *chain, unsigned depth) {
                         return (Way){FATE_DROPPED, chain, rule, way.has_drops};
                 if (!target[0] || depth == JUMPS_MAX) {
                         way.has_drops = way.has_drops || may_drop(rule);
+                        some_return = some_return || count(rule, "return", NULL) > 0;
                         continue;
                 }
                 inner = follow(table, target, depth + 1);

@@ -98,6 +98,16 @@ static void test_drops_in_other_chains_stay_in_force(void **state) {
                ACCEPTS("add rule ip t all"));
 }
 
+static void test_a_drop_behind_a_conditional_return_is_no_default(void **state) {
+        (void)state;
+        expect(BASE("forward", "accept") RULE("forward", 1, JUMP("only")) RULE("only", 2, IF "{'return':null}")
+                       RULE("only", 3, DROP),
+               "");
+        expect(BASE("forward", "drop") RULE("forward", 1, JUMP("only")) RULE("only", 2, IF "{'return':null}")
+                       RULE("only", 3, DROP),
+               ACCEPTS("add rule ip t forward"));
+}
+
 static void test_a_shared_chain_is_not_written_to(void **state) {
         (void)state;
         expect_for(&plain,
@@ -138,6 +148,7 @@ int main(void) {
                 cmocka_unit_test(test_rules_that_are_not_needed_any_more_go),
                 cmocka_unit_test(test_a_rule_that_drops_everything_is_a_default),
                 cmocka_unit_test(test_drops_in_other_chains_stay_in_force),
+                cmocka_unit_test(test_a_drop_behind_a_conditional_return_is_no_default),
                 cmocka_unit_test(test_a_shared_chain_is_not_written_to),
                 cmocka_unit_test(test_input_is_opened_only_for_the_store),
                 cmocka_unit_test(test_only_rules_of_others_name_a_bridge),
