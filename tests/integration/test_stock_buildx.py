@@ -165,6 +165,8 @@ CMD find /all /pivot /some -type f -exec stat -c %n:%a {} +
     build(docker, "-t", "newer", "--secret", "id=key,src=key", "app")
     assert sorted(docker("run", "--rm", "newer").split()) == ["/all/a/b/x.c:644", "/all/a/y.c:644", "/pivot/b/x.md:644", "/some/b/x.c:755"]
     assert "word" not in str(docker.inspect("newer")["Config"])
+    (docker.folder / "app/link").symlink_to("a")
+    assert "behind a link" in docker.fails("build", "-f", "-", "app", input="FROM bb\nCOPY --parents link/y.c /\n")
 
 
 def test_mounts_leave_no_trace(docker: Docker):

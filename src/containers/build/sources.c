@@ -199,23 +199,35 @@ static int add_written(Sources *sources, const char *written, const char *patter
         return add_matches(sources, path, pattern, error);
 }
 
+/* A copy follows no link below its folder, so it would not find what lies behind one. */
+static int check_way(const Sources *sources, const char *folder, const char *below, Error *error) {
+        _cleanup_free_ char *top = NULL, *plain = NULL, *above = NULL, *followed = NULL;
+        struct stat info;
+        int r = tree_follow(sources->root, folder, &top, error);
+
+        if (r < 0)
+                return r;
+        plain = str_printf("%s%s", top, below);
+        above = plain ? slice_dup((Slice){plain, (size_t)(strrchr(plain, '/') - plain)}) : NULL;
+        r = above ? tree_follow(sources->root, above + strlen(sources->root), &followed, error) : -ENOMEM;
+        if (r < 0)
+                return r;
+        if (!str_equals(followed, above))
+                return error_set(error, -ENOENT, "--parents cannot copy %s, because it lies behind a link", below + 1);
+        return lstat(plain, &info) < 0 ? refuse_missing(sources, plain + strlen(sources->root), error) : 0;
+}
+
 /* With --parents, "a/./b/c" means "b/c" of the folder "a". Without the dot, the folder is the root. */
 static int add_with_parents(Sources *sources, const char *written, Error *error) {
         const char *dot = strstr(written, "/./");
-        _cleanup_free_ char *folder = slice_dup((Slice){written, dot ? (size_t)(dot - written) : 0}),
-                            *pattern = path_resolve("", dot ? dot + 3 : written), *whole = path_resolve("", written),
-                            *path = NULL;
-        struct stat info;
+        _cleanup_free_ char *folder = slice_dup((Slice){written, dot ? (size_t)(dot - written) : 0});
+        _cleanup_free_ char *pattern = path_resolve("", dot ? dot + 3 : written);
         int r;
 
-        if (!folder || !pattern || !whole)
+        if (!folder || !pattern)
                 return -ENOMEM;
-        if (!glob_is_pattern(whole)) {
-                r = tree_follow(sources->root, whole, &path, error);
-                if (r < 0 || lstat(path, &info) < 0)
-                        return r < 0 ? r : refuse_missing(sources, whole, error);
-        }
-        return add_written(sources, folder, pattern[1] ? pattern + 1 : NULL, error);
+        r = glob_is_pattern(written) ? 0 : check_way(sources, folder, pattern, error);
+        return r < 0 ? r : add_written(sources, folder, pattern[1] ? pattern + 1 : NULL, error);
 }
 
 static bool leads_out(const char *path) {

@@ -1,4 +1,4 @@
-/* Reads the value of --chmod and applies it in one pass. The rules are those of POSIX for chmod, with a umask of 0. */
+/* Reads the value of --chmod and applies it in one pass. The rules are BuildKit's, which are those of BSD's chmod with a umask of 0. */
 #include "containers/dockerfile/mode.h"
 
 #include <assert.h>
@@ -22,7 +22,7 @@ static int apply_octal(const char *text, mode_t *ret) {
 /* The bits that the letters before an operator may change. */
 static mode_t read_who(const char **at) {
         static const char letters[] = "ugoa";
-        static const mode_t bits[] = {S_ISUID | S_IRWXU, S_ISGID | S_IRWXG, S_ISVTX | S_IRWXO, ALL_BITS};
+        static const mode_t bits[] = {S_ISUID | S_IRWXU, S_ISGID | S_IRWXG, S_IRWXO, ALL_BITS & ~S_ISVTX};
         mode_t who = 0;
 
         for (; **at && strchr(letters, **at); ++*at)
@@ -63,9 +63,10 @@ int mode_apply(const char *text, mode_t mode, mode_t *ret) {
                         return -EINVAL;
                 while (*at && strchr("+-=", *at)) {
                         const char action = *at++;
-                        const mode_t rights = read_rights(&at, mode, now) & who;
+                        const mode_t cleared = *at && strchr("ugo", *at) ? who & ACCESSPERMS : who;
+                        const mode_t rights = read_rights(&at, mode, now) & (who == S_IRWXO ? who : who | S_ISVTX);
 
-                        now = action == '+' ? now | rights : action == '-' ? now & ~rights : (now & ~who) | rights;
+                        now = action == '+' ? now | rights : action == '-' ? now & ~rights : (now & ~cleared) | rights;
                 }
                 if (*at != ',')
                         break;

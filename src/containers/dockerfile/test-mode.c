@@ -1,4 +1,4 @@
-/* The values are what chmod(1) of coreutils gives with a umask of 0. */
+/* The values are what BuildKit 0.32 gives. */
 #include "containers/dockerfile/mode.h"
 
 #include <setjmp.h>
@@ -18,8 +18,8 @@ static void test_modes_are_applied(void **state) {
         } cases[] = {
                 {"755", S_IFREG | 04644, 0755},     {"04750", S_IFREG | 0644, 04750}, {"+x", S_IFREG | 0640, 0751},
                 {"u+x,go-r", S_IFREG | 0644, 0700}, {"a=rX", S_IFREG | 0600, 0444},   {"a=rX", S_IFREG | 0700, 0555},
-                {"a=rX", S_IFDIR | 0600, 0555},     {"g=u", S_IFREG | 0640, 0660},    {"u+s-w", S_IFREG | 0755, 04555},
-                {"o+t", S_IFDIR | 0777, 01777},     {"u+t", S_IFDIR | 0777, 0777},    {"go=", S_IFREG | 0777, 0700},
+                {"a=rX", S_IFDIR | 0600, 0555},     {"g=u", S_IFDIR | 02750, 02770},  {"u+s-w", S_IFREG | 0755, 04555},
+                {"o+t", S_IFDIR | 0777, 0777},      {"+t", S_IFDIR | 0777, 01777},    {"go=", S_IFREG | 0777, 0700},
         };
 
         (void)state;
