@@ -201,8 +201,10 @@ static int begin_outside(Planner *planner, PlanStage *stage, const char *name) {
 static int begin_state(const Planner *planner, PlanStage *stage, Dockerfile *ret_triggers) {
         const json_t *root = stage->base == PLAN_IMAGE ? planner->request->images[stage->from].root : NULL;
         const Stage *base = stage->base == PLAN_STAGE ? &planner->plan->stages[stage->from].state : NULL;
+        json_auto_t *empty = json_pack("{s:s}", "WorkingDir", "/");
 
-        return stage_begin(&stage->state, json_object_get(root, "config"), base, ret_triggers, planner->error);
+        return stage_begin(&stage->state, stage->base == PLAN_SCRATCH ? empty : json_object_get(root, "config"), base,
+                           ret_triggers, planner->error);
 }
 
 /* ---- stages ---- */

@@ -85,6 +85,9 @@ static void test_texts_and_urls_need_no_context(void **state) {
         (void)state;
         assert_int_equal(plan(&trial, "FROM scratch\nADD https://host/f /\nCOPY <<END /t\nx\nEND\n"), 1);
         assert_int_equal(trial.plan.n_folders, 0);
+        assert_string_equal(json_string_value(json_object_get(trial.plan.stages[trial.plan.n_stages - 1].state.config,
+                                                              "WorkingDir")),
+                            "/");
 }
 
 static void test_an_unknown_image_is_asked_for(void **state) {
