@@ -186,6 +186,12 @@ def test_a_registry_that_redirects_to_its_real_name(engine: Engine, registry: Sc
         arrives(engine, f"10.2.0.1:{front.port}/app", **ME)
 
 
+@OURS  # dockerd gives up after the redirects
+def test_a_greeting_that_leads_nowhere_does_not_keep_images_away(engine: Engine, registry: ScriptedRegistry) -> None:
+    registry.script = lambda request: Answer(302, b"", {"Location": "/v2/"}) if request.path == "/v2/" else None
+    arrives(engine, f"{registry.host}/app")
+
+
 def test_a_build_finds_a_log_in_that_is_stored_as_a_url(engine: Engine, registry: ScriptedRegistry) -> None:
     demand_password(registry)
     text, context = f"FROM {registry.host}/app\nLABEL a=b\n".encode(), io.BytesIO()

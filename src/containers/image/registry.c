@@ -370,6 +370,8 @@ int registry_greet(Registry *registry, ExchangeFailure *ret_failure, Error *erro
         request.exchange.answer_seconds = request.exchange.pause_seconds = QUICK_SECONDS;
         r = retry(&request, run);
         *ret_failure = request.exchange.failure;
+        if (r < 0 && r != -ECANCELED && request.exchange.status / 100 == 3)
+                return 0; /* it answers, and its images may not be redirected as this page is */
         if (r < 0 || !read_challenge(&registry->session, &request.exchange))
                 return r;
         memcpy(registry->session.moved, request.exchange.origin, EXCHANGE_ORIGIN_MAX);
