@@ -21,7 +21,7 @@ ROOM = 16 << 20
 SO_RCVBUFFORCE, CLONE_NEWNET = 33, 0x40000000
 
 
-def socket_in(where: int | str, kind: socket.SocketKind) -> socket.socket:
+def socket_in(where: int | str, kind: int) -> socket.socket:
     """A socket in the network namespace of that process, or at that path. A thread of its own goes there."""
     def make() -> socket.socket:
         namespace = os.open(f"/proc/{where}/ns/net" if isinstance(where, int) else where, os.O_RDONLY)

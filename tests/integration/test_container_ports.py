@@ -77,6 +77,7 @@ def test_hundreds_of_udp_clients_over_ipv6_get_their_replies(engine: Engine):
     assert clients.returncode == 0
 
 
+@pytest.mark.full
 def test_a_record_of_any_size_is_read_again(engine: Engine):
     id = engine.create("true", **ports(range(10000, 29900)))
     assert (engine.state / f"containers/{id}/config.json").stat().st_size < 4096

@@ -28,12 +28,15 @@ static int get_ports(const json_t *object, const char *key, json_t **ret, Error 
         return json_is_object(*ret) ? 0 : json_field_get_object(object, key, ret, error);
 }
 
+/* The array doubles whenever its length is a power of two. */
 static int add_port(ContainerSpec *spec, const SpecPort *port) {
-        SpecPort *more = reallocarray(spec->ports, spec->n_ports + 1, sizeof(*more));
+        if ((spec->n_ports & (spec->n_ports - 1)) == 0) {
+                SpecPort *more = reallocarray(spec->ports, 2 * spec->n_ports + 1, sizeof(*more));
 
-        if (!more)
-                return -ENOMEM;
-        spec->ports = more;
+                if (!more)
+                        return -ENOMEM;
+                spec->ports = more;
+        }
         spec->ports[spec->n_ports++] = *port;
         return 0;
 }
