@@ -1,5 +1,8 @@
 """Docker's own buildx against our engine, which answers it as BuildKit would."""
+import os
 import re
+import signal
+import subprocess
 import tarfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -7,7 +10,10 @@ from pathlib import Path
 
 import pytest
 from engines import Engine
+from hosts import wait_until
 from stock import Docker
+from stores import BUILD
+from test_hosts_fall_back import released_fixture  # pylint: disable=unused-import
 
 
 @pytest.fixture(name="engine", scope="module")
@@ -207,3 +213,41 @@ def test_what_needs_the_real_buildkit_is_refused_before_any_step(docker: Docker,
 def test_what_has_no_effect_is_reported(docker: Docker):
     said = build(docker, "--cache-from", "some/image", "-", input="FROM bb\nCOPY --from=bb --chown=nosuch /etc/data /d\n")
     assert "--cache-from" in said and "nosuch" in said and "root stands for it" in said
+
+
+def test_our_client_gets_buildkit_s_rules_when_it_asks(docker: Docker):
+    docker.write({"app/Dockerfile": "FROM bb AS unused\nCOPY missing /\nFROM bb\nUSER app\nWORKDIR /mine\nRUN touch here\n"})
+    command = [BUILD / "src/cli/faering", "containers", "-H", f"unix://{docker.engine.socket}", "build", "-q", docker.folder / "app"]
+    classic, asked = (subprocess.run(command, env={"DOCKER_BUILDKIT": value}, capture_output=True, text=True, check=False) for value in "01")
+    assert classic.returncode == 1 and "stat missing" in classic.stderr
+    assert docker("run", "--rm", asked.stdout.strip(), "ls") == "here", asked.stderr
+
+
+def test_a_client_that_goes_away_leaves_no_container_and_frees_its_context(docker: Docker):
+    docker.write({"app/Dockerfile": "FROM bb\nCOPY . /c\nRUN echo begun-$((6 * 7)) && sleep 1000\n"})
+    with subprocess.Popen(docker.command("build", "app"), stderr=subprocess.PIPE, text=True, start_new_session=True) as client:
+        try:
+            assert any("begun-42" in line for line in client.stderr)
+            assert any(one["InUse"] for one in docker.engine.json("GET", "/system/df")["BuildCache"])
+        finally:
+            os.killpg(client.pid, signal.SIGKILL)
+    wait_until("all is free", lambda: not docker("ps", "-aq") and not any(one["InUse"] for one in docker.engine.json("GET", "/system/df")["BuildCache"]))
+
+
+@pytest.mark.full
+def test_images_and_cache_mounts_outlive_a_fall_back(released: Path, tmp_path: Path):
+    text = """FROM bb AS maker
+RUN --mount=type=cache,target=/c echo run >>/c/log && cat /c/log >/log && touch /only-in-the-cache
+FROM bb
+COPY --from=maker /log /
+CMD cat /log
+"""
+    with Engine(tmp_path) as engine:
+        docker = Docker(engine, tmp_path)
+        for number, version in enumerate([BUILD, released, BUILD]):
+            engine.stop()
+            engine.build = version
+            engine.start()
+            build(docker, "-t", f"built-{number}", "-", input=text)
+            for image in range(number + 1):
+                assert docker("run", "--rm", f"built-{image}").split() == ["run"] * (image + 1)
