@@ -104,7 +104,7 @@ int build_mounts_format(const Build *build, json_t *host, json_t *environment, E
 
                 if (format_one(one, host) < 0)
                         return error_set(error, -EINVAL, "a path of RUN --mount is not UTF-8");
-                if (has_agent || one->mount->kind != RUN_MOUNT_SSH || !one->path)
+                if (has_agent || one->mount->kind != RUN_MOUNT_SSH)
                         continue;
                 has_agent = true;
                 if (json_array_append_new(environment, json_sprintf("SSH_AUTH_SOCK=%s", one->mount->target)) < 0)

@@ -31,17 +31,15 @@ static int look_up(const Work *work, const char *name, ImageUser *ret, Error *er
         return image_user_find(root, name, &none, ret, error);
 }
 
-/* BuildKit takes a name that the image does not know for root. */
-static int look_up_or_root(const Work *work, const char *name, ImageUser *ret, Error *error) {
+/* 1: the image knows the name. If not, BuildKit goes on without it. */
+static int look_up_known(const Work *work, const char *name, const char *instead, ImageUser *ret, Error *error) {
         Error reason = ERROR_NONE;
         int r = look_up(work, name, ret, &reason);
 
-        if (r == -EINVAL && work->step->rules == BUILD_BUILDKIT) {
-                ret->uid = ret->gid = 0;
+        if (r == -EINVAL && work->step->rules == BUILD_BUILDKIT)
                 return string_list_take(work->placing->warnings,
-                                        str_printf("%s; as in Docker, root stands for it", reason.text));
-        }
-        return r < 0 ? error_set(error, r, "%s", reason.text) : 0;
+                                        str_printf("%s; as in Docker, %s stands for it", reason.text, instead));
+        return r < 0 ? error_set(error, r, "%s", reason.text) : 1;
 }
 
 /* Without a group, a number is the group's, too. A name is the group's for the classic builder; BuildKit takes the user's group. */
@@ -50,21 +48,19 @@ static int find_owner(Work *work, Error *error) {
         _cleanup_free_ char *name = slice_dup((Slice){owner, strcspn(owner, ":")}), *group = NULL;
         _cleanup_free_ ImageUser *user = calloc(1, sizeof(*user));
         uint64_t number;
-        int r;
+        int r = name && user ? look_up_known(work, name, "root", user, error) : -ENOMEM;
 
-        if (!name || !user)
-                return -ENOMEM;
-        r = look_up_or_root(work, name, user, error);
-        if (r < 0)
-                return r;
-        work->uid = user->uid;
-        work->gid = str_parse_u64(slice_from(name), UINT32_MAX, &number) >= 0 ? (gid_t)number : user->gid;
-        if (!colon && work->step->rules == BUILD_BUILDKIT)
-                return 0;
+        if (r > 0) {
+                work->uid = user->uid;
+                work->gid = str_parse_u64(slice_from(name), UINT32_MAX, &number) >= 0 ? (gid_t)number : user->gid;
+        }
+        if (r < 0 || (!colon && work->step->rules == BUILD_BUILDKIT))
+                return min_of(r, 0);
         group = str_printf("0:%s", colon ? colon + 1 : name);
-        r = group ? look_up_or_root(work, group, user, error) : -ENOMEM;
-        work->gid = user->gid;
-        return r;
+        r = group ? look_up_known(work, group, "the user's group", user, error) : -ENOMEM;
+        if (r > 0)
+                work->gid = user->gid;
+        return min_of(r, 0);
 }
 
 /* ---- folders ---- */

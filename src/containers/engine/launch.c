@@ -172,6 +172,13 @@ static bool is_folder(const char *path) {
         return stat(path, &info) >= 0 && S_ISDIR(info.st_mode);
 }
 
+static bool runs_on_draft(const Container *container) {
+        Image *image;
+
+        return container->intermediate &&
+               image_store_find(container->engine->images, container->image_id, &image, NULL) >= 0 && image->is_draft;
+}
+
 static size_t fill_mounts(const Container *container, BundleMount *mounts, char *paths[static HOST_BINDS]) {
         static const char *const names[HOST_BINDS] = {"resolv.conf", "hostname", "hosts"};
         static const char *const targets[HOST_BINDS] = {"/etc/resolv.conf", "/etc/hostname", "/etc/hosts"};
@@ -182,6 +189,8 @@ static size_t fill_mounts(const Container *container, BundleMount *mounts, char 
 
         for (size_t i = 0; i < HOST_BINDS; i++) {
                 paths[i] = str_printf("%s/%s", owner->directory, names[i]);
+                if (str_equals(names[i], "hostname") && runs_on_draft(container))
+                        continue; /* with BuildKit that file is the image's, and a command may write it */
                 mounts[n++] =
                         (BundleMount){.source = paths[i], .target = targets[i], .read_only = container->spec.read_only};
         }
