@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from engines import WAIT_SECONDS, Connection, Engine
+from hosts import group_folders
 
 
 def connected(engine: Engine) -> Connection:
@@ -86,3 +87,13 @@ def test_a_stop_that_crosses_the_start_ends_the_container(tmp_path: Path):
             stopper.request("POST", f"/containers/{container}/stop?t=0")
         assert (starter.getresponse().status, stopper.getresponse().status) == (204, 204)
         assert engine.inspect(container)["State"]["Status"] == "exited"
+
+
+def test_a_container_starts_after_somebody_has_removed_the_empty_groups(tmp_path: Path):
+    with Engine(tmp_path) as engine:
+        name = f"faering-containers/shims-{engine.json('GET', '/info')['ID'][:8]}"
+        groups = [top / name for top in group_folders() if (top / name).exists()]
+        assert groups
+        for group in {group.resolve() for group in groups}:
+            group.rmdir()
+        assert engine.output("echo", "runs") == "runs\n"

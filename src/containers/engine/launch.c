@@ -331,6 +331,29 @@ static int write_log_settings(const Container *container, Error *error) {
         return r < 0 || buffer_length(&text) == 0 ? r : file_replace(path, 0600, buffer_slice(&text), false, error);
 }
 
+/* While no container runs, the shims' control group is empty, and whoever clears away empty groups takes it. */
+static int renew_shim_group(Engine *engine, Error *error) {
+        bool is_whole = true;
+        int r;
+
+        for (size_t i = 0; i < CGROUP_PARTS; i++) {
+                const char *path = engine->shim_group.parts[i].path;
+
+                if (!path || access(path, F_OK) == 0)
+                        continue;
+                is_whole = false;
+                r = file_make_folder(path, 0755, error);
+                if (r < 0)
+                        return r;
+        }
+        if (is_whole)
+                return 0;
+        while (engine->n_shim_fds > 0)
+                (void)close(engine->shim_fds[--engine->n_shim_fds]);
+        r = cgroup_open_procs(&engine->shim_group, engine->shim_fds, &engine->n_shim_fds);
+        return r < 0 ? error_set_errno(error, r, "cannot open the control group of the shims") : 0;
+}
+
 int container_start_shim(Container *container, const ShimLinkEvents *events, Error *error) {
         Engine *engine = container->engine;
         const ContainerSpec *spec = &container->spec;
@@ -349,9 +372,12 @@ int container_start_shim(Container *container, const ShimLinkEvents *events, Err
                 .log_files = spec->log_files,
                 .log_compress = spec->log_compress,
                 .cgroup_fds = engine->shim_fds,
-                .n_cgroup_fds = engine->n_shim_fds,
         };
+        int r = renew_shim_group(engine, error);
 
+        if (r < 0)
+                return r;
+        launch.n_cgroup_fds = engine->n_shim_fds;
         if (container_group_open(container, &group) < 0)
                 return -ENOMEM;
         launch.memory_group = group.parts[CGROUP_MEMORY].path;
