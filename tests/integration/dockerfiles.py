@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from engines import Engine
+from stores import ROOT
 
 BASE = "base"
 PROGRAMS = "sh cat chmod chown env find grep id ln ls mkdir pwd rm sort stat touch true".split()
@@ -185,5 +186,12 @@ class Generator:
         return case
 
 
-def generate(seed: int, buildkit: bool) -> Case:
-    return Generator(seed, buildkit).case()
+def read_written() -> list[Case]:
+    """What follows a "#" among the options is a comment."""
+    cases = [text.splitlines() for text in (ROOT / "tests/containers/written-dockerfiles").read_text().split("###")[1:]]
+    return [Case(lines[1:], lines[0].split("#")[0].split()) for lines in cases]
+
+
+def generate(seed: int, route: str) -> Case:
+    """The route is "buildx" or "classic", or "written" for the cases of that file, which go through buildx."""
+    return read_written()[seed - 1] if route == "written" else Generator(seed, route == "buildx").case()

@@ -9,14 +9,14 @@ from collections.abc import Iterator
 
 import pytest
 from dockerd import Dockerd
-from dockerfiles import BASE, Case, generate, import_base, write_context
+from dockerfiles import BASE, Case, generate, import_base, read_written, write_context
 from engines import Engine
 from image_contents import describe, differences
 from stock import Docker
 from stores import ROOT
 
-RECORDED = {"buildx": 60, "classic": 20}
-LIVE = {"buildx": 150, "classic": 50}
+RECORDED = {"buildx": 60, "classic": 20, "written": len(read_written())}
+LIVE = {"buildx": 150, "classic": 50, "written": len(read_written())}
 # The images of these differ between machines.
 MACHINE_S = {"/bin/busybox", "architecture"}
 
@@ -27,11 +27,16 @@ class Builder:
         self.said = ""
         import_base(engine)
         write_context(engine.folder)
+        (engine.folder / "served").mkdir()
+        (engine.folder / "served/index.html").write_text("page")
+        serve = f"cd {engine.folder}; cp -r context/*.txt context/sub context/pack.tar served; busybox httpd -p 127.0.0.1:8099 -h served >/dev/null 2>&1"
+        assert engine.run("sh", "-ec", serve).returncode == 0
+        engine.wait_for_port(8099)
         self.architecture = engine.json("GET", f"/images/{BASE}/json")["Architecture"]
 
     def build(self, case: Case, route: str, *more: str) -> dict[str, str]:
         """Empty if it is refused."""
-        self.docker.environment["DOCKER_BUILDKIT"] = str(int(route == "buildx"))
+        self.docker.environment["DOCKER_BUILDKIT"] = str(int(route != "classic"))
         done = self.docker.run("build", "-t", "built", "-f", "-", *case.options, *more, "context", input=case.text)
         self.said = done.stderr[-600:]
         return describe(self.engine, "built") if done.returncode == 0 else {}
@@ -66,7 +71,7 @@ def test_images_are_those_that_dockerd_has_built(ours: Builder, route: str):
     lines = (ROOT / f"tests/containers/dockerfiles-{route}.txt").read_text().splitlines()[1:]
     assert len(lines) == RECORDED[route]
     for seed, text, answer in map(str.split, lines):
-        case = generate(int(seed), route == "buildx")
+        case = generate(int(seed), route)
         assert short_sum(repr(case)) == text, "the generator has changed: record the answers again"
         assert ours.answer(ours.build(case, route)) == answer, shown(int(seed), case) + ours.said
 
@@ -87,7 +92,7 @@ def test_images_are_those_that_dockerd_builds(ours: Builder, theirs: Builder, ro
     first, last = map(int, os.environ.get("FAERING_SEEDS", f"1-{LIVE[route]}").split("-"))
     lines, faults, refused = [], [], 0
     for seed in range(first, last + 1):
-        case = generate(seed, route == "buildx")
+        case = generate(seed, route)
         image, found = compare(ours, theirs, case, route)
         refused += not image and not found
         lines.append(f"{seed} {short_sum(repr(case))} {theirs.answer(image)}\n")

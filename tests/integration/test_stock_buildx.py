@@ -251,3 +251,10 @@ CMD cat /log
             build(docker, "-t", f"built-{number}", "-", input=text)
             for image in range(number + 1):
                 assert docker("run", "--rm", f"built-{image}").split() == ["run"] * (image + 1)
+
+
+def test_a_command_gets_the_socket_of_each_agent(docker: Docker):
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", docker.folder / "key"], check=True)
+    text = "FROM bb\nRUN --mount=type=ssh --mount=type=ssh,id=other,uid=100 stat -c '%n %F %u' $SSH_AUTH_SOCK /run/buildkit/*.1\n"
+    said = build(docker, "--ssh", "default=key", "--ssh", "other=key", "-", input=text)
+    assert "/run/buildkit/ssh_agent.0 socket 0" in said and "/run/buildkit/ssh_agent.1 socket 100" in said
