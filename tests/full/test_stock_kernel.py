@@ -30,6 +30,8 @@ while True:
     client.sendall(address.encode())
     client.close()
 """
+# firewalld's unit is active before it answers.
+HAS_ZONE = "firewall-cmd --zone=trusted --query-interface=faering0"
 SERVER = "bb sh -c 'mkdir /www; echo page >/www/index.html; httpd -h /www; echo ready; exec sleep 100000'"
 
 
@@ -158,7 +160,10 @@ def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload
     blocked, stranger = f"{NET}.77", f"{NET}.78"
     networks = {"bridge": "", f"{firewall}-own": "", f"{firewall}-inner": "--internal"}
     run(*guest.lab.inside("sh", "-ec", f"for address in {blocked} {stranger}; do ip address replace $address/24 dev br0; done"))
-    guest.sh("ufw --force reset; docker ps -aq | xargs -r docker rm -f" + ("; systemctl start firewalld" if firewall == "firewalld" else ""))
+    guest.sh("ufw --force reset; docker ps -aq | xargs -r docker rm -f")
+    if firewall == "firewalld":
+        guest.sh("systemctl start firewalld")
+        guest.wait_for(HAS_ZONE)
     guest.sh(f"docker run -d --name web -p 8080:80 {SERVER}")
     guest.wait_for("docker logs web | grep -qx ready")
     try:
@@ -169,6 +174,7 @@ def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload
             guest.sh(f"docker network create {option} {name}")
         for change in ("true", reload):
             guest.sh(change)
+            guest.wait_for(HAS_ZONE if firewall == "firewalld" else "true")
             for name in networks:
                 gateway = f"$(docker network inspect -f '{{{{(index .IPAM.Config 0).Gateway}}}}' {name})"
                 guest.wait_for(f"docker run --rm --network {name} bb busybox wget -qO- http://{gateway}:2379/version | grep -q etcd")
