@@ -1,5 +1,6 @@
 #include "containers/build/mounts.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -388,6 +389,7 @@ int build_mounts_make(Build *build, BuildDone done, Error *error) {
         for (size_t i = 0; i < step->n_mounts; i++)
                 mounts->items[i].mount = &step->mounts[i];
         for (size_t i = 0; i < step->n_inputs; i++) {
+                assert(step->inputs[i].mount < step->n_mounts && mounts->items[step->inputs[i].mount].mount);
                 r = take_input(build, &mounts->items[step->inputs[i].mount], &build->sources[i]);
                 if (r < 0)
                         return r;

@@ -69,7 +69,7 @@ int tree_follow(const char *root, const char *path, char **ret, Error *error) {
 
                 if (r < 0)
                         return error_set_errno(error, r, "cannot follow %s", path);
-                if (r == 0) {
+                if (!next) {
                         *ret = buffer_steal_string(&found, NULL);
                         return *ret ? 0 : -ENOMEM;
                 }
