@@ -158,7 +158,7 @@ def knock(guest: StockGuest, source: str, port: int) -> bool:
 def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload: str, off: str):
     """The switch stands for one of the manual's three machines, for the address that it blocks, and for a stranger."""
     blocked, stranger = f"{NET}.77", f"{NET}.78"
-    networks = {"bridge": "", f"{firewall}-own": "", f"{firewall}-inner": "--internal"}
+    networks = {"bridge": "", f"{firewall}-own": ""}
     run(*guest.lab.inside("sh", "-ec", f"for address in {blocked} {stranger}; do ip address replace $address/24 dev br0; done"))
     guest.sh("ufw --force reset; docker ps -aq | xargs -r docker rm -f")
     if firewall == "firewalld":
@@ -182,7 +182,7 @@ def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload
             assert knock(guest, GATEWAY, 2379) and not knock(guest, stranger, 2379)
             assert firewall == "firewalld" or not knock(guest, blocked, 8080)
         if firewall == "firewalld":
-            guest.sh(f"docker network rm {firewall}-own {firewall}-inner; docker network prune -f")
+            guest.sh(f"docker network rm {firewall}-own; docker network prune -f")
             assert guest.sh("firewall-cmd --zone=trusted --list-interfaces") == "faering0"
         assert "cannot let containers" not in guest.sh("journalctl -u faering-containers")
     finally:

@@ -86,23 +86,23 @@ def test_our_rules_follow_the_chain(engine: Engine):
 
 def test_only_the_store_is_opened_in_an_input_chain(engine: Engine):
     nft(engine, f"table inet mine {{ chain input {{ {INPUT} iifname lo accept; reject; }}; }}")
-    wait_until("the engine has added its rules", lambda: sum(ours(engine)) == 6)
-    assert store_answers(engine, "2379 4001 7002") == 3 * ["store\nstore\n"]
-    nft(engine, "insert rule inet mine input iifname inner reject")
-    assert store_answers(engine, "2379") == ["store\n", "store\n", ""]
+    wait_until("the engine has added its rules", lambda: sum(ours(engine)) == 4)
+    assert store_answers(engine, "2379 4001 7002") == ["store\nstore\n", "store\nstore\n", ""]
+    nft(engine, "insert rule inet mine input iifname own reject")
+    assert store_answers(engine, "2379") == ["store\n", "", ""]
 
 
-def test_every_network_reaches_the_store_with_the_rules_of_the_manual(engine: Engine):
+def test_every_network_but_an_internal_one_reaches_the_store_with_the_rules_of_the_manual(engine: Engine):
     nft(engine, "\n".join(next(blocks("ports")).lines))
-    assert store_answers(engine) == 3 * ["store\nstore\n"]
+    assert store_answers(engine) == ["store\nstore\n", "store\nstore\n", ""]
 
 
 @pytest.mark.skipif(not shutil.which("iptables-nft"), reason="iptables is not installed")
 def test_iptables_can_still_read_its_table(engine: Engine):
     done = engine.run("sh", "-ec", "iptables-nft -P INPUT DROP; iptables-nft -N no; iptables-nft -A no -j REJECT; iptables-nft -A FORWARD -j no")
     assert done.returncode == 0, done.stderr
-    wait_until("the engine has added its rules", lambda: sum(ours(engine)) == 12)
-    assert engine.run("iptables-nft", "-S").stdout.count("faering containers") == 12
+    wait_until("the engine has added its rules", lambda: sum(ours(engine)) == 10)
+    assert engine.run("iptables-nft", "-S").stdout.count("faering containers") == 10
     assert ask(engine, 1, "10.1.0.1", 8080) == "page\n"
 
 

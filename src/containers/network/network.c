@@ -165,7 +165,7 @@ static void note_trouble(ContainerNetwork *first, const Error *error) {
 static FirewallOpening opening_of(const ContainerNetwork *network) {
         return (FirewallOpening){.bridge = network->bridge,
                                  .ipv6 = network->ipv6.gateway[0] != '\0',
-                                 .store = (network->first ?: network)->store_at_gateway};
+                                 .store = (network->first ?: network)->store_at_gateway && !network->internal};
 }
 
 /* In one transaction, as libnftables takes longer for each with every table that there is. If that fails, each network gets a

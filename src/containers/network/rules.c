@@ -111,8 +111,6 @@ int rules_format(const RulesInput *input, Buffer *buffer) {
                 format_internal(input, buffer);
         else if (input->bridge)
                 format_bridge(input, buffer);
-        if (input->internal && input->store_gateway)
-                format_prerouting(input, buffer);
         if (input->no_router)
                 format_no_router(buffer);
         (void)buffer_append_string(buffer, "}\n");

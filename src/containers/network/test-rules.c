@@ -57,7 +57,7 @@ static void test_rules_of_options(void **state) {
         expect_rule((RulesInput){.isolates = true}, "oifname \"br\" accept", false);
         expect_rule((RulesInput){.isolates = true, .internal = true, .ipv6 = true}, "oifname \"br\" accept", false);
         expect_rule((RulesInput){.internal = true}, "oifname \"br\" accept", true);
-        expect_rule((RulesInput){.internal = true, .store_gateway = "10.0.0.1"}, "dnat to 127.0.0.1", true);
+        expect_rule((RulesInput){.internal = true, .store_gateway = "10.0.0.1"}, "dnat to 127.0.0.1", false);
         expect_rule((RulesInput){.source = "10.1.0.1"}, "oifname != \"br\" snat to 10.1.0.1\n", true);
         expect_rule((RulesInput){.source = "10.1.0.1", .no_masquerade = true}, "oifname != ", false);
 }
