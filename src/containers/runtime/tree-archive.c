@@ -259,6 +259,18 @@ static int copy_data(struct archive *from, struct archive *to, const char *path,
         return r == ARCHIVE_EOF ? 0 : failed(from, path, error);
 }
 
+/* Docker gives the folders that an archive leaves out to root, also below one that passes its group on. libarchive reports what fails. */
+static void make_implied_folders(char *path) {
+        if (strstr(path, ".."))
+                return;
+        for (char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
+                *slash = '\0';
+                if (mkdir(path, 0755) >= 0 && chown(path, 0, 0) < 0)
+                        (void)rmdir(path);
+                *slash = '/';
+        }
+}
+
 static int unpack_one(const TreeUnpack *unpack, struct archive *from, struct archive *to, struct archive_entry *entry,
                       Error *error) {
         const char *raw = archive_entry_pathname(entry);
@@ -279,6 +291,7 @@ static int unpack_one(const TreeUnpack *unpack, struct archive *from, struct arc
         r = unpack->keep_kinds ? check_kind(path, entry, error) : 0;
         if (r < 0)
                 return r;
+        make_implied_folders(path);
         archive_entry_copy_pathname(entry, path);
         if (unpack->give) {
                 archive_entry_set_uid(entry, unpack->uid);
