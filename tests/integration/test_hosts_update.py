@@ -192,7 +192,7 @@ def test_a_voter_a_copy_and_a_worker_drain_and_reboot_in_turn(site):
     for host in hosts:
         host.write("/root/may-end", "")
     for count in (1, 2, 3):  # in the order in which they get the lock
-        site.until(f"{count} hosts have rebooted", lambda: len(site.boots) >= count)
+        site.until(f"{count} hosts have rebooted", lambda count=count: len(site.boots) >= count)
     for host in hosts:
         site.until_rests(host, 2, ["1", "2"])
     assert site.boots[0] == ("h3", 2) and len(site.boots) == 3
