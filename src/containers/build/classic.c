@@ -19,7 +19,7 @@ typedef struct Classic {
         char platform[PLATFORM_TEXT_MAX];
         Stage stage;         /* its config is NULL before the first FROM */
         Image *image;        /* it is one of its users; NULL: empty */
-        bool cache_over;     /* one step was done anew: so are the others */
+        bool cache_over;     /* a step missed the cache, so all later ones do */
         Dockerfile triggers; /* ONBUILD of the image */
         size_t trigger;
 

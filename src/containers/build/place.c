@@ -185,7 +185,7 @@ static int place_file(const Work *work, const Source *source, const char *target
         return r < 0 ? r : copy_to(work, source, path, error);
 }
 
-/* The target is followed anew for each source: the one before may have changed the way to it. NULL: only the folder is made. */
+/* The target is followed again for each source: the one before may have changed the way to it. NULL: only the folder is made. */
 static int place_one(const Work *work, const Source *source, Error *error) {
         _cleanup_free_ char *target = NULL;
         int r = tree_follow(work->root, work->step->target, &target, error);

@@ -423,7 +423,7 @@ static int open_digests(Image *image, const json_t *digests) {
         return r;
 }
 
-/* An image that cannot be read any more is left out: it has to be fetched anew. A large image loses a name that release
+/* An image that cannot be read any more is left out: it has to be pulled again. A large image loses a name that release
  * 0.2.0 has given to another image meanwhile. */
 static int open_image(ImageStore *store, json_t *entry) {
         const char *digest = json_string_value(json_object_get(entry, "manifest"));

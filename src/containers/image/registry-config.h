@@ -3,7 +3,7 @@
  * How a registry is reached, as this machine's settings say: those of Docker, so that what is set up for it holds here.
  * /etc/docker/daemon.json has "insecure-registries", "registry-mirrors" and "proxies"; the engine's flags and its
  * environment add to them. /etc/docker/certs.d/HOST[:PORT]/ has authorities in *.crt, and NAME.cert with NAME.key.
- * The files are read anew for each transfer.
+ * The files are read again for each transfer.
  */
 #include "base/error.h"
 #include "containers/image/host-rules.h"

@@ -493,7 +493,7 @@ static void tell_progress(Exchange *exchange, uint64_t current, size_t added) {
                 request->progress(request->userdata, current, request->size);
 }
 
-/* Not every server goes on where it was asked to: it may begin earlier, or anew. */
+/* Not every server goes on where it was asked to: it may begin earlier, or at the start. */
 static int take_to_writer(Exchange *exchange, Slice bytes, Error *error) {
         Request *request = exchange->userdata;
         uint64_t first = 0;

@@ -18,13 +18,13 @@ static CachedLayer make_layer(const char *key, const char *quick_key, const char
 static void test_a_key_has_one_layer(void **state) {
         _cleanup_(layer_cache_deinit) LayerCache cache = {0};
         const CachedLayer first = make_layer("a", "q", "1"), again = make_layer("a", "r", "1"),
-                          anew = make_layer("a", "r", "2");
+                          remade = make_layer("a", "r", "2");
 
         (void)state;
         assert_true(layer_cache_put(&cache, &first) == 0 && layer_cache_put(&cache, &again) == 0);
         assert_true(cache.length == 1 && cache.changed && !cache.shrunk);
         assert_true(!layer_cache_find(&cache, first.quick_key) && layer_cache_find(&cache, again.quick_key));
-        assert_int_equal(layer_cache_put(&cache, &anew), 0);
+        assert_int_equal(layer_cache_put(&cache, &remade), 0);
         assert_true(cache.length == 1 && cache.shrunk);
         assert_null(layer_cache_find(&cache, ""));
 }
