@@ -180,6 +180,7 @@ static int run_from(BootSession *session, const BootSettings *settings, const Da
                 return EXIT_FAILED;
         }
         session->rule = rule_for(session, settings);
+        session->as_coreos = settings->every_boot;
         session->by_text = source->kind == &datasource_file && session->rule == RULE_BY_CONTENT && !settings->find;
         if (session->rule == RULE_BY_CONTENT && !session->by_text && boot_session_heed_cloud_init(session, &error) < 0) {
                 log_error("%s", error_text(&error));

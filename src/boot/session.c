@@ -370,6 +370,7 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
                 .copied = session->copied,
                 .has_store = has_store(&session->files),
                 .rule = session->rule,
+                .as_coreos = session->as_coreos,
                 .networkd = has_networkd(&session->files),
                 .once_before = r >= 0 && string_list_contains(&session->instance.once, session->source_key),
                 .done_before = r >= 0 && string_list_contains(&session->instance.done, session->source_key),

@@ -32,6 +32,7 @@ typedef struct BootSession {
         Addresses addresses;
         char hostname[65];
         BootRule rule;        /* set before boot_session_plan() */
+        bool as_coreos;       /* the same: the program was called coreos-cloudinit */
         Instance instance;
         bool copied;          /* the disk is that of another machine */
         StringList problems;  /* before there is a plan */

@@ -69,17 +69,27 @@ bool config_key_matches_ours(const ConfigKey *key, Slice value) {
         return config_key_matches(key, value) || (key->ours_pattern && matches_pattern(key->ours_pattern, value));
 }
 
-Slice config_string(const ConfigNode *map, const char *name) {
-        const ConfigNode *node = config_child(map, name);
+/* A value of another type stays unused, so that it is reported. An empty one asks for nothing. */
+static const ConfigNode *take(const ConfigNode *map, const char *name, KeyType type) {
+        const ConfigEntry *entry = config_peek(map, name);
+        bool fits = entry && config_key_fits(type, entry->value);
 
-        return node && config_key_fits(KEY_STRING, node) ? node->text : (Slice){"", 0};
+        if (fits || (entry && config_is_null(entry->value)))
+                config_use(entry);
+        return fits ? entry->value : NULL;
+}
+
+Slice config_string(const ConfigNode *map, const char *name) {
+        const ConfigNode *node = take(map, name, KEY_STRING);
+
+        return node ? node->text : (Slice){"", 0};
 }
 
 int config_strings(const ConfigNode *map, const char *name, StringList *list) {
-        const ConfigNode *node = config_child(map, name);
+        const ConfigNode *node = take(map, name, KEY_STRINGS);
         int r = 0;
 
-        if (!node || !config_key_fits(KEY_STRINGS, node))
+        if (!node)
                 return 0;
         for (size_t i = 0; i < node->length && r >= 0; i++)
                 if (config_key_fits(KEY_STRING, node->entries[i].value))
@@ -88,9 +98,9 @@ int config_strings(const ConfigNode *map, const char *name, StringList *list) {
 }
 
 bool config_bool(const ConfigNode *map, const char *name) {
-        const ConfigNode *node = config_child(map, name);
+        const ConfigNode *node = take(map, name, KEY_BOOL);
 
-        return node && config_key_fits(KEY_BOOL, node) && scalar_is_true(node->text);
+        return node && scalar_is_true(node->text);
 }
 
 /* The shortest decimal text that reads back as the same number. */
@@ -133,7 +143,7 @@ static int variable_text(KeyType type, const ConfigNode *node, char **ret_text) 
 
 int config_variables(const ConfigKey *keys, const ConfigNode *section, StringList *list) {
         for (const ConfigKey *key = keys; key->name; key++) {
-                const ConfigNode *node = config_child(section, key->name);
+                const ConfigNode *node = take(section, key->name, key->type);
                 _cleanup_free_ char *text = NULL;
                 int r = node ? variable_text(key->type, node, &text) : 0;
 

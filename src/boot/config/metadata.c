@@ -11,6 +11,9 @@ void metadata_deinit(Metadata *metadata) {
         addresses_deinit(&metadata->addresses);
         buffer_deinit(&metadata->network);
         free(metadata->content_path);
+        buffer_deinit(&metadata->vendor_data);
+        free(metadata->admin_user);
+        string_list_deinit(&metadata->warnings);
         *metadata = (Metadata){0};
 }
 

@@ -17,6 +17,9 @@ typedef struct Metadata {
         Buffer network; /* the network's configuration, as it came: see -convert-netconf */
         bool has_network;
         NetworkFormat network_format; /* that it says it has; NETWORK_NONE: only the administrator knows */
+        Buffer vendor_data; /* the cloud's own user-data, in any form of a user-data; empty: it has none */
+        char *admin_user;   /* the name that the cloud gives the default user; NULL: none */
+        StringList warnings; /* what the meta-data asks for and is not carried out, a sentence each */
         char *content_path; /* OpenStack: where `network` is to be fetched from; NULL: nowhere */
 } Metadata;
 

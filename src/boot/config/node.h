@@ -38,6 +38,7 @@ typedef struct ConfigEntry {
         unsigned line, column; /* of the key, or of the sequence's element */
         bool merged;           /* came by a merge key: gives way to a key of the mapping itself */
         bool hidden;           /* an entry of the same name behind it counts instead */
+        bool used;             /* of a mapping: a reader has carried it out, or reported it (unused.h) */
         ConfigNode *value;
 } ConfigEntry;
 
@@ -89,8 +90,20 @@ void config_tree_deinit(ConfigTree *tree);
 #define _cleanup_config_tree_ _cleanup_(config_tree_deinit)
 
 /* The entry that counts under `name`, or NULL; NULL also when `map` is NULL or no mapping. */
+const ConfigEntry *config_peek(const ConfigNode *map, const char *name);
+
+/* The same, and the entry is marked as used: the caller carries it out, or reports it. The keys below it are not marked. */
 const ConfigEntry *config_entry(const ConfigNode *map, const char *name);
 const ConfigNode *config_child(const ConfigNode *map, const char *name);
+
+/* Marks one entry as used, or all keys at every depth of a node. Both take NULL. */
+void config_use(const ConfigEntry *entry);
+void config_use_all(const ConfigNode *node);
+
+/* Whether the node is missing or has no value, as in "key:". */
+static inline bool config_is_null(const ConfigNode *node) {
+        return !node || (node->kind == CONFIG_SCALAR && node->type == SCALAR_NULL);
+}
 
 /* The type that YAML 1.1, as Go's yaml package reads it, gives a plain scalar. */
 ScalarType scalar_type_of(Slice text);

@@ -93,6 +93,7 @@ static int plan_cloud_config(Planner *planner) {
 
         planner->cloud_init = (rule == RULE_BY_CONTENT || rule == RULE_NOW) && planner->root &&
                               !config_child(planner->root, "coreos") && !config_child(planner->root, "faering");
+        planner->coreos = planner->facts->as_coreos || config_child(planner->root, "coreos");
         for (size_t i = 0; i < ARRAY_SIZE(sections) && r >= 0; i++)
                 if (is_due(planner, &sections[i]))
                         r = planner_tolerate(planner, sections[i].plan(planner), NULL);
@@ -267,110 +268,6 @@ int boot_plan_keys(const BootFacts *facts, BootPlan *plan) {
         return plan_alone(plan_core_keys, facts, plan);
 }
 
-/* ---- for people and programs ---- */
-
-static int format_keys(const Step *step, Buffer *to) {
-        (void)buffer_printf(to, "authorize SSH keys %s for the user %s", step->key_name, step->user);
-        if (step->url)
-                (void)buffer_append_string(to, " from ");
-        return step->url ? url_format_shown(step->url, to) : buffer_failed(to);
-}
-
-int boot_plan_format_step(const Step *step, Buffer *to) {
-        switch (step->kind) {
-        case STEP_HOSTNAME:
-                return buffer_printf(to, "set the host name to %s", step->text);
-        case STEP_USER:
-                if (step->existing)
-                        return buffer_printf(to, "set the password of the user %s", step->user);
-                return buffer_printf(to, "create or update the user %s%s", step->user, step->text ? ", with a password" : "");
-        case STEP_KEYS:
-                return format_keys(step, to);
-        case STEP_FILE:
-                return buffer_printf(to, "write %s (%zu bytes, mode %04o%s%s)", step->path, step->text_length,
-                                     step->mode, step->owner ? ", owner " : "", step->owner ?: "");
-        case STEP_GROUP:
-                return buffer_printf(to, "create the group %s", step->user);
-        case STEP_APPEND:
-                return buffer_printf(to, "append to %s (%zu bytes)", step->path, step->text_length);
-        case STEP_LINK:
-                return buffer_printf(to, "make %s a link to %s", step->path, step->text);
-        case STEP_RUN:
-                return buffer_append_string(to, step->action);
-        case STEP_LATER:
-                return buffer_printf(to, "later: %s", step->action);
-        case STEP_MASK:
-                return buffer_printf(to, "mask %s", step->path);
-        case STEP_UNMASK:
-                return buffer_printf(to, "unmask %s", step->path);
-        case STEP_ENABLE:
-                return buffer_printf(to, "enable %s%s", step->unit, step->runtime ? " until the next boot" : "");
-        case STEP_MODULE:
-                return buffer_printf(to, "load the kernel module %s", step->unit);
-        case STEP_RELOAD:
-                return buffer_append_string(to, "reload the unit files");
-        case STEP_COMMAND:
-                return buffer_printf(to, "%s %s%s", step->action, step->unit, step->wait ? "" : ", without waiting");
-        default:
-                return -EINVAL;
-        }
-}
-
-/* Without the hash: a plan is shown, sent around and kept. */
-static void write_user(JsonWriter *json, const Step *step) {
-        json_field_bool(json, "password", step->text);
-        json_field_strings(json, "options", &step->options);
-}
-
-static void write_url(JsonWriter *json, const char *url) {
-        _cleanup_buffer_ Buffer shown = BUFFER_INIT;
-
-        (void)url_format_shown(url, &shown);
-        json_field_string(json, "url", buffer_string(&shown) ?: "");
-}
-
-static void write_step(JsonWriter *json, const Step *step, const bool *same) {
-        static const char *const names[] = {
-                [STEP_HOSTNAME] = "hostname", [STEP_USER] = "user",     [STEP_KEYS] = "keys",
-                [STEP_FILE] = "file",         [STEP_MASK] = "mask",     [STEP_UNMASK] = "unmask",
-                [STEP_ENABLE] = "enable",     [STEP_RELOAD] = "reload", [STEP_COMMAND] = "command",
-                [STEP_MODULE] = "module",     [STEP_GROUP] = "group",   [STEP_APPEND] = "append",
-                [STEP_LINK] = "link",         [STEP_RUN] = "run",       [STEP_LATER] = "later",
-        };
-        char mode[8];
-
-        (void)snprintf(mode, sizeof(mode), "%04o", step->mode & 07777U);
-        json_begin_object(json);
-        json_field_string(json, "step", names[step->kind]);
-        if (step->line)
-                json_field_u64(json, "line", step->line);
-        if (step->path)
-                json_field_string(json, "path", step->path);
-        if (step->user)
-                json_field_string(json, "user", step->user);
-        if (step->kind == STEP_USER)
-                write_user(json, step);
-        if (step->key_name)
-                json_field_string(json, "keyName", step->key_name);
-        if (step->url)
-                write_url(json, step->url);
-        if (step->text && step->kind != STEP_USER && !step->secret)
-                json_field_slice(json, "content", (Slice){step->text, step->text_length});
-        if (step->kind == STEP_FILE || (step->kind == STEP_APPEND && step->mode != PLAN_MODE_KEEP))
-                json_field_string(json, "mode", mode);
-        if (step->owner)
-                json_field_string(json, "owner", step->owner);
-        if (step->unit)
-                json_field_string(json, "unit", step->unit);
-        if (step->action)
-                json_field_string(json, "action", step->action);
-        if (step->kind == STEP_ENABLE)
-                json_field_bool(json, "runtime", step->runtime);
-        if (same)
-                json_field_bool(json, "same", *same);
-        json_end_object(json);
-}
-
 int boot_plan_format_json(const BootPlan *plan, const bool *same, Buffer *to) {
         JsonWriter json = json_writer(to);
 
@@ -378,7 +275,7 @@ int boot_plan_format_json(const BootPlan *plan, const bool *same, Buffer *to) {
         json_key(&json, "steps");
         json_begin_array(&json);
         for (size_t i = 0; i < plan->length; i++)
-                write_step(&json, &plan->steps[i], same ? &same[i] : NULL);
+                boot_step_write_json(&json, &plan->steps[i], same ? &same[i] : NULL);
         json_end_array(&json);
         json_field_strings(&json, "warnings", &plan->warnings);
         json_field_strings(&json, "problems", &plan->problems);

@@ -11,11 +11,11 @@
 #include "boot/config/metadata.h"
 #include "boot/config/network.h"
 #include "boot/config/node.h"
+#include "boot/config/step.h"
 #include "boot/config/user-data.h"
 
 #define PLAN_STEPS_MAX ((size_t)20000)
 #define PLAN_KEY_NAME "coreos-cloudinit"
-#define PLAN_MODE_KEEP ((mode_t)-1)
 #define PLAN_CORE_USER "core"
 #define PLAN_CONTENT_MAX ((size_t)64 * 1024 * 1024) /* of all files together */
 
@@ -45,6 +45,7 @@ typedef struct BootFacts {
         bool copied;              /* the disk is that of another machine */
         bool has_store;           /* and has the data of a store */
         BootRule rule;
+        bool as_coreos;           /* the program was called coreos-cloudinit */
         bool done_before;         /* all of it was carried out for this instance */
         bool once_before;         /* at least what cannot be done twice was: commands, packages, passwords */
         bool begun_before;        /* some of it may have been */
@@ -57,46 +58,6 @@ typedef struct BootFacts {
 /* The first URL in a list of apt's sources, of either format; empty: there is none. */
 Slice apt_first_mirror(Slice sources);
 
-typedef enum StepKind {
-        STEP_HOSTNAME, /* text: the name */
-        STEP_USER,     /* user, options of useradd if it is new; text: the password's hash, or NULL. A secret */
-        STEP_KEYS,     /* user, key_name; text: lines for authorized_keys, or NULL and url: where they are */
-        STEP_GROUP,    /* user: the group; options: who is in it besides */
-        STEP_FILE,     /* path, text, mode, owner */
-        STEP_APPEND,   /* the same, behind what the file has; mode and owner only if they are given, or it is new */
-        STEP_LINK,     /* path, text: what it leads to, which has to be there */
-        STEP_MASK,     /* path: becomes a link to /dev/null */
-        STEP_UNMASK,   /* path: goes if it is empty or a link to /dev/null */
-        STEP_ENABLE,   /* unit, runtime */
-        STEP_MODULE,   /* unit: a module of the kernel, options. One that cannot be loaded is no error */
-        STEP_RUN, /* text: a script, which is waited for; action: what it does, for people */
-        STEP_LATER, /* action: what is done by the unit that comes last, for people */
-        STEP_RELOAD,
-        STEP_COMMAND, /* unit, action, wait */
-} StepKind;
-
-typedef struct Step {
-        StepKind kind;
-        unsigned line; /* of the user-data; 0: no single one */
-        char *path;    /* absolute and clean */
-        char *text;
-        size_t text_length;
-        mode_t mode;
-        char *owner; /* "user", "user:group"; NULL: stays who writes it */
-        char *unit;
-        char *action;
-        char *user;
-        char *key_name;
-        char *url;
-        StringList options;
-        bool runtime; /* until the next boot: in /run */
-        bool wait;    /* for the end of the command */
-        bool secret;  /* text is not shown */
-        bool existing; /* STEP_USER: who has to be there already */
-        bool plain;   /* STEP_USER: text is a password, and no hash */
-        bool unless_there; /* STEP_APPEND: an earlier run may have done it */
-} Step;
-
 typedef struct BootPlan {
         UserDataKind kind;
         Step *steps;
@@ -107,7 +68,6 @@ typedef struct BootPlan {
         StringList absent;   /* paths and units that will not be there because of them */
 } BootPlan;
 
-void boot_step_deinit(Step *step);
 void boot_plan_deinit(BootPlan *plan);
 #define _cleanup_boot_plan_ _cleanup_(boot_plan_deinit)
 
@@ -127,9 +87,6 @@ int boot_plan_identity(const BootFacts *facts, BootPlan *plan);
 
 #define IDENTITY_MARK "/var/lib/faering/boot/copied" /* while it is there the store does not start */
 #define IDENTITY_DROP_IN "/etc/systemd/system/faering-store.service.d/50-copied.conf"
-
-/* The step as one line for people, without line end: "write /etc/motd (12 bytes, mode 0644)". */
-int boot_plan_format_step(const Step *step, Buffer *to);
 
 /* The whole plan as JSON. `same` (may be NULL) says of each step whether the machine is so already. */
 int boot_plan_format_json(const BootPlan *plan, const bool *same, Buffer *to);

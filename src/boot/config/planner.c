@@ -5,18 +5,7 @@
 #include <stdio.h>
 
 #include "base/array.h"
-
-void boot_step_deinit(Step *step) {
-        free(step->path);
-        free(step->text);
-        free(step->owner);
-        free(step->unit);
-        free(step->action);
-        free(step->user);
-        free(step->key_name);
-        free(step->url);
-        string_list_deinit(&step->options);
-}
+#include "boot/config/unused.h"
 
 static int add_step(Planner *planner, const Step *step) {
         BootPlan *plan = planner->plan;
@@ -76,6 +65,22 @@ int planner_tolerate(Planner *planner, int r, const char *absent) {
                 added = string_list_add(&plan->problems, planner->error->text);
         *planner->error = ERROR_NONE;
         return added;
+}
+
+int planner_tolerate_item(Planner *planner, int r, const ConfigNode *item, const char *absent) {
+        if (r < 0)
+                config_use_all(item);
+        return planner_tolerate(planner, r, absent);
+}
+
+int planner_report_unused(Planner *planner, const ConfigNode *root, const char *document) {
+        _cleanup_unused_keys_ UnusedKeys unused = {0};
+        int r = config_find_unused(root, &unused);
+
+        for (size_t i = 0; i < unused.length && r >= 0; i++)
+                r = planner_warn(planner, "%sline %u: \"%s\" is not carried out", document, unused.items[i].entry->line,
+                                 unused.items[i].path);
+        return r;
 }
 
 /* ---- units ---- */

@@ -14,6 +14,7 @@ typedef struct Planner {
         bool reload;                 /* something was written that the unit manager has to read */
         bool network;                /* a unit of the network is among the units: its daemon reads it when it starts */
         bool cloud_init;             /* the part follows cloud-init's rules, and not those of coreos-cloudinit */
+        bool coreos;                 /* the part was written for CoreOS: coreos-cloudinit's recorded behaviour counts */
         Late late;                   /* of all parts together */
         StringList scripts_to_start; /* units of scripts: they come last */
         Error *error;
@@ -34,6 +35,12 @@ int planner_warn(Planner *planner, const char *format, ...) _printf_(2, 3);
  * NULL) is the path or unit that will not be there.
  */
 int planner_tolerate(Planner *planner, int r, const char *absent);
+
+/* The same for an item with keys of its own. The keys of one that is left out are not reported one by one. */
+int planner_tolerate_item(Planner *planner, int r, const ConfigNode *item, const char *absent);
+
+/* Warns of each key below `root` that nothing has used. `document` is "" for the user-data, else as "vendor-data, ". */
+int planner_report_unused(Planner *planner, const ConfigNode *root, const char *document);
 
 /* Whether systemd-networkd reads it, and not systemd. */
 bool unit_is_networks(const char *name);

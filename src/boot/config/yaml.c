@@ -49,13 +49,33 @@ void config_tree_deinit(ConfigTree *tree) {
         *tree = (ConfigTree){0};
 }
 
-const ConfigEntry *config_entry(const ConfigNode *map, const char *name) {
+const ConfigEntry *config_peek(const ConfigNode *map, const char *name) {
         if (!map || map->kind != CONFIG_MAP)
                 return NULL;
         for (size_t i = 0; i < map->length; i++)
                 if (!map->entries[i].hidden && str_equals(map->entries[i].name, name))
                         return &map->entries[i];
         return NULL;
+}
+
+/* The mark is the one thing that readers change in a tree. */
+void config_use(const ConfigEntry *entry) {
+        if (entry)
+                ((ConfigEntry *)(uintptr_t)entry)->used = true;
+}
+
+void config_use_all(const ConfigNode *node) {
+        for (size_t i = 0; node && i < node->length; i++) {
+                config_use(&node->entries[i]);
+                config_use_all(node->entries[i].value);
+        }
+}
+
+const ConfigEntry *config_entry(const ConfigNode *map, const char *name) {
+        const ConfigEntry *entry = config_peek(map, name);
+
+        config_use(entry);
+        return entry;
 }
 
 const ConfigNode *config_child(const ConfigNode *map, const char *name) {
