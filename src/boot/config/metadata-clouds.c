@@ -3,33 +3,9 @@
  * where that is part of the document. Field names are those of each provider's documentation.
  */
 #include <errno.h>
-#include <jansson.h>
 
 #include "base/encode.h"
-#include "boot/config/metadata.h"
-
-static Slice text_of(const json_t *value) {
-        return json_is_string(value) ? (Slice){json_string_value(value), json_string_length(value)} : (Slice){"", 0};
-}
-
-static Slice member(const json_t *object, const char *name) {
-        return text_of(json_object_get(object, name));
-}
-
-static json_t *parse(Slice text, const char *what, Error *error) {
-        json_error_t why;
-        json_t *json = text.length <= METADATA_DOCUMENT_MAX ? json_loadb(text.data, text.length, 0, &why) : NULL;
-
-        if (json_is_object(json))
-                return json;
-        if (text.length > METADATA_DOCUMENT_MAX)
-                (void)error_set(error, -EINVAL, "%s has more than %zu bytes", what, METADATA_DOCUMENT_MAX);
-        else
-                (void)error_set(error, -EINVAL, "%s is not a JSON object%s%s", what, json ? "" : ": ",
-                                json ? "" : why.text);
-        json_decref(json);
-        return NULL;
-}
+#include "boot/config/metadata-json.h"
 
 /* An ID may be a number. */
 static int take_id(Metadata *metadata, const json_t *value) {
@@ -99,6 +75,8 @@ static int take_vultr(const json_t *json, Metadata *metadata, Buffer *user_data,
                 r = metadata_set_hostname(metadata, member(json, "hostname"));
         if (r >= 0)
                 r = take_keys(metadata, json_object_get(json, "public-keys"), "key", error);
+        if (r >= 0)
+                r = metadata_take_vendor_data(metadata, json_object_get(json, "vendor-data"));
         json_array_foreach (json_object_get(json, "interfaces"), i, interface) {
                 bool is_private = slice_equals(member(interface, "network-type"), slice_from("private"));
 
@@ -121,6 +99,8 @@ static int take_upcloud(const json_t *json, Metadata *metadata, Buffer *user_dat
                 r = metadata_set_hostname(metadata, member(json, "hostname"));
         if (r >= 0)
                 r = take_keys(metadata, json_object_get(json, "public_keys"), "key", error);
+        if (r >= 0)
+                r = metadata_take_vendor_data(metadata, json_object_get(json, "vendor_data"));
         json_array_foreach (json_object_get(json_object_get(json, "network"), "interfaces"), i, interface) {
                 bool is_public = slice_equals(member(interface, "type"), slice_from("public"));
 
@@ -212,7 +192,7 @@ static int take_azure(const json_t *json, Metadata *metadata, Buffer *user_data,
 typedef int (*Take)(const json_t *json, Metadata *metadata, Buffer *user_data, Error *error);
 
 static int take(Take take_all, const char *what, Slice text, Metadata *metadata, Buffer *user_data, Error *error) {
-        json_t *json = parse(text, what, error);
+        json_t *json = metadata_load_object(text, what, error);
         int r = json ? take_all(json, metadata, user_data, error) : -EINVAL;
 
         json_decref(json);

@@ -1,17 +1,10 @@
 /* CloudSigma's server context: one JSON document with all that is known of the machine, the user-data included. */
 #include <errno.h>
-#include <jansson.h>
 
 #include "base/encode.h"
-#include "boot/config/metadata.h"
+#include "boot/config/metadata-json.h"
 
 #define USER_DATA_FIELD "cloudinit-user-data"
-
-static Slice member(const json_t *object, const char *name) {
-        const json_t *value = json_object_get(object, name);
-
-        return json_is_string(value) ? (Slice){json_string_value(value), json_string_length(value)} : (Slice){"", 0};
-}
 
 static int parse(Slice text, json_t **ret, Error *error) {
         json_error_t why;
@@ -88,6 +81,8 @@ int metadata_parse_cloudsigma(Slice context, AddressOfCard find, Metadata *metad
                 r = metadata_add_key(metadata, key, error);
         if (r >= 0)
                 r = take_cards(json_object_get(json, "nics"), find, metadata, error);
+        if (r >= 0)
+                r = metadata_take_vendor_data(metadata, json_object_get(json_object_get(json, "vendor_data"), "cloudinit"));
         json_decref(json);
         return r;
 }

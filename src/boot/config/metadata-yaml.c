@@ -42,8 +42,11 @@ static int take_keys(const ConfigNode *keys, Metadata *metadata, Error *error) {
 static int take_all(const ConfigNode *map, Metadata *metadata, Error *error) {
         static const char *const names[] = {"local_hostname", "hostname", NULL};
         const ConfigNode *keys = config_child(map, "public_keys") ?: config_child(map, "public_keys_data");
+        Slice vendor = config_is_null(config_child(map, "vendor_data")) ? (Slice){"", 0} : config_string(map, "vendor_data");
         int r = metadata_set_instance(metadata, config_string(map, "instance_id"));
 
+        if (r >= 0)
+                r = buffer_append(&metadata->vendor_data, vendor.data, vendor.length);
         if (r >= 0)
                 r = metadata_set_hostname(metadata, first_of(map, names));
         if (r >= 0)

@@ -2,7 +2,8 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <jansson.h>
+
+#include "boot/config/metadata-json.h"
 
 void metadata_deinit(Metadata *metadata) {
         free(metadata->hostname);
@@ -15,6 +16,23 @@ void metadata_deinit(Metadata *metadata) {
         free(metadata->admin_user);
         string_list_deinit(&metadata->warnings);
         *metadata = (Metadata){0};
+}
+
+int metadata_warn(Metadata *metadata, const char *format, ...) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        va_list arguments;
+
+        va_start(arguments, format);
+        (void)buffer_vprintf(&text, format, arguments);
+        va_end(arguments);
+        for (size_t i = 0; i < buffer_length(&text); i++) /* it quotes the cloud's text, and goes to a terminal */
+                if ((unsigned char)buffer_data(&text)[i] < ' ')
+                        buffer_data(&text)[i] = '?';
+        return string_list_take(&metadata->warnings, buffer_steal_string(&text, NULL));
+}
+
+int metadata_tolerate(Metadata *metadata, int r, const char *consequence, const Error *why) {
+        return r >= 0 || r == -ENOMEM ? min_of(r, 0) : metadata_warn(metadata, "%s: %s", consequence, why->text);
 }
 
 static bool is_address(Slice value) {
@@ -85,15 +103,7 @@ int metadata_add_key(Metadata *metadata, Slice key, Error *error) {
 
 /* ---- JSON ---- */
 
-static Slice string_of(const json_t *value) {
-        return json_is_string(value) ? (Slice){json_string_value(value), json_string_length(value)} : (Slice){"", 0};
-}
-
-static Slice member(const json_t *object, const char *name) {
-        return string_of(json_object_get(object, name));
-}
-
-static json_t *parse_object(Slice text, const char *what, Error *error) {
+json_t *metadata_load_object(Slice text, const char *what, Error *error) {
         json_error_t why;
         json_t *json = text.length <= METADATA_DOCUMENT_MAX ? json_loadb(text.data, text.length, 0, &why) : NULL;
 
@@ -119,12 +129,12 @@ static int add_keys(Metadata *metadata, json_t *keys, Error *error) {
         if (json_is_object(keys)) {
                 json_object_foreach (keys, name, key)
                         if (r >= 0)
-                                r = metadata_add_key(metadata, string_of(key), error);
+                                r = metadata_add_key(metadata, text_of(key), error);
                 return r;
         }
         json_array_foreach (keys, i, key)
                 if (r >= 0)
-                        r = metadata_add_key(metadata, string_of(key), error);
+                        r = metadata_add_key(metadata, text_of(key), error);
         return r;
 }
 
@@ -146,7 +156,7 @@ static int take_openstack(const json_t *json, Metadata *metadata, Error *error) 
 }
 
 int metadata_parse_openstack(Slice text, Metadata *metadata, Error *error) {
-        json_t *json = parse_object(text, "meta_data.json", error);
+        json_t *json = metadata_load_object(text, "meta_data.json", error);
         int r = json ? take_openstack(json, metadata, error) : -EINVAL;
 
         json_decref(json);
@@ -161,7 +171,7 @@ static int take_interface(const json_t *interfaces, const char *kind, Address ip
 }
 
 int metadata_parse_digitalocean(Slice text, Metadata *metadata, Error *error) {
-        json_t *json = parse_object(text, "DigitalOcean's meta-data", error);
+        json_t *json = metadata_load_object(text, "DigitalOcean's meta-data", error);
         const json_t *interfaces = json_object_get(json, "interfaces");
         int r = json ? metadata_set_hostname(metadata, member(json, "hostname")) : -EINVAL;
 
@@ -171,6 +181,8 @@ int metadata_parse_digitalocean(Slice text, Metadata *metadata, Error *error) {
                 r = take_interface(interfaces, "private", ADDRESS_PRIVATE_IPV4, ADDRESS_PRIVATE_IPV6, metadata);
         if (r >= 0)
                 r = add_keys(metadata, json_object_get(json, "public_keys"), error);
+        if (r >= 0)
+                r = metadata_take_vendor_data(metadata, json_object_get(json, "vendor_data"));
         json_decref(json);
         return r;
 }
@@ -203,7 +215,7 @@ static int keep_network(const json_t *network, Metadata *metadata) {
 }
 
 int metadata_parse_packet(Slice text, Metadata *metadata, Error *error) {
-        json_t *json = parse_object(text, "Packet's meta-data", error);
+        json_t *json = metadata_load_object(text, "Packet's meta-data", error);
         const json_t *network = json_object_get(json, "network");
         int r = json ? metadata_set_hostname(metadata, member(json, "hostname")) : -EINVAL;
 

@@ -26,6 +26,16 @@ typedef struct Metadata {
 void metadata_deinit(Metadata *metadata);
 #define _cleanup_metadata_ _cleanup_(metadata_deinit)
 
+/* Adds a sentence to the warnings. -ENOMEM. */
+int metadata_warn(Metadata *metadata, const char *format, ...) _printf_(2, 3);
+
+/* For a part that the machine can do without: turns its failure `r` into the warning "CONSEQUENCE: WHY". 0 or -ENOMEM. */
+int metadata_tolerate(Metadata *metadata, int r, const char *consequence, const Error *why);
+#define WITHOUT_VENDOR_DATA "the vendor-data is not applied"
+
+/* OpenStack's vendor_data.json and vendor_data2.json; each may be empty. What is wrong with them is a warning. -ENOMEM. */
+int metadata_parse_vendor_data(Slice first, Slice second, Metadata *metadata);
+
 /* OpenStack's meta_data.json, of a config drive or of the service. */
 int metadata_parse_openstack(Slice text, Metadata *metadata, Error *error);
 int metadata_parse_digitalocean(Slice text, Metadata *metadata, Error *error);

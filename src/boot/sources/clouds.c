@@ -131,16 +131,26 @@ static int scaleway_look(const Datasource *source, Fetch *fetch, Error *error) {
         return look_below(source, fetch, "conf?format=json", NULL, error);
 }
 
-/* Only root may read it, and shows that by its port. */
-static int scaleway_user_data(const Datasource *source, Fetch *fetch, Buffer *to, Error *error) {
-        _cleanup_free_ char *url = url_below(source, "user_data/cloud-init");
+/* Only root may read these, and shows that by its port. */
+static int scaleway_get(const Datasource *source, Fetch *fetch, const char *rest, Buffer *to, Error *error) {
+        _cleanup_free_ char *url = url_below(source, rest);
         int r = url ? fetch_retry_as(fetch, FETCH_GET_AS_ROOT, url, NULL, CONFIG_TEXT_MAX, to, error) : -ENOMEM;
 
         return r == -ENOENT ? 0 : r;
 }
 
+static int scaleway_user_data(const Datasource *source, Fetch *fetch, Buffer *to, Error *error) {
+        return scaleway_get(source, fetch, "user_data/cloud-init", to, error);
+}
+
 static int scaleway_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
-        return read_document(source, fetch, "conf?format=json", NULL, metadata_parse_scaleway, metadata, NULL, error);
+        Error why = ERROR_NONE;
+        int r = read_document(source, fetch, "conf?format=json", NULL, metadata_parse_scaleway, metadata, NULL, error);
+
+        if (r < 0)
+                return r;
+        r = scaleway_get(source, fetch, "vendor_data/cloud-init", &metadata->vendor_data, &why);
+        return metadata_tolerate(metadata, r, WITHOUT_VENDOR_DATA, &why);
 }
 
 const DatasourceKind datasource_scaleway = {.name = "scaleway-metadata-service",

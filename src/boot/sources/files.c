@@ -4,21 +4,13 @@
 #include <sys/stat.h>
 
 #include "boot/config/content.h"
-#include "boot/sources/datasource.h"
+#include "boot/sources/http.h"
 #include "os/file.h"
 
 static int look_at(const char *path, Error *error) {
         struct stat status;
 
         return stat(path, &status) < 0 ? error_set_errno(error, -errno, "%s", path) : 0;
-}
-
-/* PATH, and the rest below it; what is not there gives nothing. */
-static int read_below(const Datasource *source, const char *rest, Buffer *to, Error *error) {
-        _cleanup_free_ char *path = str_printf("%s/%s", source->location, rest);
-        int r = path ? file_read(path, CONFIG_TEXT_MAX, to, error) : -ENOMEM;
-
-        return r == -ENOENT ? 0 : r;
 }
 
 /* ---- one file ---- */
@@ -48,49 +40,11 @@ static bool is_nocloud(const Datasource *source) {
 }
 
 static int drive_user_data(const Datasource *source, Fetch *fetch, Buffer *to, Error *error) {
-        (void)fetch;
-        return read_below(source, is_nocloud(source) ? "user-data" : "openstack/latest/user_data", to, error);
-}
-
-static int nocloud_metadata(const Datasource *source, Metadata *metadata, Error *error) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = read_below(source, "meta-data", &text, error);
-
-        if (r >= 0 && buffer_length(&text) > 0)
-                r = metadata_parse_yaml(buffer_slice(&text), metadata, error);
-        if (r >= 0)
-                r = read_below(source, "network-config", &metadata->network, error);
-        metadata->has_network = r >= 0 && buffer_length(&metadata->network) > 0;
-        metadata->network_format = NETWORK_CLOUD_INIT;
-        return r;
-}
-
-/* The path stands in the drive's own meta-data, and must not lead out of it. */
-static int drive_network(const Datasource *source, Metadata *metadata, Error *error) {
-        _cleanup_free_ char *clean = path_clean(slice_from(metadata->content_path));
-        _cleanup_free_ char *rest = clean ? str_printf("openstack%s", clean) : NULL;
-        int r = rest ? read_below(source, rest, &metadata->network, error) : -ENOMEM;
-
-        metadata->has_network = r >= 0;
-        return r;
+        return read_below(source, fetch, is_nocloud(source) ? "user-data" : "openstack/latest/user_data", to, error);
 }
 
 static int drive_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r;
-
-        (void)fetch;
-        if (is_nocloud(source))
-                return nocloud_metadata(source, metadata, error);
-        r = read_below(source, "openstack/latest/meta_data.json", &text, error);
-        if (r >= 0 && buffer_length(&text) > 0)
-                r = metadata_parse_openstack(buffer_slice(&text), metadata, error);
-        if (r < 0 || metadata->content_path)
-                return r < 0 ? r : drive_network(source, metadata, error);
-        r = read_below(source, "openstack/latest/network_data.json", &metadata->network, error);
-        metadata->has_network = r >= 0 && buffer_length(&metadata->network) > 0;
-        metadata->network_format = NETWORK_OPENSTACK;
-        return r;
+        return (is_nocloud(source) ? datasource_nocloud.metadata : read_openstack)(source, fetch, metadata, error);
 }
 
 const DatasourceKind datasource_config_drive = {.name = "cloud-drive",
@@ -111,17 +65,15 @@ static int waagent_look(const Datasource *source, Fetch *fetch, Error *error) {
 /* In base64, unless the agent is told to decode it (DecodeCustomData). */
 static int waagent_user_data(const Datasource *source, Fetch *fetch, Buffer *to, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = read_below(source, "CustomData", &text, error);
+        int r = read_below(source, fetch, "CustomData", &text, error);
 
-        (void)fetch;
         return r < 0 ? r : content_decode_maybe(buffer_slice(&text), to);
 }
 
 static int waagent_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = read_below(source, "SharedConfig.xml", &text, error);
+        int r = read_below(source, fetch, "SharedConfig.xml", &text, error);
 
-        (void)fetch;
         return r < 0 || buffer_length(&text) == 0 ? r : metadata_parse_waagent(buffer_slice(&text), metadata, error);
 }
 

@@ -34,6 +34,27 @@ int get_below(const Datasource *source, Fetch *fetch, const char *rest, const ch
         return 0;
 }
 
+int read_below(const Datasource *source, Fetch *fetch, const char *name, Buffer *to, Error *error) {
+        const char *folder = source->location + (str_starts_with(source->location, "file://") ? strlen("file://") : 0);
+        _cleanup_free_ char *path = NULL;
+        int r;
+
+        if (is_url(source->location))
+                return get_below(source, fetch, name, NULL, to, error);
+        path = str_printf("%s/%s", folder, name);
+        r = path ? file_read(path, CONFIG_TEXT_MAX, to, error) : -ENOMEM;
+        return r == -ENOENT ? 0 : r;
+}
+
+int read_vendor_data(const Datasource *source, Fetch *fetch, const char *name, Buffer *to, Metadata *metadata) {
+        Error why = ERROR_NONE;
+        int r = read_below(source, fetch, name, to, &why);
+
+        if (r < 0)
+                buffer_clear(to);
+        return metadata_tolerate(metadata, r, WITHOUT_VENDOR_DATA, &why);
+}
+
 int get_token_header(const Datasource *source, Fetch *fetch, const TokenService *service, bool retry, char **ret, Error *error) {
         _cleanup_free_ char *url = url_below(source, service->path);
         _cleanup_buffer_ Buffer answer = BUFFER_INIT;
@@ -234,6 +255,7 @@ static int ec2_metadata(const Datasource *source, Fetch *fetch, Metadata *metada
         _cleanup_ec2_ Ec2 ec2 = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT, id = BUFFER_INIT;
         Slice hostname, instance;
+        Error why = ERROR_NONE;
         int r = begin(&ec2, source, fetch, error);
 
         if (r >= 0)
@@ -246,7 +268,12 @@ static int ec2_metadata(const Datasource *source, Fetch *fetch, Metadata *metada
                 r = ec2_get(&ec2, "instance-id", &id, &instance, error);
         if (r >= 0)
                 r = metadata_set_instance(metadata, instance);
-        return r < 0 ? r : ec2_addresses(&ec2, metadata, error);
+        if (r >= 0)
+                r = ec2_addresses(&ec2, metadata, error);
+        if (r < 0 || ec2.family != &alibaba_family)
+                return r;
+        return metadata_tolerate(metadata, ec2_fetch(&ec2, "vendor-data", &metadata->vendor_data, &why),
+                                 WITHOUT_VENDOR_DATA, &why);
 }
 
 #define AS_EC2 .waits = true, .look = ec2_look, .user_data = ec2_user_data, .metadata = ec2_metadata
@@ -313,28 +340,11 @@ static int openstack_user_data(const Datasource *source, Fetch *fetch, Buffer *t
         return get_below(source, fetch, "openstack/latest/user_data", NULL, to, error);
 }
 
-static int openstack_network(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
-        const char *path = metadata->content_path;
-        _cleanup_free_ char *rest = str_printf("openstack%s%s", *path == '/' ? "" : "/", path);
-        int r = rest ? get_below(source, fetch, rest, NULL, &metadata->network, error) : -ENOMEM;
-
-        metadata->has_network = r >= 0;
-        return r;
-}
-
 /* Addresses stand only in the part that is as EC2's. */
 static int openstack_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
         _cleanup_ec2_ Ec2 ec2 = {.source = source, .fetch = fetch, .family = &ec2_family};
-        int r = get_document(source, fetch, "openstack/latest/meta_data.json", metadata_parse_openstack, metadata,
-                             error);
+        int r = read_openstack(source, fetch, metadata, error);
 
-        if (r >= 0 && metadata->content_path) {
-                r = openstack_network(source, fetch, metadata, error);
-        } else if (r >= 0) {
-                r = get_below(source, fetch, "openstack/latest/network_data.json", NULL, &metadata->network, error);
-                metadata->has_network = r >= 0 && buffer_length(&metadata->network) > 0;
-                metadata->network_format = NETWORK_OPENSTACK;
-        }
         return r < 0 ? r : ec2_addresses(&ec2, metadata, error);
 }
 

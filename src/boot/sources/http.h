@@ -11,6 +11,19 @@ int look_below(const Datasource *source, Fetch *fetch, const char *rest, const c
 /* Appends what is there, with tries; what is not there (4xx) is nothing, and no failure. */
 int get_below(const Datasource *source, Fetch *fetch, const char *rest, const char *header, Buffer *to, Error *error);
 
+/* The same for a location that is an URL or a folder: appends the file `name` below it, or nothing. */
+int read_below(const Datasource *source, Fetch *fetch, const char *name, Buffer *to, Error *error);
+
+/* The same for a vendor-data: a failure is a warning of `metadata`. -ENOMEM. */
+int read_vendor_data(const Datasource *source, Fetch *fetch, const char *name, Buffer *to, Metadata *metadata);
+
+/* Reads the files in openstack/latest, of a config drive or of the service. */
+int read_openstack(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error);
+
+static inline bool is_url(const char *location) {
+        return str_starts_with(location, "http://") || str_starts_with(location, "https://");
+}
+
 typedef struct Ec2Family Ec2Family;
 
 /* Where a service hands out the token that all other requests have to show. */

@@ -209,6 +209,67 @@ static void test_nocloud_behind_an_url(void **state) {
         gives(&datasource_nocloud, &fetch, &expected);
 }
 
+/* ---- vendor-data ---- */
+
+static void read_metadata(const DatasourceKind *kind, FakePage *pages, Metadata *metadata) {
+        char location[] = ROOT;
+        const Datasource source = {kind, location};
+        Error error = ERROR_NONE;
+        FakeFetch fetch;
+
+        fake_fetch_init(&fetch, pages);
+        fetch.kind = FETCH_GET_AS_ROOT;
+        if (kind->metadata(&source, &fetch.base, metadata, &error) < 0)
+                fail_msg("%s: %s", kind->name, error.text);
+}
+
+static void warns(const Metadata *metadata, const char *part) {
+        for (size_t i = 0; part && i < metadata->warnings.length; i++)
+                if (strstr(metadata->warnings.items[i], part))
+                        return;
+        if (part || metadata->warnings.length > 0)
+                fail_msg("expected the warning \"%s\", got \"%s\"", part ?: "",
+                         metadata->warnings.length ? metadata->warnings.items[0] : "");
+}
+
+#define VENDOR_JSON ROOT "openstack/latest/vendor_data.json"
+#define ARCHIVE "#cloud-config-archive\n[\n \"#!a\",\n \"#!b\"\n]\n"
+
+static void test_vendor_data(void **state) {
+        struct {
+                const DatasourceKind *kind;
+                const char *expected, *warning;
+                FakePage pages[3];
+        } cases[] = {
+                {&datasource_nocloud, "#!a", NULL, {{ROOT "vendor-data", 200, "#!a", 0}}},
+                {&datasource_nocloud, "", "answered 500", {{ROOT "vendor-data", 500, "#!a", 0}}},
+                {&datasource_openstack, "#!a", NULL, {{VENDOR_JSON, 200, "\"#!a\"", 0}}},
+                {&datasource_openstack, "", NULL, {{VENDOR_JSON, 200, "{\"other\": 1}", 0}}},
+                {&datasource_openstack, ARCHIVE, NULL, {{VENDOR_JSON, 200, "{\"cloud-init\": [\"#!a\", \"#!b\"]}", 0}}},
+                {&datasource_openstack, ARCHIVE, NULL,
+                 {{VENDOR_JSON, 200, "[\"#!a\"]", 0},
+                  {ROOT "openstack/latest/vendor_data2.json", 200, "{\"cloud-init\": \"#!b\"}", 0}}},
+                {&datasource_openstack, "", "vendor_data.json is not applied", {{VENDOR_JSON, 200, "{", 0}}},
+                {&datasource_openstack, "", "not a text", {{VENDOR_JSON, 200, "{\"cloud-init\": {\"a\": 1}}", 0}}},
+                {&datasource_hetzner, "#!a", NULL, {{ROOT "hetzner/v1/metadata", 200, "vendor_data: '#!a'", 0}}},
+                {&datasource_hetzner, "", NULL, {{ROOT "hetzner/v1/metadata", 200, "vendor_data: null", 0}}},
+                {&datasource_digitalocean, "#!a", NULL, {{ROOT "metadata/v1.json", 200, "{\"vendor_data\": \"#!a\"}", 0}}},
+                {&datasource_upcloud, "#!a", NULL, {{ROOT "metadata/v1.json", 200, "{\"vendor_data\": \"#!a\"}", 0}}},
+                {&datasource_vultr, ARCHIVE, NULL, {{ROOT "v1.json", 200, "{\"vendor-data\": [\"#!a\", \"#!b\"]}", 0}}},
+                {&datasource_scaleway, "#!a", NULL, {{ROOT "vendor_data/cloud-init", 200, "#!a", 0}}},
+                {&datasource_alibaba, "#!a", NULL, {{ROOT "2016-01-01/vendor-data", 200, "#!a", 0}}},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_metadata_ Metadata metadata = {0};
+
+                read_metadata(cases[i].kind, cases[i].pages, &metadata);
+                assert_string_equal(buffer_string(&metadata.vendor_data), cases[i].expected);
+                warns(&metadata, cases[i].warning);
+        }
+}
+
 /* ---- which one ---- */
 
 static int make_folder(void **state) {
@@ -266,6 +327,7 @@ int main(void) {
                 cmocka_unit_test(test_oracle_and_scaleway),
                 cmocka_unit_test(test_akamai_upcloud_and_vultr),
                 cmocka_unit_test(test_nocloud_behind_an_url),
+                cmocka_unit_test(test_vendor_data),
                 cmocka_unit_test_setup_teardown(test_machine_finds_its_own, make_folder, remove_folder),
         };
 

@@ -51,8 +51,12 @@ static int take_form(const StringList *properties, Metadata *metadata, Error *er
 /* cloud-init's own, and then what CoreOS's images have. */
 static int read_metadata(GuestInfo read, void *userdata, Metadata *metadata, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = read_encoded(read, userdata, "metadata", &text, error);
+        Error why = ERROR_NONE;
+        int r = metadata_tolerate(metadata, read_encoded(read, userdata, "vendordata", &metadata->vendor_data, &why),
+                                  WITHOUT_VENDOR_DATA, &why);
 
+        if (r >= 0)
+                r = read_encoded(read, userdata, "metadata", &text, error);
         if (r >= 0 && buffer_length(&text) > 0)
                 r = metadata_parse_yaml(buffer_slice(&text), metadata, error);
         return r < 0 ? r : metadata_read_vmware(read, userdata, metadata, error);

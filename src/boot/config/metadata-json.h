@@ -1,0 +1,26 @@
+#pragma once
+/* What the readers of meta-data in JSON share. */
+#include <jansson.h>
+
+#include "boot/config/metadata.h"
+
+static inline void json_dropp(json_t **json) {
+        json_decref(*json);
+}
+#define _cleanup_json_ _cleanup_(json_dropp)
+
+/* The text of a string; "" for anything else, and for NULL. Borrowed. */
+static inline Slice text_of(const json_t *value) {
+        return json_is_string(value) ? (Slice){json_string_value(value), json_string_length(value)} : (Slice){"", 0};
+}
+
+static inline Slice member(const json_t *object, const char *name) {
+        return text_of(json_object_get(object, name));
+}
+
+/* NULL with `error`, which names the document as `what`: the text is not a JSON object. */
+json_t *metadata_load_object(Slice text, const char *what, Error *error);
+
+/* Takes a vendor-data that is a text, a list of texts, or an object with one of these under "cloud-init". NULL is none.
+ * Anything else becomes a warning. -ENOMEM. */
+int metadata_take_vendor_data(Metadata *metadata, json_t *value);
