@@ -53,7 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         static const FetchOps ops = {.get = answer, .pause = no_pause};
         Answers answers = {.base = {&ops}};
         char location[] = "http://m/";
-        Datasource source = {NULL, location};
+        Datasource source = {.kind = NULL, .location = location};
         _cleanup_buffer_ Buffer user_data = BUFFER_INIT;
         _cleanup_metadata_ Metadata metadata = {0};
         Error error = ERROR_NONE;
@@ -64,6 +64,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         answers.rest = (Slice){(const char *)bytes + 1, length - 1};
         (void)source.kind->look(&source, &answers.base, NULL);
         assert(source.kind->user_data(&source, &answers.base, &user_data, &error) >= 0 || error.text[0]);
+        if (source.kind->report_ready)
+                (void)source.kind->report_ready(&source, &answers.base, "/nonexistent", &error);
         if (!source.kind->metadata)
                 return 0;
         error = ERROR_NONE;

@@ -44,13 +44,30 @@ static int check_arguments(Slice text, Metadata *metadata, Error *error) {
         return nocloud_parse_arguments(text, &seed, metadata);
 }
 
+static int check_goal_state(Slice text, Metadata *metadata, Error *error) {
+        return azure_format_ready(text, &metadata->vendor_data, error);
+}
+
+static int check_vendor_data(Slice text, Metadata *metadata, Error *error) {
+        (void)error;
+        return metadata_parse_vendor_data(text, text, metadata);
+}
+
+static int check_network(Slice text, Metadata *metadata, Error *error) {
+        (void)error;
+        return metadata_offer_network(metadata, text, NETWORK_CLOUD_INIT);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         static int (*const parsers[])(Slice, Metadata *, Error *) = {metadata_parse_openstack,
                                                                      metadata_parse_digitalocean, metadata_parse_packet,
                                                                      metadata_parse_waagent, check_cloudsigma, check_akamai,
                                                                      check_azure, check_oracle, check_scaleway,
                                                                      check_upcloud, check_vultr, metadata_parse_yaml,
-                                                                     metadata_parse_private_networks, check_arguments};
+                                                                     metadata_parse_private_networks, check_arguments,
+                                                                     check_goal_state, check_vendor_data, check_network,
+                                                                     metadata_parse_drive_addresses,
+                                                                     metadata_parse_oracle_cards};
         _cleanup_metadata_ Metadata metadata = {0};
         Error error = ERROR_NONE;
         Slice text;

@@ -7,11 +7,13 @@ import json
 import os
 import ssl
 import subprocess
+import sys
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Iterator
+from xml.etree import ElementTree
 
 import pytest
 from certificates import Authority, Pair
@@ -37,7 +39,7 @@ class Cloud:
                 cloud.requests.append(self.path)
                 cloud.answer(self)
 
-            do_PUT = do_GET
+            do_PUT = do_POST = do_GET
 
             def log_message(self, *_arguments: object) -> None:
                 pass
@@ -402,3 +404,134 @@ def test_the_search_does_not_disturb_a_source_that_is_writing(tmp_path: Path) ->
         early = (folder / "search").exists()
     assert search.wait(WAIT_SECONDS) == 0
     assert not early and (folder / "search").exists()
+
+
+# ---- Azure ----
+
+GOAL_STATE = """<?xml version="1.0" encoding="utf-8"?>
+<GoalState><Version>2012-11-30</Version><Incarnation>{}</Incarnation><Container><ContainerId>c&amp;1</ContainerId>
+<RoleInstanceList><RoleInstance><InstanceId>role.web</InstanceId><State>Started</State></RoleInstance></RoleInstanceList>
+</Container></GoalState>"""
+
+
+def serve_azure(cloud: Cloud, user_data: str) -> list[tuple[str | None, ...]]:
+    """Gives the list of the reports that were accepted. The goal state changes once, just before the first report."""
+    reports: list[tuple[str | None, ...]] = []
+
+    def health(handler: BaseHTTPRequestHandler) -> None:
+        report = ElementTree.fromstring(handler.rfile.read(int(handler.headers["Content-Length"])))
+        role = "Container/RoleInstanceList/Role/"
+        current = report.findtext("GoalStateIncarnation") == "2"
+        cloud.pages["/machine/?comp=goalstate"] = GOAL_STATE.format(2)
+        if current:
+            reports.append((handler.command, handler.headers["x-ms-version"], handler.headers["Content-Type"],
+                            *map(report.findtext, ["Container/ContainerId", role + "InstanceId", role + "Health/State"])))
+        handler.send_response(200 if current else 410)
+        handler.send_header("Content-Length", "0")
+        handler.end_headers()
+
+    compute = {"vmId": "1", "name": "web", "userData": base64.b64encode(user_data.encode()).decode()}
+    cloud.pages = {"/metadata/instance?api-version=2021-08-01": json.dumps({"compute": compute}),
+                   "/machine/?comp=goalstate": GOAL_STATE.format(1), "/machine?comp=health": health}
+    return reports
+
+
+@pytest.mark.parametrize("user_data, code", [("#cloud-config\n", 0), ("#cloud-config\nhostname: [", 1)])
+def test_azure_hears_that_the_machine_is_ready(cloud: Cloud, root: Path, user_data: str, code: int) -> None:
+    reports = serve_azure(cloud, user_data)
+    done = boot(root, "-from-azure-metadata", cloud.url)
+    assert done.returncode == code, done.stderr
+    assert reports == [("POST", "2012-11-30", "text/xml; charset=utf-8", "c&1", "role.web", "Ready")]
+
+
+@pytest.mark.parametrize("file, flags", [("run/cloud-init/instance-data.json", []), ("etc/nothing", ["-validate"]),
+                                         ("etc/systemd/system/multi-user.target.wants/walinuxagent.service", [])])
+def test_azure_hears_nothing_when_another_program_reports(cloud: Cloud, root: Path, file: str, flags: list[str]) -> None:
+    serve_azure(cloud, "#cloud-config\n")
+    (root / file).parent.mkdir(parents=True, exist_ok=True)
+    (root / file).touch()
+    assert boot(root, "-from-azure-metadata", cloud.url, *flags).returncode == 0
+    assert not [path for path in cloud.requests if path.startswith("/machine")]
+
+
+def test_report_to_azure_that_fails_is_a_warning(cloud: Cloud, root: Path) -> None:
+    serve_azure(cloud, "#cloud-config\n")
+    del cloud.pages["/machine/?comp=goalstate"]
+    done = boot(root, "-from-azure-metadata", cloud.url)
+    assert done.returncode == 0 and "cannot report to Azure that the machine is ready" in done.stderr
+
+
+# ---- drives ----
+
+def write_files(folder: Path, files: dict[str, str]) -> str:
+    for name, content in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(content)
+    return str(folder)
+
+
+def test_addresses_of_a_config_drive(root: Path, tmp_path: Path) -> None:
+    drive = write_files(tmp_path / "drive", {"openstack/latest/user_data": ADDRESSES,
+                                             "ec2/latest/meta-data.json": '{"local-ipv4": "10.0.0.5", "public-ipv4": "192.0.2.5"}'})
+    assert boot(root, "-from-configdrive", drive).returncode == 0
+    assert text(root, "etc/a") == "10.0.0.5 192.0.2.5"
+    assert not (root / "etc/environment").exists()  # a copy of the disk would keep them
+
+
+def test_address_of_the_administrator_counts_more_than_an_inferred_one(root: Path, tmp_path: Path) -> None:
+    drive = write_files(tmp_path / "drive", {"user-data": ADDRESSES, "meta-data": "",
+                                             "network-config": "{version: 2, ethernets: {eth0: {addresses: [192.0.2.5/24]}}}"})
+    (root / "etc/environment").write_text("COREOS_PRIVATE_IPV4=10.9.9.9\n")
+    assert boot(root, "-from-configdrive", drive).returncode == 0
+    assert text(root, "etc/a") == "10.9.9.9 192.0.2.5"
+
+
+def test_disabled_drive_is_left_alone(root: Path, tmp_path: Path) -> None:
+    drive = write_files(tmp_path / "drive", {"user-data": ADDRESSES, "meta-data": "dsmode: disabled\nlocal-hostname: web\n"})
+    assert boot(root, "-from-configdrive", drive).returncode == 0
+    assert not (root / "etc/a").exists() and not (root / "etc/hostname").exists()
+
+
+# ---- machines of their own: a network without a way out, and a /sys that says what the test wants ----
+
+SERVICE_ON_IPV6 = """
+import http.server, socket, subprocess, sys, threading
+class Server(http.server.HTTPServer):
+    address_family = socket.AF_INET6
+    server_bind = http.server.socketserver.TCPServer.server_bind
+server = Server(("::", 80), http.server.SimpleHTTPRequestHandler)
+threading.Thread(target=server.serve_forever, daemon=True).start()
+sys.exit(subprocess.run(sys.argv[1:]).returncode)
+"""
+
+
+def boot_isolated(root: Path, folder: Path, setup: str, *command: str) -> subprocess.CompletedProcess:
+    inside = f'mount -t tmpfs none /sys/class && {setup} && exec "$@"'
+    return subprocess.run(["unshare", "--mount", "--net", "sh", "-c", inside, "-", *command, "-root", str(root)], cwd=folder,
+                          env={"PATH": os.environ["PATH"], "http_proxy": "http://127.0.0.1:1"},
+                          capture_output=True, text=True, timeout=WAIT_SECONDS)
+
+
+@needs_root
+def test_hetzner_without_ipv4(root: Path, tmp_path: Path) -> None:
+    write_files(tmp_path, {"facts/sys_vendor": "Hetzner\n", "hetzner/v1/metadata": "hostname: six\ninstance-id: 1\n"})
+    setup = ("mkdir -p /sys/class/net/card/device && ip link set lo up && ip link add card type veth peer name other && "
+             "ip link set card up && ip link set other up && ip address add fe80::a9fe:a9fe/64 dev card nodad")
+    done = boot_isolated(root, tmp_path, setup, sys.executable, "-c", SERVICE_ON_IPV6, str(BOOT), "-find", "-find-facts", "facts")
+    assert done.returncode == 0, done.stderr
+    assert text(root, "etc/hostname") == "six\n"
+    assert "fe80" not in text(root, "var/lib/faering/boot/instance.json")  # the same source as over IPv4
+
+
+@needs_root
+def test_vmware_with_an_ovf_environment_and_guest_information(root: Path, tmp_path: Path) -> None:
+    network = base64.b64encode(b"{version: 2, ethernets: {eth0: {addresses: [10.0.0.5/24]}}}").decode()
+    write_files(tmp_path, {"vmware-rpctool": '#!/bin/sh\nexec cat "/usr/sbin/${1#info-get }"\n', "guestinfo.userdata": ADDRESSES,
+                           "guestinfo.ovfenv": "<E><Property key='public-keys' value='ssh-rsa A'/></E>",
+                           "guestinfo.metadata": f"local-hostname: vm\nnetwork: {network}\nnetwork.encoding: base64\n"})
+    (tmp_path / "vmware-rpctool").chmod(0o755)
+    setup = "mkdir -p /sys/class/dmi/id && echo VMware >/sys/class/dmi/id/sys_vendor && mount --bind . /usr/sbin"
+    done = boot_isolated(root, tmp_path, setup, str(BOOT), "-from-vmware-guestinfo")
+    assert done.returncode == 0, done.stderr
+    assert text(root, "etc/hostname") == "vm\n" and text(root, "etc/a") == "10.0.0.5"
+    assert "ssh-rsa A" in text(root, "home/core/.ssh/authorized_keys")

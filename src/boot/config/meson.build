@@ -23,6 +23,7 @@ boot_config_sources = files(
   'locksmith.c',
   'metadata-clouds.c',
   'metadata-cloudsigma.c',
+  'metadata-network.c',
   'metadata-vendor.c',
   'metadata-vmware.c',
   'metadata-xml.c',

@@ -77,8 +77,10 @@ int metadata_parse_cloudsigma(Slice context, AddressOfCard find, Metadata *metad
 
         if (r >= 0)
                 r = metadata_set_hostname(metadata, name.length ? name : member(json, "uuid"));
-        if (r >= 0 && key.length > 0)
-                r = metadata_add_key(metadata, key, error);
+        if (r >= 0)
+                r = metadata_set_instance(metadata, member(json, "uuid"));
+        if (r >= 0)
+                r = metadata_add_key_lines(metadata, key, error);
         if (r >= 0)
                 r = take_cards(json_object_get(json, "nics"), find, metadata, error);
         if (r >= 0)

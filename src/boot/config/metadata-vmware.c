@@ -12,6 +12,7 @@ typedef struct Guest {
         GuestInfo read;
         void *userdata;
         Metadata *metadata;
+        Buffer *lines; /* of the network */
         Error *error;
 } Guest;
 
@@ -31,7 +32,7 @@ static int read_value(Guest *guest, bool keep, char *key, Buffer *value) {
                                                         "breaks", name,
                                  VALUE_MAX);
         if (keep)
-                r = buffer_printf(&guest->metadata->network, "%s=%s\n", name, text);
+                r = buffer_printf(guest->lines, "%s=%s\n", name, text);
         return r < 0 ? r : 1;
 }
 
@@ -116,8 +117,8 @@ static int read_interface(Guest *guest, int interface, bool *found) {
 }
 
 int metadata_read_vmware(GuestInfo read, void *userdata, Metadata *metadata, Error *error) {
-        Guest guest = {read, userdata, metadata, error};
-        _cleanup_buffer_ Buffer hostname = BUFFER_INIT;
+        _cleanup_buffer_ Buffer hostname = BUFFER_INIT, lines = BUFFER_INIT;
+        Guest guest = {read, userdata, metadata, &lines, error};
         bool found = true;
         int r = read_value(&guest, false, strdup("hostname"), &hostname);
 
@@ -131,6 +132,18 @@ int metadata_read_vmware(GuestInfo read, void *userdata, Metadata *metadata, Err
                 found = false;
                 r = read_interface(&guest, i, &found);
         }
-        metadata->has_network = r >= 0;
-        return min_of(r, 0);
+        if (r < 0)
+                return r;
+        if (metadata->wanted_format == NETWORK_VMWARE && metadata->has_network &&
+            metadata_warn(metadata, "\"network\" in the meta-data is not applied, because of -convert-netconf vmware") < 0)
+                return -ENOMEM;
+        if (metadata->wanted_format == NETWORK_VMWARE || !metadata->has_network) {
+                buffer_clear(&metadata->network);
+                metadata->has_network = metadata->wanted_format == NETWORK_VMWARE || buffer_length(&lines) > 0;
+                metadata->network_format = NETWORK_NONE;
+                r = buffer_append(&metadata->network, buffer_data(&lines), buffer_length(&lines));
+        }
+        if (r < 0 || metadata->wanted_format == NETWORK_VMWARE || buffer_length(&lines) == 0)
+                return r;
+        return metadata_warn(metadata, "guestinfo.interface and guestinfo.dns are not applied: add -convert-netconf vmware");
 }

@@ -1,4 +1,4 @@
-/* Documents in XML: Azure's SharedConfig.xml, and the OVF environment. */
+/* Documents in XML: Azure's SharedConfig.xml and goal state, and the OVF environment. */
 #include <errno.h>
 #include <expat.h>
 
@@ -10,6 +10,7 @@ enum { PROPERTIES_MAX = 10000 };
 typedef struct Reading {
         XML_Parser parser;
         void *into;
+        XML_CharacterDataHandler on_text; /* may be NULL */
         int r;
         Error *error;
 } Reading;
@@ -50,6 +51,7 @@ static int read_xml(Slice text, const char *what, XML_StartElementHandler on_sta
                 return -ENOMEM;
         XML_SetUserData(reading->parser, reading);
         XML_SetElementHandler(reading->parser, on_start, on_end);
+        XML_SetCharacterDataHandler(reading->parser, reading->on_text);
         if (XML_Parse(reading->parser, text.data, (int)text.length, XML_TRUE) == XML_STATUS_ERROR && reading->r == 0)
                 reading->r = error_set(reading->error, -EINVAL, "%s is not XML: line %llu: %s", what,
                                        current_line(reading->parser),
@@ -121,6 +123,69 @@ int metadata_parse_waagent(Slice text, Metadata *metadata, Error *error) {
 
         free(config.instance);
         return r;
+}
+
+/* ---- the goal state ---- */
+
+typedef enum GoalField { INCARNATION, CONTAINER, INSTANCE, GOAL_FIELDS } GoalField;
+
+static const char *const goal_names[GOAL_FIELDS] = {"Incarnation", "ContainerId", "InstanceId"};
+
+typedef struct GoalState {
+        Buffer values[GOAL_FIELDS]; /* of the first element of each name, escaped for XML again */
+        Buffer *open;               /* of the element that is being read; NULL: another one */
+} GoalState;
+
+static void goal_state_deinit(GoalState *goal) {
+        for (size_t i = 0; i < GOAL_FIELDS; i++)
+                buffer_deinit(&goal->values[i]);
+}
+
+static void on_goal_start(void *userdata, const char *name, const char **attributes) {
+        GoalState *goal = ((Reading *)userdata)->into;
+
+        (void)attributes;
+        goal->open = NULL;
+        for (size_t i = 0; i < GOAL_FIELDS; i++)
+                if (is_named(name, goal_names[i]) && buffer_length(&goal->values[i]) == 0)
+                        goal->open = &goal->values[i];
+}
+
+static void on_goal_end(void *userdata, const char *name) {
+        GoalState *goal = ((Reading *)userdata)->into;
+
+        (void)name;
+        goal->open = NULL;
+}
+
+static void on_goal_text(void *userdata, const char *text, int length) {
+        GoalState *goal = ((Reading *)userdata)->into;
+
+        for (int i = 0; goal->open && i < length; i++)
+                (void)buffer_printf(goal->open, strchr("<>&", text[i]) ? "&#%d;" : "%c", text[i]);
+}
+
+int azure_format_ready(Slice goal_state, Buffer *to, Error *error) {
+        _cleanup_(goal_state_deinit) GoalState goal = {0};
+        Reading reading = {.into = &goal, .on_text = on_goal_text, .error = error};
+        int r = read_xml(goal_state, "the goal state", on_goal_start, on_goal_end, &reading);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < GOAL_FIELDS; i++) {
+                if (buffer_failed(&goal.values[i]) < 0 || !buffer_string(&goal.values[i]))
+                        return -ENOMEM;
+                if (buffer_length(&goal.values[i]) == 0)
+                        return error_set(error, -EINVAL, "the goal state has no %s", goal_names[i]);
+        }
+        (void)buffer_printf(to,
+                            "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n"
+                            "<Health><GoalStateIncarnation>%s</GoalStateIncarnation><Container><ContainerId>%s</ContainerId>"
+                            "<RoleInstanceList><Role><InstanceId>%s</InstanceId><Health><State>Ready</State></Health></Role>"
+                            "</RoleInstanceList></Container></Health>\n",
+                            buffer_string(&goal.values[INCARNATION]), buffer_string(&goal.values[CONTAINER]),
+                            buffer_string(&goal.values[INSTANCE]));
+        return buffer_failed(to);
 }
 
 /* ---- the OVF environment ---- */

@@ -11,7 +11,9 @@ void metadata_deinit(Metadata *metadata) {
         string_list_deinit(&metadata->keys);
         addresses_deinit(&metadata->addresses);
         buffer_deinit(&metadata->network);
+        addresses_deinit(&metadata->inferred);
         free(metadata->content_path);
+        free(metadata->seed);
         buffer_deinit(&metadata->vendor_data);
         free(metadata->admin_user);
         string_list_deinit(&metadata->warnings);
@@ -101,7 +103,41 @@ int metadata_add_key(Metadata *metadata, Slice key, Error *error) {
         return string_list_add_slice(&metadata->keys, key);
 }
 
+int metadata_add_key_lines(Metadata *metadata, Slice lines, Error *error) {
+        Slice line;
+
+        while (lines.data && slice_split(&lines, '\n', &line)) {
+                bool known;
+                int r;
+
+                line = slice_trim(line);
+                known = line.length == 0;
+                for (size_t i = 0; i < metadata->keys.length; i++)
+                        known = known || slice_equals(line, slice_from(metadata->keys.items[i]));
+                r = known ? 0 : metadata_add_key(metadata, line, error);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
 /* ---- JSON ---- */
+
+int metadata_take_id(Metadata *metadata, const json_t *value) {
+        _cleanup_free_ char *text = NULL;
+
+        if (!json_is_integer(value))
+                return metadata_set_instance(metadata, text_of(value));
+        text = str_printf("%lld", (long long)json_integer_value(value));
+        return text ? metadata_set_instance(metadata, slice_from(text)) : -ENOMEM;
+}
+
+int metadata_warn_of_addresses(Metadata *metadata, const char *field, const json_t *list, size_t first, const char *name) {
+        for (size_t i = first; i < json_array_size(list); i++)
+                if (metadata_warn_of_address(metadata, field, member(json_array_get(list, i), name)) < 0)
+                        return -ENOMEM;
+        return 0;
+}
 
 json_t *metadata_load_object(Slice text, const char *what, Error *error) {
         json_error_t why;
@@ -129,16 +165,17 @@ static int add_keys(Metadata *metadata, json_t *keys, Error *error) {
         if (json_is_object(keys)) {
                 json_object_foreach (keys, name, key)
                         if (r >= 0)
-                                r = metadata_add_key(metadata, text_of(key), error);
+                                r = metadata_add_key_lines(metadata, text_of(key), error);
                 return r;
         }
         json_array_foreach (keys, i, key)
                 if (r >= 0)
-                        r = metadata_add_key(metadata, text_of(key), error);
+                        r = metadata_add_key_lines(metadata, text_of(key), error);
         return r;
 }
 
 static int take_openstack(const json_t *json, Metadata *metadata, Error *error) {
+        const json_t *files = json_object_get(json, "files");
         Slice path = member(json_object_get(json, "network_config"), "content_path");
         int r = metadata_set_hostname(metadata, member(json, "hostname"));
 
@@ -147,6 +184,9 @@ static int take_openstack(const json_t *json, Metadata *metadata, Error *error) 
 
         if (r >= 0)
                 r = add_keys(metadata, json_object_get(json, "public_keys"), error);
+        for (size_t i = 0; r >= 0 && i < json_array_size(files); i++)
+                r = metadata_warn(metadata, "the file %.200s (files in meta_data.json) is not written: use write_files",
+                                  member(json_array_get(files, i), "path").data);
         if (r < 0 || path.length == 0)
                 return r;
         if (memchr(path.data, '\0', path.length))
@@ -170,6 +210,17 @@ static int take_interface(const json_t *interfaces, const char *kind, Address ip
         return r < 0 ? r : metadata_take_address(metadata, ipv6, member(json_object_get(first, "ipv6"), "ip_address"));
 }
 
+/* DHCP provides the first public IPv4 address at most. */
+static int warn_of_droplet(const json_t *interfaces, Metadata *metadata) {
+        const json_t *public = json_array_get(json_object_get(interfaces, "public"), 0);
+        const json_t *private = json_array_get(json_object_get(interfaces, "private"), 0);
+
+        if (metadata_warn_of_address(metadata, "interfaces.public.ipv6", member(json_object_get(public, "ipv6"), "ip_address")) < 0 ||
+            metadata_warn_of_address(metadata, "anchor_ipv4", member(json_object_get(public, "anchor_ipv4"), "ip_address")) < 0)
+                return -ENOMEM;
+        return metadata_warn_of_address(metadata, "interfaces.private", member(json_object_get(private, "ipv4"), "ip_address"));
+}
+
 int metadata_parse_digitalocean(Slice text, Metadata *metadata, Error *error) {
         json_t *json = metadata_load_object(text, "DigitalOcean's meta-data", error);
         const json_t *interfaces = json_object_get(json, "interfaces");
@@ -183,6 +234,10 @@ int metadata_parse_digitalocean(Slice text, Metadata *metadata, Error *error) {
                 r = add_keys(metadata, json_object_get(json, "public_keys"), error);
         if (r >= 0)
                 r = metadata_take_vendor_data(metadata, json_object_get(json, "vendor_data"));
+        if (r >= 0)
+                r = metadata_take_id(metadata, json_object_get(json, "droplet_id"));
+        if (r >= 0)
+                r = warn_of_droplet(interfaces, metadata);
         json_decref(json);
         return r;
 }
@@ -225,6 +280,10 @@ int metadata_parse_packet(Slice text, Metadata *metadata, Error *error) {
                 r = add_keys(metadata, json_object_get(json, "ssh_keys"), error);
         if (r >= 0)
                 r = keep_network(network, metadata);
+        if (r >= 0)
+                r = metadata_take_id(metadata, json_object_get(json, "id"));
+        if (r >= 0 && metadata->has_network && metadata->wanted_format == NETWORK_NONE)
+                r = metadata_warn(metadata, "\"network\" in the meta-data is not applied: add -convert-netconf packet");
         json_decref(json);
         return r;
 }

@@ -14,6 +14,8 @@ typedef struct Metadata {
         char *instance_id; /* NULL: not known */
         StringList keys;
         Addresses addresses;
+        Addresses inferred; /* from a drive or a network configuration: these count only where nothing else gives one */
+        NetworkFormat wanted_format; /* of -convert-netconf, set beforehand: chooses where a source has several */
         Buffer network; /* the network's configuration, as it came: see -convert-netconf */
         bool has_network;
         NetworkFormat network_format; /* that it says it has; NETWORK_NONE: only the administrator knows */
@@ -21,6 +23,8 @@ typedef struct Metadata {
         char *admin_user;   /* the name that the cloud gives the default user; NULL: none */
         StringList warnings; /* what the meta-data asks for and is not carried out, a sentence each */
         char *content_path; /* OpenStack: where `network` is to be fetched from; NULL: nowhere */
+        char *seed;         /* NoCloud's "seedfrom": where the other files are; NULL: beside the meta-data */
+        bool disabled;      /* NoCloud's "dsmode: disabled" */
 } Metadata;
 
 void metadata_deinit(Metadata *metadata);
@@ -31,10 +35,36 @@ int metadata_warn(Metadata *metadata, const char *format, ...) _printf_(2, 3);
 
 /* For a part that the machine can do without: turns its failure `r` into the warning "CONSEQUENCE: WHY". 0 or -ENOMEM. */
 int metadata_tolerate(Metadata *metadata, int r, const char *consequence, const Error *why);
+#define WITHOUT_ADDRESSES "the machine's addresses are not known"
 #define WITHOUT_VENDOR_DATA "the vendor-data is not applied"
 
 /* OpenStack's vendor_data.json and vendor_data2.json; each may be empty. What is wrong with them is a warning. -ENOMEM. */
 int metadata_parse_vendor_data(Slice first, Slice second, Metadata *metadata);
+
+/* Makes `text` the network configuration, unless it is empty, and infers addresses from it. -ENOMEM. */
+int metadata_offer_network(Metadata *metadata, Slice text, NetworkFormat format);
+
+/* Warns of an address that the cloud offers in `field` and that is not configured; an empty one is none. -ENOMEM. */
+int metadata_warn_of_address(Metadata *metadata, const char *field, Slice address);
+
+static inline Address address_of_kind(bool is_public, bool ipv6) {
+        if (ipv6)
+                return is_public ? ADDRESS_PUBLIC_IPV6 : ADDRESS_PRIVATE_IPV6;
+        return is_public ? ADDRESS_PUBLIC_IPV4 : ADDRESS_PRIVATE_IPV4;
+}
+
+/* Whether `value` is the inferred address. It is not saved in /etc/environment, where it would count as the administrator's,
+ * also on a copy of the disk. Takes NULL for both pointers. */
+bool metadata_only_infers(const Metadata *metadata, Address address, const char *value);
+
+/* A config drive's ec2/latest/meta-data.json. */
+int metadata_parse_drive_addresses(Slice text, Metadata *metadata, Error *error);
+
+/* Oracle's list of network cards. */
+int metadata_parse_oracle_cards(Slice text, Metadata *metadata, Error *error);
+
+/* Appends the health report that answers the wire server's goal state with "Ready". */
+int azure_format_ready(Slice goal_state, Buffer *to, Error *error);
 
 /* OpenStack's meta_data.json, of a config drive or of the service. */
 int metadata_parse_openstack(Slice text, Metadata *metadata, Error *error);
@@ -56,6 +86,9 @@ int metadata_parse_private_networks(Slice text, Metadata *metadata, Error *error
 /* NoCloud's part of a kernel's command line, or of a machine's serial number. *ret_seed, which the caller frees, is where the
  * user-data lies, if that is said. 1: there is such a part; 0: none; -ENOMEM. */
 int nocloud_parse_arguments(Slice line, char **ret_seed, Metadata *metadata);
+
+/* -EINVAL: NoCloud's files cannot be read from such a place. */
+int nocloud_check_seed(const char *seed, Error *error);
 
 /* Azure's SharedConfig.xml. */
 int metadata_parse_waagent(Slice text, Metadata *metadata, Error *error);
@@ -83,6 +116,9 @@ int metadata_set_instance(Metadata *metadata, Slice value);
 
 /* -EMSGSIZE: too many. */
 int metadata_add_key(Metadata *metadata, Slice key, Error *error);
+
+/* The same for a text with one key a line. A key that is there already is not added again. */
+int metadata_add_key_lines(Metadata *metadata, Slice lines, Error *error);
 
 /* The value of cloud-config-url (or cloud_config_url) on a kernel's command line, the last one that has one; data NULL:
  * there is none. */

@@ -146,8 +146,10 @@ int datasource_choose(const DatasourceList *list, Usec wait, const Datasource **
 /* ---- lists ---- */
 
 void datasource_list_deinit(DatasourceList *list) {
-        for (size_t i = 0; i < list->length; i++)
+        for (size_t i = 0; i < list->length; i++) {
                 free(list->items[i].location);
+                free(list->items[i].address);
+        }
         *list = (DatasourceList){0};
 }
 
@@ -159,6 +161,6 @@ int datasource_list_add(DatasourceList *list, const DatasourceKind *kind, const 
         copy = strdup(location);
         if (!copy)
                 return -ENOMEM;
-        list->items[list->length++] = (Datasource){kind, copy};
+        list->items[list->length++] = (Datasource){.kind = kind, .location = copy};
         return 0;
 }

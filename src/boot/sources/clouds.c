@@ -6,18 +6,12 @@
 
 #include "boot/config/content.h"
 #include "boot/sources/http.h"
-#include "os/file.h"
 
 #define ORACLE_HEADER "Authorization: Bearer Oracle"
-#define AZURE_HEADER "Metadata: true"
-#define AZURE_INSTANCE "metadata/instance?api-version=2021-08-01"
 #define VULTR_HEADER "Metadata-Token: vultr"
 
-typedef int (*Document)(Slice text, Metadata *metadata, Buffer *user_data, Error *error);
-
-/* With `user_data` only that is wanted, and the rest is thrown away. */
-static int read_document(const Datasource *source, Fetch *fetch, const char *rest, const char *header, Document parse,
-                         Metadata *metadata, Buffer *user_data, Error *error) {
+int read_document(const Datasource *source, Fetch *fetch, const char *rest, const char *header, Document parse,
+                  Metadata *metadata, Buffer *user_data, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_metadata_ Metadata unused = {0};
         int r = get_below(source, fetch, rest, header, &text, error);
@@ -115,8 +109,17 @@ static int oracle_user_data(const Datasource *source, Fetch *fetch, Buffer *to, 
 }
 
 static int oracle_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
-        return read_document(source, fetch, "opc/v2/instance/", ORACLE_HEADER, metadata_parse_oracle, metadata, NULL,
-                             error);
+        _cleanup_buffer_ Buffer cards = BUFFER_INIT;
+        Error why = ERROR_NONE;
+        int r = read_document(source, fetch, "opc/v2/instance/", ORACLE_HEADER, metadata_parse_oracle, metadata, NULL,
+                              error);
+
+        if (r < 0)
+                return r;
+        r = get_below(source, fetch, "opc/v2/vnics/", ORACLE_HEADER, &cards, &why);
+        if (r >= 0 && buffer_length(&cards) > 0)
+                r = metadata_parse_oracle_cards(buffer_slice(&cards), metadata, &why);
+        return metadata_tolerate(metadata, r, WITHOUT_ADDRESSES, &why);
 }
 
 const DatasourceKind datasource_oracle = {.name = "oracle-metadata-service",
@@ -196,30 +199,3 @@ const DatasourceKind datasource_akamai = {.name = "akamai-metadata-service",
                                           .look = akamai_look,
                                           .user_data = akamai_user_data,
                                           .metadata = akamai_metadata};
-
-/* ---- Azure ---- */
-
-static int azure_look(const Datasource *source, Fetch *fetch, Error *error) {
-        return look_below(source, fetch, AZURE_INSTANCE, AZURE_HEADER, error);
-}
-
-/* "User data" is in the service; "custom data" is what Azure's agent has left behind. */
-static int azure_user_data(const Datasource *source, Fetch *fetch, Buffer *to, Error *error) {
-        _cleanup_buffer_ Buffer custom = BUFFER_INIT;
-        int r = read_document(source, fetch, AZURE_INSTANCE, AZURE_HEADER, metadata_parse_azure, NULL, to, error);
-
-        if (r < 0 || buffer_length(to) > 0)
-                return r;
-        r = file_read(WAAGENT_CUSTOM_DATA, CONFIG_TEXT_MAX, &custom, error);
-        return r == -ENOENT ? 0 : r < 0 ? r : content_decode_maybe(buffer_slice(&custom), to);
-}
-
-static int azure_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
-        return read_document(source, fetch, AZURE_INSTANCE, AZURE_HEADER, metadata_parse_azure, metadata, NULL, error);
-}
-
-const DatasourceKind datasource_azure = {.name = "azure-metadata-service",
-                                         .waits = true,
-                                         .look = azure_look,
-                                         .user_data = azure_user_data,
-                                         .metadata = azure_metadata};

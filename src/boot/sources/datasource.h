@@ -19,12 +19,16 @@ typedef struct DatasourceKind {
         int (*user_data)(const Datasource *source, Fetch *fetch, Buffer *to, Error *error);
         /* NULL: it has none. */
         int (*metadata)(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error);
+        /* Tells the cloud that the machine has booted, unless the cloud's own agent is enabled below `root`. 1: told; 0: left
+         * to the agent. NULL: the cloud does not wait for that. */
+        int (*report_ready)(const Datasource *source, Fetch *fetch, const char *root, Error *error);
         const struct Ec2Family *ec2; /* of services that are as EC2's: how they differ */
 } DatasourceKind;
 
 struct Datasource {
         const DatasourceKind *kind;
         char *location; /* a path, or an URL; owned */
+        char *address;  /* another URL of the same service, which is asked instead; the source keeps its name. Owned, or NULL */
 };
 
 extern const DatasourceKind datasource_file;

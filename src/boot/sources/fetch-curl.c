@@ -42,8 +42,15 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *userdata) {
 
 /* A proxy would answer with the metadata of its own machine. */
 static bool is_metadata_service(const char *url) {
-        return str_starts_with(url, "http://169.254.") || str_starts_with(url, "http://100.100.100.200/") ||
-               str_starts_with(url, "http://metadata.google.internal/");
+        static const char *const services[] = {
+                "http://169.254.",           "http://100.100.100.200/",        "http://metadata.google.internal/",
+                AZURE_WIRE_SERVER,           "http://[fe80::a9fe:a9fe%",       "http://[fd00:ec2::254]/",
+                "http://[fd00:42::42]/",     "http://[fd00:a9fe:a9fe::1]/",    "http://[fd00:c1::a9fe:a9fe]/"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(services); i++)
+                if (str_starts_with(url, services[i]))
+                        return true;
+        return false;
 }
 
 static int set_options(CURL *easy, const char *url, struct curl_slist *headers, Answer *answer, char *text) {
@@ -126,7 +133,7 @@ static struct curl_slist *make_headers(const char *text) {
         Slice rest = slice_from(text ?: ""), line;
         struct curl_slist *headers = NULL;
 
-        while (text && rest.data && slice_split(&rest, '\n', &line)) {
+        while (text && rest.data && slice_split(&rest, '\n', &line) && line.length > 0) {
                 _cleanup_free_ char *one = slice_dup(line);
                 struct curl_slist *more = one ? curl_slist_append(headers, one) : NULL;
 
@@ -139,7 +146,11 @@ static struct curl_slist *make_headers(const char *text) {
         return headers;
 }
 
-static void set_kind(CURL *easy, FetchKind kind) {
+static void set_kind(CURL *easy, FetchKind kind, const char *header) {
+        const char *body = header ? strstr(header, "\n\n") : NULL;
+
+        if (kind == FETCH_POST)
+                (void)curl_easy_setopt(easy, CURLOPT_POSTFIELDS, body ? body + 2 : "");
         if (kind == FETCH_PUT) {
                 (void)curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
                 (void)curl_easy_setopt(easy, CURLOPT_INFILESIZE, 0L);
@@ -162,7 +173,7 @@ static int curl_get(Fetch *base, FetchKind kind, const char *url, const char *he
                 return -ENOMEM;
         curl_easy_reset(fetch->easy);
         r = set_options(fetch->easy, url, headers, &answer, curl_text);
-        set_kind(fetch->easy, kind);
+        set_kind(fetch->easy, kind, header);
         if (r >= 0)
                 r = transfer(fetch, &answer, curl_text, ret_status, error);
         curl_easy_reset(fetch->easy);

@@ -13,12 +13,16 @@
 #define FETCH_TRIES 15
 #define FETCH_REDIRECTS_MAX 10
 
+#define METADATA_SERVICE "http://169.254.169.254/"
+#define AZURE_WIRE_SERVER "http://168.63.129.16/"
+
 typedef struct Fetch Fetch;
 
 typedef enum FetchKind {
         FETCH_GET,
         FETCH_PUT,         /* with an empty body: asks for a token */
         FETCH_GET_AS_ROOT, /* from a port below 1024, which only root can have */
+        FETCH_POST,        /* `header` goes on with an empty line and the body */
 } FetchKind;
 
 typedef struct FetchOps {

@@ -31,20 +31,36 @@ const DatasourceKind datasource_file = {.name = "local-file", .look = file_look,
 
 /* ---- config drive ---- */
 
+static bool has_file(const Datasource *source, const char *name) {
+        _cleanup_free_ char *path = str_printf("%s/%s", source->location, name);
+
+        return path && access(path, F_OK) == 0;
+}
+
 /* OpenStack's layout, or NoCloud's: user-data and meta-data side by side. */
 static bool is_nocloud(const Datasource *source) {
-        _cleanup_free_ char *openstack = str_printf("%s/openstack", source->location),
-                            *user_data = str_printf("%s/user-data", source->location);
-
-        return openstack && user_data && access(openstack, F_OK) < 0 && access(user_data, F_OK) == 0;
+        return !has_file(source, "openstack") && (has_file(source, "user-data") || has_file(source, "meta-data"));
 }
 
 static int drive_user_data(const Datasource *source, Fetch *fetch, Buffer *to, Error *error) {
-        return read_below(source, fetch, is_nocloud(source) ? "user-data" : "openstack/latest/user_data", to, error);
+        return is_nocloud(source) ? datasource_nocloud.user_data(source, fetch, to, error)
+                                  : read_below(source, fetch, "openstack/latest/user_data", to, error);
 }
 
 static int drive_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
-        return (is_nocloud(source) ? datasource_nocloud.metadata : read_openstack)(source, fetch, metadata, error);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Error why = ERROR_NONE;
+        int r;
+
+        if (is_nocloud(source))
+                return datasource_nocloud.metadata(source, fetch, metadata, error);
+        r = read_openstack(source, fetch, metadata, error);
+        if (r < 0)
+                return r;
+        r = read_below(source, fetch, "ec2/latest/meta-data.json", &text, &why);
+        if (r >= 0 && buffer_length(&text) > 0)
+                r = metadata_parse_drive_addresses(buffer_slice(&text), metadata, &why);
+        return metadata_tolerate(metadata, r, WITHOUT_ADDRESSES, &why);
 }
 
 const DatasourceKind datasource_config_drive = {.name = "cloud-drive",

@@ -2,13 +2,15 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <net/if.h>
 
 #include "os/file.h"
 #include "os/run-program.h"
 
 #define DMI "/sys/class/dmi/id"
 #define LABELS "/dev/disk/by-label"
-#define SERVICE "http://169.254.169.254/"
+#define SERVICE METADATA_SERVICE
+#define LINK_LOCAL "fe80::a9fe:a9fe"
 
 enum { FIELD_MAX = 4096 };
 
@@ -83,25 +85,59 @@ typedef struct Service {
         const DatasourceKind *kind;
         const char *location;
         bool is_network;
+        const char *ipv6; /* the address of the same service for machines without IPv4; NULL: none */
 } Service;
 
 static const Service services[] = {
-        [CLOUD_AKAMAI] = {&datasource_akamai, SERVICE, true},
-        [CLOUD_ALIBABA] = {&datasource_alibaba, "http://100.100.100.200/", true},
-        [CLOUD_AZURE] = {&datasource_azure, SERVICE, true},
-        [CLOUD_CLOUDSIGMA] = {&datasource_cloudsigma, "/dev/ttyS1", false},
-        [CLOUD_DIGITALOCEAN] = {&datasource_digitalocean, SERVICE, true},
-        [CLOUD_EC2] = {&datasource_ec2, SERVICE, true},
-        [CLOUD_EXOSCALE] = {&datasource_exoscale, SERVICE, true},
-        [CLOUD_GOOGLE] = {&datasource_gce, "http://metadata.google.internal/", true},
-        [CLOUD_HETZNER] = {&datasource_hetzner, SERVICE, true},
-        [CLOUD_OPENSTACK] = {&datasource_openstack, SERVICE, true},
-        [CLOUD_ORACLE] = {&datasource_oracle, SERVICE, true},
-        [CLOUD_SCALEWAY] = {&datasource_scaleway, "http://169.254.42.42/", true},
-        [CLOUD_UPCLOUD] = {&datasource_upcloud, SERVICE, true},
-        [CLOUD_VMWARE] = {&datasource_guestinfo, "", false},
-        [CLOUD_VULTR] = {&datasource_vultr, SERVICE, true},
+        [CLOUD_AKAMAI] = {&datasource_akamai, SERVICE, true, "fd00:a9fe:a9fe::1"},
+        [CLOUD_ALIBABA] = {&datasource_alibaba, "http://100.100.100.200/", true, NULL},
+        [CLOUD_AZURE] = {&datasource_azure, SERVICE, true, NULL},
+        [CLOUD_CLOUDSIGMA] = {&datasource_cloudsigma, "/dev/ttyS1", false, NULL},
+        [CLOUD_DIGITALOCEAN] = {&datasource_digitalocean, SERVICE, true, NULL},
+        [CLOUD_EC2] = {&datasource_ec2, SERVICE, true, "fd00:ec2::254"},
+        [CLOUD_EXOSCALE] = {&datasource_exoscale, SERVICE, true, NULL},
+        [CLOUD_GOOGLE] = {&datasource_gce, "http://metadata.google.internal/", true, NULL},
+        [CLOUD_HETZNER] = {&datasource_hetzner, SERVICE, true, LINK_LOCAL},
+        [CLOUD_OPENSTACK] = {&datasource_openstack, SERVICE, true, LINK_LOCAL},
+        [CLOUD_ORACLE] = {&datasource_oracle, SERVICE, true, "fd00:c1::a9fe:a9fe"},
+        [CLOUD_SCALEWAY] = {&datasource_scaleway, "http://169.254.42.42/", true, "fd00:42::42"},
+        [CLOUD_UPCLOUD] = {&datasource_upcloud, SERVICE, true, NULL},
+        [CLOUD_VMWARE] = {&datasource_guestinfo, "", false, NULL},
+        [CLOUD_VULTR] = {&datasource_vultr, SERVICE, true, NULL},
 };
+
+/* The index of the first network card; 0: none. Bridges and the like are left out, where a container could answer. */
+static unsigned first_card(void) {
+        struct if_nameindex *links = if_nameindex();
+        unsigned first = 0;
+
+        for (const struct if_nameindex *link = links; link && link->if_index > 0; link++) {
+                _cleanup_free_ char *device = str_printf("/sys/class/net/%s/device", link->if_name);
+
+                if (device && access(device, F_OK) == 0 && (first == 0 || link->if_index < first))
+                        first = link->if_index;
+        }
+        if (links)
+                if_freenameindex(links);
+        return first;
+}
+
+/* Both addresses are asked side by side. The source has the same name for both, or its user-data would be applied twice. */
+static int add_service(const Service *service, const char *url, DatasourceList *list) {
+        bool link_local = service->ipv6 && str_equals(service->ipv6, LINK_LOCAL);
+        unsigned card = link_local ? first_card() : 0;
+        int r = datasource_list_add(list, service->kind, url && service->is_network ? url : service->location);
+        Datasource *second;
+
+        if (r < 0 || url || !service->ipv6 || (link_local && card == 0))
+                return r;
+        r = datasource_list_add(list, service->kind, service->location);
+        if (r < 0)
+                return r;
+        second = &list->items[list->length - 1];
+        second->address = link_local ? str_printf("http://[%s%%25%u]/", service->ipv6, card) : str_printf("http://[%s]/", service->ipv6);
+        return second->address ? 0 : -ENOMEM;
+}
 
 static int add_nocloud(const MachineFacts *facts, DatasourceList *list, Metadata *known, Buffer *why, Error *error) {
         _cleanup_free_ char *seed = NULL;
@@ -114,10 +150,8 @@ static int add_nocloud(const MachineFacts *facts, DatasourceList *list, Metadata
         if (!seed)
                 return buffer_append_string(
                         why, " without s=URL, so the user-data is expected on a drive with the label cidata");
-        if (!str_starts_with(seed, "http://") && !str_starts_with(seed, "https://") &&
-            !str_starts_with(seed, "file://") && *seed != '/')
-                return error_set(error, -EINVAL, "ds=nocloud;s=%s: the place must be an http or https URL, or a path",
-                                 seed);
+        if (nocloud_check_seed(seed, error) < 0)
+                return error_prefix(error, -EINVAL, "ds=nocloud;s=%s", seed);
         return datasource_list_add(list, &datasource_nocloud, seed);
 }
 
@@ -135,8 +169,7 @@ int find_datasource(const char *folder, const char *url, DatasourceList *list, M
         else if (r >= 0 && cloud == CLOUD_VMWARE && !run_program_is_there("vmware-rpctool"))
                 r = buffer_append_string(why, "; its guest information needs open-vm-tools, which is not installed");
         else if (r >= 0 && cloud != CLOUD_NONE && cloud != CLOUD_DRIVE)
-                r = datasource_list_add(list, services[cloud].kind,
-                                        url && services[cloud].is_network ? url : services[cloud].location);
+                r = add_service(&services[cloud], url, list);
         string_list_deinit(&facts.labels);
         return r >= 0 && cloud == CLOUD_DRIVE ? FIND_DRIVE : r;
 }

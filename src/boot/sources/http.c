@@ -9,11 +9,15 @@
 
 #define GCE_HEADER "Metadata-Flavor: Google"
 #define GCE_ATTRIBUTES "computeMetadata/v1/instance/attributes/"
+#define EC2_CARDS "latest/meta-data/network/interfaces/macs/"
 #define TOKEN_MAX ((size_t)4096)
 
-/* The location, a slash if it has none, and `rest`. */
 char *url_below(const Datasource *source, const char *rest) {
-        return str_printf("%s%s%s", source->location, str_ends_with(source->location, "/") ? "" : "/", rest);
+        const char *base = source->address ?: source->location, *place = strstr(base, "%s");
+
+        if (place)
+                return str_printf("%.*s%s%s", (int)(place - base), base, rest, place + 2);
+        return str_printf("%s%s%s", base, str_ends_with(base, "/") || strchr(base, '?') ? "" : "/", rest);
 }
 
 int look_below(const Datasource *source, Fetch *fetch, const char *rest, const char *header, Error *error) {
@@ -251,6 +255,27 @@ static int ec2_addresses(Ec2 *ec2, Metadata *metadata, Error *error) {
         return r < 0 ? r : ec2_address(ec2, ec2->family->public_address, ADDRESS_PUBLIC_IPV4, metadata, error);
 }
 
+/* DHCP provides only the first IPv4 address of a card. These pages are missing in the version that all clouds have. */
+static int ec2_further_addresses(Ec2 *ec2, Metadata *metadata, Error *error) {
+        _cleanup_buffer_ Buffer cards = BUFFER_INIT;
+        int r = get_below(ec2->source, ec2->fetch, EC2_CARDS, ec2->header, &cards, error);
+        Slice rest = slice_trim(buffer_slice(&cards)), card;
+
+        for (size_t i = 0; r >= 0 && i < NETWORK_INTERFACES_MAX && rest.length > 0 && slice_split(&rest, '\n', &card); i++) {
+                _cleanup_free_ char *path = str_printf(EC2_CARDS "%.*slocal-ipv4s", (int)card.length, card.data);
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+                Slice lines, line;
+
+                r = path ? get_below(ec2->source, ec2->fetch, path, ec2->header, &text, error) : -ENOMEM;
+                lines = buffer_slice(&text);
+                for (bool first = true; r >= 0 && lines.data && slice_split(&lines, '\n', &line); first = false)
+                        r = first ? 0 : metadata_warn_of_address(metadata, "local-ipv4s", line);
+                if (!rest.data)
+                        break;
+        }
+        return r;
+}
+
 static int ec2_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
         _cleanup_ec2_ Ec2 ec2 = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT, id = BUFFER_INIT;
@@ -270,6 +295,9 @@ static int ec2_metadata(const Datasource *source, Fetch *fetch, Metadata *metada
                 r = metadata_set_instance(metadata, instance);
         if (r >= 0)
                 r = ec2_addresses(&ec2, metadata, error);
+        if (r >= 0 && ec2.family == &ec2_family)
+                return metadata_tolerate(metadata, ec2_further_addresses(&ec2, metadata, &why),
+                                         "further addresses of the machine are not known", &why);
         if (r < 0 || ec2.family != &alibaba_family)
                 return r;
         return metadata_tolerate(metadata, ec2_fetch(&ec2, "vendor-data", &metadata->vendor_data, &why),

@@ -2,7 +2,8 @@
 /* What datasources behind HTTP share. */
 #include "boot/sources/datasource.h"
 
-/* The location, a slash if it has none, and `rest`; the caller frees. NULL: no memory. */
+/* The location, a slash if it has none, and `rest`. NoCloud's locations may have %s for `rest`, or end in a query that it
+ * completes. The caller frees. NULL: no memory. */
 char *url_below(const Datasource *source, const char *rest);
 
 /* One try. */
@@ -11,7 +12,13 @@ int look_below(const Datasource *source, Fetch *fetch, const char *rest, const c
 /* Appends what is there, with tries; what is not there (4xx) is nothing, and no failure. */
 int get_below(const Datasource *source, Fetch *fetch, const char *rest, const char *header, Buffer *to, Error *error);
 
-/* The same for a location that is an URL or a folder: appends the file `name` below it, or nothing. */
+typedef int (*Document)(Slice text, Metadata *metadata, Buffer *user_data, Error *error);
+
+/* Gets a document and parses it. `metadata` or `user_data` is NULL when only the other is wanted. */
+int read_document(const Datasource *source, Fetch *fetch, const char *rest, const char *header, Document parse,
+                  Metadata *metadata, Buffer *user_data, Error *error);
+
+/* get_below() for a location that is an URL or a folder: appends the file `name` below it, or nothing. */
 int read_below(const Datasource *source, Fetch *fetch, const char *name, Buffer *to, Error *error);
 
 /* The same for a vendor-data: a failure is a warning of `metadata`. -ENOMEM. */

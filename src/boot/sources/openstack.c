@@ -6,17 +6,22 @@
 
 #define LATEST "openstack/latest/"
 
-/* content_path is text of the meta-data, and must not lead out of the drive. */
+/* network_data.json counts more than the older file in Debian's format, unless that format was asked for. */
 static int read_network(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
-        _cleanup_free_ char *clean = path_clean(slice_from(metadata->content_path ?: "latest/network_data.json"));
-        _cleanup_free_ char *name = clean ? str_printf("openstack%s", clean) : NULL;
-        int r = name ? read_below(source, fetch, name, &metadata->network, error) : -ENOMEM;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_free_ char *clean = NULL, *name = NULL;
+        int r = 0;
 
+        if (!metadata->content_path || metadata->wanted_format != NETWORK_DEBIAN)
+                r = read_below(source, fetch, LATEST "network_data.json", &text, error);
         if (r < 0)
                 return r;
-        metadata->has_network = metadata->content_path || buffer_length(&metadata->network) > 0;
-        metadata->network_format = metadata->content_path ? NETWORK_NONE : NETWORK_OPENSTACK;
-        return 0;
+        if (!metadata->content_path || buffer_length(&text) > 0)
+                return metadata_offer_network(metadata, buffer_slice(&text), NETWORK_OPENSTACK);
+        clean = path_clean(slice_from(metadata->content_path)); /* it must not lead out of the drive */
+        name = clean ? str_printf("openstack%s", clean) : NULL;
+        r = name ? read_below(source, fetch, name, &text, error) : -ENOMEM;
+        return r < 0 ? r : metadata_offer_network(metadata, buffer_slice(&text), NETWORK_DEBIAN);
 }
 
 static int read_vendor_documents(const Datasource *source, Fetch *fetch, Metadata *metadata) {

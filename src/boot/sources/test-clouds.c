@@ -19,7 +19,7 @@ typedef struct Answer {
 
 static void gives(const DatasourceKind *kind, FakeFetch *fetch, const Answer *expected) {
         char location[] = ROOT;
-        const Datasource source = {kind, location};
+        const Datasource source = {.kind = kind, .location = location};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_metadata_ Metadata metadata = {0};
         Error error = ERROR_NONE;
@@ -142,6 +142,7 @@ static void test_oracle_and_scaleway(void **state) {
                  "{\"id\": \"7\", \"hostname\": \"web\", \"metadata\": {\"ssh_authorized_keys\": \"ssh-rsa A\\n\", "
                  "\"user_data\": \"" ENCODED "\"}}",
                  0},
+                {ROOT "opc/v2/vnics/", 200, "[{\"privateIp\": \"10.0.0.5\"}]", 0},
                 {0}};
         FakePage scaleway[] = {
                 {ROOT "conf?format=json", 200,
@@ -150,13 +151,12 @@ static void test_oracle_and_scaleway(void **state) {
                  0},
                 {ROOT "user_data/cloud-init", 200, "#!/bin/a", 0},
                 {0}};
-        const Answer expected = {"#!/bin/a", "web", "7", "ssh-rsa A", NULL};
         FakeFetch fetch;
 
         (void)state;
         fake_fetch_init(&fetch, oracle);
         fetch.header = "Authorization: Bearer Oracle";
-        gives(&datasource_oracle, &fetch, &expected);
+        gives(&datasource_oracle, &fetch, &usual);
         fake_fetch_init(&fetch, scaleway);
         fetch.kind = FETCH_GET_AS_ROOT;
         gives(&datasource_scaleway, &fetch, &usual);
@@ -213,7 +213,7 @@ static void test_nocloud_behind_an_url(void **state) {
 
 static void read_metadata(const DatasourceKind *kind, FakePage *pages, Metadata *metadata) {
         char location[] = ROOT;
-        const Datasource source = {kind, location};
+        const Datasource source = {.kind = kind, .location = location};
         Error error = ERROR_NONE;
         FakeFetch fetch;
 
@@ -268,6 +268,150 @@ static void test_vendor_data(void **state) {
                 assert_string_equal(buffer_string(&metadata.vendor_data), cases[i].expected);
                 warns(&metadata, cases[i].warning);
         }
+}
+
+/* ---- networks and addresses ---- */
+
+#define META ROOT "meta-data"
+#define NETWORK ROOT "network-config"
+
+static void test_addresses_follow_from_a_static_network(void **state) {
+        static const char *const cases[][4] = {
+                /* the configuration, $private_ipv4, $public_ipv4, $public_ipv6 */
+                {"{version: 1, config: [{type: nameserver, address: [10.0.0.1]}, {type: physical, subnets: [{type: static, "
+                 "gateway: 10.0.0.2, address: 10.0.0.5/24}]}]}", "10.0.0.5", "", ""},
+                {"network: {ethernets: {a: {nameservers: {addresses: [10.0.0.1]}, addresses: ['fe80::1/64', 192.0.2.7/24, "
+                 "'2001:db8::7/64']}, b: {addresses: [{172.16.0.5/16: {label: b}}]}}}", "172.16.0.5", "192.0.2.7", "2001:db8::7"},
+                {"{\"services\": [{\"address\": \"10.0.0.1\"}], \"networks\": [{\"ip_address\": \"192.0.2.7\"}]}",
+                 "192.0.2.7", "192.0.2.7", ""},
+                {"ethernets: {a: {dhcp4: true}}", "", "", ""},
+                {"[", "", "", ""},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                FakePage pages[] = {{NETWORK, 200, cases[i][0], 0}, {0}};
+                _cleanup_metadata_ Metadata metadata = {0};
+
+                read_metadata(&datasource_nocloud, pages, &metadata);
+                assert_string_equal(metadata.inferred.values[ADDRESS_PRIVATE_IPV4] ?: "", cases[i][1]);
+                assert_string_equal(metadata.inferred.values[ADDRESS_PUBLIC_IPV4] ?: "", cases[i][2]);
+                assert_string_equal(metadata.inferred.values[ADDRESS_PUBLIC_IPV6] ?: "", cases[i][3]);
+        }
+}
+
+static void test_network_that_a_source_hands_over(void **state) {
+        struct {
+                const DatasourceKind *kind;
+                NetworkFormat wanted, format;
+                const char *text;
+                FakePage pages[4];
+        } cases[] = {
+#define BOTH {{ROOT "openstack/latest/meta_data.json", 200, "{\"network_config\": {\"content_path\": \"/content/0\"}}", 0}, \
+              {ROOT "openstack/content/0", 200, "auto eth0", 0}, {ROOT "openstack/latest/network_data.json", 200, "{}", 0}}
+                {&datasource_openstack, NETWORK_NONE, NETWORK_OPENSTACK, "{}", BOTH},
+                {&datasource_openstack, NETWORK_DEBIAN, NETWORK_DEBIAN, "auto eth0", BOTH},
+                {&datasource_nocloud, NETWORK_NONE, NETWORK_DEBIAN, "auto eth0", {{META, 200, "network-interfaces: auto eth0", 0}}},
+                {&datasource_nocloud, NETWORK_NONE, NETWORK_CLOUD_INIT, "version: 2",
+                 {{META, 200, "network-interfaces: auto eth0", 0}, {NETWORK, 200, "version: 2", 0}}},
+                {&datasource_hetzner, NETWORK_NONE, NETWORK_CLOUD_INIT, "{\"version\": 1,\n \"config\": [\"a: b\",\n true,\n ],\n }",
+                 {{ROOT "hetzner/v1/metadata", 200, "network-config:\n  version: 1\n  config: ['a: b', true]", 0}}},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_metadata_ Metadata metadata = {.wanted_format = cases[i].wanted};
+
+                read_metadata(cases[i].kind, cases[i].pages, &metadata);
+                assert_true(metadata.has_network);
+                assert_int_equal(metadata.network_format, cases[i].format);
+                assert_string_equal(buffer_string(&metadata.network), cases[i].text);
+        }
+}
+
+static void test_what_is_not_carried_out_is_named(void **state) {
+        struct {
+                const DatasourceKind *kind;
+                const char *warning;
+                FakePage pages[3];
+        } cases[] = {
+#define AZURE ROOT "metadata/instance?api-version=2021-08-01"
+#define CARDS ROOT "latest/meta-data/network/interfaces/macs/"
+                {&datasource_azure, "password", {{AZURE, 200, "{\"compute\": {\"osProfile\": {\"disablePasswordAuthentication\": \"false\"}}}", 0}}},
+                {&datasource_azure, "custom data", {{AZURE, 200, "{}", 0}}},
+                {&datasource_azure, "10.0.0.6", {{AZURE, 200, "{\"network\": {\"interface\": [{\"ipv4\": {\"ipAddress\": [{}, {\"privateIpAddress\": \"10.0.0.6\"}]}}]}}", 0}}},
+                {&datasource_ec2, "10.0.0.6", {{CARDS, 200, "a/\nb/", 0}, {CARDS "b/local-ipv4s", 200, "10.0.0.5\n10.0.0.6", 0}}},
+                {&datasource_ec2, NULL, {{CARDS, 200, "a/\n", 0}, {CARDS "a/local-ipv4s", 200, "10.0.0.5\n", 0}}},
+                {&datasource_hetzner, "10.0.0.6", {{ROOT "hetzner/v1/metadata/private-networks", 200, "- {ip: 10.0.0.5, alias_ips: [10.0.0.6]}", 0}}},
+                {&datasource_digitalocean, "10.0.0.6", {{ROOT "metadata/v1.json", 200, "{\"interfaces\": {\"private\": [{\"ipv4\": {\"ip_address\": \"10.0.0.6\"}}]}}", 0}}},
+                {&datasource_vultr, "10.0.0.6", {{ROOT "v1.json", 200, "{\"interfaces\": [{}, {\"ipv4\": {\"address\": \"10.0.0.6\"}}]}", 0}}},
+                {&datasource_upcloud, "10.0.0.6", {{ROOT "metadata/v1.json", 200, "{\"network\": {\"interfaces\": [{\"ip_addresses\": [{\"dhcp\": false, \"address\": \"10.0.0.6\"}]}]}}", 0}}},
+                {&datasource_scaleway, "192.0.2.6", {{ROOT "conf?format=json", 200, "{\"public_ips\": [{\"provisioning_mode\": \"manual\", \"address\": \"192.0.2.6\"}]}", 0}}},
+                {&datasource_oracle, "10.0.0.6", {{ROOT "opc/v2/vnics/", 200, "[{}, {\"privateIp\": \"10.0.0.6\"}]", 0}}},
+                {&datasource_oracle, "addresses are not known", {{ROOT "opc/v2/vnics/", 200, "<html>", 0}}},
+                {&datasource_packet, "-convert-netconf packet", {{ROOT "metadata", 200, "{\"network\": {}}", 0}}},
+                {&datasource_openstack, "/etc/a", {{ROOT "openstack/latest/meta_data.json", 200, "{\"files\": [{\"path\": \"/etc/a\"}]}", 0}}},
+                {&datasource_nocloud, "dsmode: disabled", {{META, 200, "dsmode: disabled", 0}}},
+                {&datasource_nocloud, NULL, {{META, 200, "dsmode: local", 0}}},
+                {&datasource_nocloud, "move it to the file network-config", {{META, 200, "network: {version: 2}", 0}}},
+                {&datasource_nocloud, "instance-id: web1", {{META, 200, "instance-id=web", 0}}},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_metadata_ Metadata metadata = {0};
+
+                read_metadata(cases[i].kind, cases[i].pages, &metadata);
+                warns(&metadata, cases[i].warning);
+        }
+}
+
+static void test_nocloud_keys_in_all_forms(void **state) {
+        static const char *const forms[] = {
+                "public-keys: [ssh-rsa A, ssh-rsa B]",
+                "\xef\xbb\xbfpublic-keys: |\r\n  ssh-rsa A\r\n  ssh-rsa B\r\n",
+                "public-keys: {a: ssh-rsa A, b: [ssh-rsa B, '']}",
+                "public-keys: {0: {name: x, openssh-key: ssh-rsa A}, 1: {openssh-key: [ssh-rsa B]}}",
+                "public-keys:\npublic-keys-data: \"ssh-rsa A\\nssh-rsa B\"",
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(forms); i++) {
+                FakePage pages[] = {{META, 200, forms[i], 0}, {0}};
+                _cleanup_metadata_ Metadata metadata = {0};
+
+                read_metadata(&datasource_nocloud, pages, &metadata);
+                assert_int_equal(metadata.keys.length, 2);
+                assert_string_equal(metadata.keys.items[0], "ssh-rsa A");
+                assert_string_equal(metadata.keys.items[1], "ssh-rsa B");
+        }
+}
+
+static void test_nocloud_follows_seedfrom(void **state) {
+        FakePage pages[] = {{META, 200, "{instance-id: 7, seedfrom: 'http://n/?file=%s&vm=7'}", 0},
+                            {"http://n/?file=meta-data&vm=7", 200, "{instance-id: 8, local-hostname: web, public-keys: ssh-rsa A}", 0},
+                            {"http://n/?file=user-data&vm=7", 200, "#!/bin/a", 0},
+                            {0}};
+        const Answer expected = {"#!/bin/a", "web", "7", "ssh-rsa A", NULL};
+        FakeFetch fetch;
+
+        (void)state;
+        fake_fetch_init(&fetch, pages);
+        gives(&datasource_nocloud, &fetch, &expected);
+}
+
+static void test_scaleway_has_keys_in_tags_and_may_have_only_ipv6(void **state) {
+        FakePage pages[] = {{ROOT "conf?format=json", 200,
+                             "{\"tags\": [\"web\", \"AUTHORIZED_KEY=ssh-rsa_A\"], \"public_ip\": {\"address\": \"2001:db8::1\"}}", 0},
+                            {0}};
+        _cleanup_metadata_ Metadata metadata = {0};
+
+        (void)state;
+        read_metadata(&datasource_scaleway, pages, &metadata);
+        assert_int_equal(metadata.keys.length, 1);
+        assert_string_equal(metadata.keys.items[0], "ssh-rsa A");
+        assert_null(metadata.addresses.values[ADDRESS_PUBLIC_IPV4]);
+        assert_string_equal(metadata.addresses.values[ADDRESS_PUBLIC_IPV6], "2001:db8::1");
 }
 
 /* ---- which one ---- */
@@ -328,6 +472,12 @@ int main(void) {
                 cmocka_unit_test(test_akamai_upcloud_and_vultr),
                 cmocka_unit_test(test_nocloud_behind_an_url),
                 cmocka_unit_test(test_vendor_data),
+                cmocka_unit_test(test_addresses_follow_from_a_static_network),
+                cmocka_unit_test(test_network_that_a_source_hands_over),
+                cmocka_unit_test(test_what_is_not_carried_out_is_named),
+                cmocka_unit_test(test_nocloud_keys_in_all_forms),
+                cmocka_unit_test(test_nocloud_follows_seedfrom),
+                cmocka_unit_test(test_scaleway_has_keys_in_tags_and_may_have_only_ipv6),
                 cmocka_unit_test_setup_teardown(test_machine_finds_its_own, make_folder, remove_folder),
         };
 

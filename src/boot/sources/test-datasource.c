@@ -15,7 +15,7 @@
 static char location[] = "http://m";
 
 static void user_data_is(const DatasourceKind *kind, FakeFetch *fetch, const char *expected) {
-        const Datasource source = {kind, location};
+        const Datasource source = {.kind = kind, .location = location};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         Error error = ERROR_NONE;
 
@@ -25,7 +25,7 @@ static void user_data_is(const DatasourceKind *kind, FakeFetch *fetch, const cha
 }
 
 static void get_metadata(const DatasourceKind *kind, FakeFetch *fetch, Metadata *metadata) {
-        const Datasource source = {kind, location};
+        const Datasource source = {.kind = kind, .location = location};
         Error error = ERROR_NONE;
 
         if (kind->metadata(&source, &fetch->base, metadata, &error) < 0)
@@ -57,7 +57,7 @@ static void test_ec2(void **state) {
 
 static void test_ec2_with_wrong_keys_is_refused(void **state) {
         FakePage pages[] = {{ROOT "2009-04-04/meta-data/public-keys", 200, "<html>\n", 0}, {0}};
-        const Datasource source = {&datasource_ec2, location};
+        const Datasource source = {.kind = &datasource_ec2, .location = location};
         _cleanup_metadata_ Metadata metadata = {0};
         Error error = ERROR_NONE;
         FakeFetch fetch;
@@ -186,8 +186,8 @@ static void put(const char *folder, const char *name, const char *text) {
 
 static void test_files(void **state) {
         char folder[] = "/tmp/test-datasource-XXXXXX", no_folder[] = "/tmp/test-datasource-none";
-        const Datasource drive = {&datasource_config_drive, folder}, azure = {&datasource_waagent, folder},
-                         none = {&datasource_config_drive, no_folder};
+        const Datasource drive = {.kind = &datasource_config_drive, .location = folder}, azure = {.kind = &datasource_waagent, .location = folder},
+                         none = {.kind = &datasource_config_drive, .location = no_folder};
         _cleanup_metadata_ Metadata metadata = {0}, outside = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
@@ -218,7 +218,7 @@ static void test_command_line_leads_to_an_url(void **state) {
         FakePage pages[] = {{ROOT "cc", 200, "x", 0}, {0}};
         char path[] = "/tmp/test-cmdline-XXXXXX";
         int fd = mkstemp(path);
-        const Datasource source = {&datasource_cmdline, path};
+        const Datasource source = {.kind = &datasource_cmdline, .location = path};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         FakeFetch fetch;
 

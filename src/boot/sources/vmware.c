@@ -40,25 +40,38 @@ static int read_user_data(GuestInfo read, void *userdata, Fetch *fetch, Buffer *
 
 /* The form's own fields, which vSphere has for images of cloud-init. */
 static int take_form(const StringList *properties, Metadata *metadata, Error *error) {
-        Slice key = slice_trim(slice_from(ovf_find(properties, "public-keys")));
-        int r = metadata_set_instance(metadata, slice_from(ovf_find(properties, "instance-id")));
+        static const char *const unread[] = {"password", "seedfrom"};
+        _cleanup_buffer_ Buffer network = BUFFER_INIT;
 
-        if (r >= 0)
-                r = metadata_set_hostname(metadata, slice_from(ovf_find(properties, "hostname")));
-        return r < 0 || key.length == 0 ? r : metadata_add_key(metadata, key, error);
+        if (metadata_set_instance(metadata, slice_from(ovf_find(properties, "instance-id"))) < 0 ||
+            metadata_set_hostname(metadata, slice_from(ovf_find(properties, "hostname"))) < 0 ||
+            metadata_set_hostname(metadata, slice_from(ovf_find(properties, "local-hostname"))) < 0 ||
+            content_decode_maybe(slice_from(ovf_find(properties, "network-config")), &network) < 0 ||
+            metadata_offer_network(metadata, buffer_slice(&network), NETWORK_CLOUD_INIT) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < ARRAY_SIZE(unread); i++)
+                if (*ovf_find(properties, unread[i]) &&
+                    metadata_warn(metadata, "the OVF property %s is not applied: use the property user-data", unread[i]) < 0)
+                        return -ENOMEM;
+        return metadata_add_key_lines(metadata, slice_from(ovf_find(properties, "public-keys")), error);
+}
+
+/* cloud-init's guestinfo.metadata and guestinfo.vendordata. */
+static int read_documents(GuestInfo read, void *userdata, Metadata *metadata, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Error why = ERROR_NONE;
+        int r = buffer_length(&metadata->vendor_data) ? 0 : read_encoded(read, userdata, "vendordata", &metadata->vendor_data, &why);
+
+        if (metadata_tolerate(metadata, r, WITHOUT_VENDOR_DATA, &why) < 0)
+                return -ENOMEM;
+        r = read_encoded(read, userdata, "metadata", &text, error);
+        return r < 0 || buffer_length(&text) == 0 ? r : metadata_parse_yaml(buffer_slice(&text), metadata, error);
 }
 
 /* cloud-init's own, and then what CoreOS's images have. */
 static int read_metadata(GuestInfo read, void *userdata, Metadata *metadata, Error *error) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        Error why = ERROR_NONE;
-        int r = metadata_tolerate(metadata, read_encoded(read, userdata, "vendordata", &metadata->vendor_data, &why),
-                                  WITHOUT_VENDOR_DATA, &why);
+        int r = read_documents(read, userdata, metadata, error);
 
-        if (r >= 0)
-                r = read_encoded(read, userdata, "metadata", &text, error);
-        if (r >= 0 && buffer_length(&text) > 0)
-                r = metadata_parse_yaml(buffer_slice(&text), metadata, error);
         return r < 0 ? r : metadata_read_vmware(read, userdata, metadata, error);
 }
 
@@ -162,8 +175,14 @@ static int guestinfo_metadata(const Datasource *source, Fetch *fetch, Metadata *
         (void)fetch;
         if (r < 0)
                 return r;
-        return properties.length ? read_metadata(ovf_read, &properties, metadata, error)
-                                 : read_metadata(guestinfo_read, NULL, metadata, error);
+        if (properties.length == 0)
+                return read_metadata(guestinfo_read, NULL, metadata, error);
+        /* A machine from an OVA may have both, for example when Terraform sets guestinfo.metadata. */
+        r = take_form(&properties, metadata, error);
+        if (r < 0)
+                return r;
+        r = read_documents(guestinfo_read, NULL, metadata, error);
+        return r < 0 ? r : read_metadata(ovf_read, &properties, metadata, error);
 }
 
 const DatasourceKind datasource_guestinfo = {
