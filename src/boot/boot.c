@@ -193,12 +193,27 @@ static int run_from(BootSession *session, const BootSettings *settings, const Da
         return apply(session, settings, fetch);
 }
 
+/* Also after a refused user-data: the machine runs, and its owner can log in to read why. */
+static void report_ready(const BootSession *session, const Datasource *source, Fetch *fetch) {
+        Error error = ERROR_NONE;
+        int r;
+
+        if (!source->kind->report_ready || boot_session_follows_cloud_init(session))
+                return;
+        r = source->kind->report_ready(source, fetch, session->root, &error);
+        if (r < 0)
+                log_warning("%s", error_text(&error));
+        else if (r > 0)
+                log_info("reported to the cloud that the machine is ready");
+}
+
 /* `known` (may be NULL) is what is known of the machine before its source is asked. */
 static int run(const BootSettings *settings, Metadata *known) {
         _cleanup_boot_session_ BootSession session = {.files.fd = -1};
         _cleanup_curl_fetch_ CurlFetch *fetch = NULL;
         const Datasource *source;
         Error error = ERROR_NONE;
+        int code;
 
         session.key_name = settings->ssh_key_name;
         session.network = settings->network;
@@ -213,7 +228,10 @@ static int run(const BootSettings *settings, Metadata *known) {
                 session.metadata = *known;
                 *known = (Metadata){0};
         }
-        return run_from(&session, settings, source, curl_fetch_base(fetch));
+        code = run_from(&session, settings, source, curl_fetch_base(fetch));
+        if (!settings->validate)
+                report_ready(&session, source, curl_fetch_base(fetch));
+        return code;
 }
 
 /* cloud-init knows more sources than we do, and leaves the user-data that it found in a file. */

@@ -196,8 +196,13 @@ int boot_session_fetch(BootSession *session, const Datasource *source, Fetch *fe
 int boot_session_fetch_metadata(BootSession *session, const Datasource *source, Fetch *fetch, Error *error) {
         /* what is known already is from the command line, and counts more */
         _cleanup_free_ char *name = take_ptr(session->metadata.hostname), *id = take_ptr(session->metadata.instance_id);
-        int r = source->kind->metadata ? source->kind->metadata(source, fetch, &session->metadata, error) : 0;
+        int r;
 
+        session->metadata.wanted_format = session->network;
+        r = source->kind->metadata ? source->kind->metadata(source, fetch, &session->metadata, error) : 0;
+        for (Address one = 0; one < ADDRESSES_COUNT && r >= 0; one++)
+                if (!session->addresses.values[one])
+                        r = addresses_set(&session->addresses, one, slice_from(session->metadata.inferred.values[one] ?: ""), error);
         if (r >= 0 && name)
                 r = metadata_set_hostname(&session->metadata, slice_from(name));
         if (r >= 0 && id)

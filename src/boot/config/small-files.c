@@ -247,13 +247,17 @@ static bool is_written_already(const BootPlan *plan, const char *path) {
 /* The addresses stay known to units and to later runs. Other lines keep their place; a cloud-config that writes the
  * file itself has the last word. */
 int plan_environment_file(Planner *planner) {
-        const Addresses *addresses = &planner->facts->addresses;
+        Addresses saved = planner->facts->addresses; /* borrows the texts */
+        const Addresses *addresses = &saved;
         Slice before = planner->facts->environment_file;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         bool any = false;
 
-        for (Address one = 0; one < ADDRESSES_COUNT; one++)
+        for (Address one = 0; one < ADDRESSES_COUNT; one++) {
+                if (metadata_only_infers(planner->facts->metadata, one, saved.values[one]))
+                        saved.values[one] = NULL;
                 any = any || addresses->values[one];
+        }
         if (!any || is_written_already(planner->plan, ENVIRONMENT_PATH))
                 return 0;
         if (before.data)
