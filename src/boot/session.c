@@ -146,6 +146,8 @@ int boot_session_open(const char *root, BootSession *session, Error *error) {
                 r = take_mirror(session);
         if (r >= 0)
                 r = root_files_find_default_user(&session->files, &session->default_user, &session->default_user_missing);
+        if (r >= 0)
+                r = root_files_read_logins(&session->files, &session->logins);
         random_secret(&number, sizeof(number));
         (void)snprintf(session->script_name, sizeof(session->script_name), "%u", number);
         return r;
@@ -156,6 +158,7 @@ void boot_session_close(BootSession *session) {
         free(session->root);
         free(session->source);
         free(session->default_user);
+        logins_deinit(&session->logins);
         instance_deinit(&session->instance);
         string_list_deinit(&session->problems);
         free(session->source_key);
@@ -330,6 +333,7 @@ static int find_instance(BootSession *session, Error *error) {
         /* Some clouds change the ID with the settings; where the firmware has one of its own, that tells a copy. */
         session->copied = r > 0 && !session->instance.machine;
         session->source_key = make_source_key(session);
+        session->accounts.source = session->source;
         return session->source_key ? 0 : -ENOMEM;
 }
 
@@ -386,6 +390,7 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
                 .mirror = session->mirror,
                 .default_user = session->default_user,
                 .default_user_missing = session->default_user_missing,
+                .logins = &session->logins,
                 .metadata = &session->metadata,
                 .network = session->network,
                 .strict = session->strict,

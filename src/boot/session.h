@@ -44,6 +44,7 @@ typedef struct BootSession {
         char *mirror;
         char *default_user;
         bool default_user_missing;
+        Logins logins;
         char script_name[24];
         Buffer environment;
         bool has_environment; /* /etc/environment is there */

@@ -1,13 +1,16 @@
 #include "boot/apply/accounts.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <crypt.h>
 #include <grp.h>
 #include <shadow.h>
 #include <stdio.h>
+#include <zlib.h>
 
+#include "boot/config/plan.h"
 #include "os/run-program.h"
+
+#define KEY_SOURCE_PATH "/var/lib/faering/boot/key-source"
 
 static int accounts_exists(BootAccounts *base, const char *user, Error *error) {
         RootUser found;
@@ -66,31 +69,29 @@ static bool is_password(const char *have, const char *wanted, bool plain) {
         return is;
 }
 
-static bool has_password(const RootFiles *files, const char *user, const char *hash, bool plain) {
-        int fd = root_files_open_below(files, "/etc/shadow", O_RDONLY);
-        FILE *stream = fd < 0 ? NULL : fdopen(fd, "re");
+/* The user's field of /etc/shadow, which the caller frees. NULL: there is none. */
+static char *read_hash(const RootFiles *files, const char *user) {
+        FILE *stream = root_files_open_stream(files, "/etc/shadow");
         struct spwd *one;
-        bool has = false;
+        char *hash = NULL;
 
-        if (fd >= 0 && !stream)
-                (void)close(fd);
-        while (stream && (one = fgetspent(stream)))
+        while (stream && !hash && (one = fgetspent(stream)))
                 if (str_equals(one->sp_namp, user))
-                        has = is_password(one->sp_pwdp ?: "", hash, plain);
+                        hash = strdup(one->sp_pwdp ?: "");
         if (stream)
                 (void)fclose(stream);
-        return has;
+        return hash;
 }
 
 static int accounts_set_password(BootAccounts *base, const char *user, const char *hash, bool plain, Error *error) {
         const RootAccounts *accounts = container_of(base, RootAccounts, base);
         _cleanup_string_list_ StringList argv = {0};
-        _cleanup_free_ char *line = str_printf("%s:%s\n", user, hash);
+        _cleanup_free_ char *line = str_printf("%s:%s\n", user, hash), *have = read_hash(accounts->files, user);
         int r;
 
         if (!line)
                 return -ENOMEM;
-        if (has_password(accounts->files, user, hash, plain))
+        if (have && is_password(have, hash, plain))
                 return BOOT_SAME;
         if (accounts->files->dry)
                 return 0;
@@ -102,12 +103,10 @@ static int accounts_set_password(BootAccounts *base, const char *user, const cha
 
 /* "group" and who is in it, as /etc/group has them. */
 static int read_group(const RootFiles *files, const char *group, StringList *members) {
-        int fd = root_files_open_below(files, "/etc/group", O_RDONLY), r = -ENOENT;
-        FILE *stream = fd < 0 ? NULL : fdopen(fd, "re");
+        FILE *stream = root_files_open_stream(files, "/etc/group");
         struct group *one;
+        int r = -ENOENT;
 
-        if (fd >= 0 && !stream)
-                (void)close(fd);
         while (stream && r == -ENOENT && (one = fgetgrent(stream)))
                 if (str_equals(one->gr_name, group)) {
                         r = 0;
@@ -131,6 +130,7 @@ static int run_for(const RootAccounts *accounts, const char *const *words, Error
 static int accounts_add_group(BootAccounts *base, const char *group, const StringList *members, Error *error) {
         const RootAccounts *accounts = container_of(base, RootAccounts, base);
         _cleanup_string_list_ StringList have = {0};
+        const char *missing = NULL;
         int r = read_group(accounts->files, group, &have), same = r == -ENOENT ? 0 : BOOT_SAME;
 
         if (r == -ENOENT)
@@ -141,32 +141,81 @@ static int accounts_add_group(BootAccounts *base, const char *group, const Strin
                 if (string_list_contains(&have, user))
                         continue;
                 same = 0;
-                if (!accounts->files->dry)
+                if (accounts->files->dry)
+                        continue;
+                if (accounts_exists(base, user, NULL) == 0)
+                        missing = user;
+                else
                         r = run_for(accounts, (const char *const[]){"usermod", "--append", "--groups", group, user, NULL},
                                     error);
         }
+        if (r >= 0 && missing)
+                return error_set(error, -ENOENT, "there is no user %s; create it under users:", missing);
         return r < 0 ? r : same;
+}
+
+static int accounts_change_password(BootAccounts *base, const char *user, PasswordChange change, Error *error) {
+        const RootAccounts *accounts = container_of(base, RootAccounts, base);
+        _cleanup_free_ char *hash = read_hash(accounts->files, user);
+        bool locked = hash && hash[0] == '!';
+
+        if (change == PASSWORD_LOCK && (!hash || locked || hash[0] == '*'))
+                return BOOT_SAME;
+        if (change == PASSWORD_UNLOCK && !(locked && password_hash_opens(hash + 1)))
+                return BOOT_SAME;
+        if (accounts->files->dry)
+                return 0;
+        if (change == PASSWORD_EXPIRE)
+                return run_for(accounts, (const char *const[]){"chage", "--lastday", "0", user, NULL}, error);
+        return run_for(accounts, (const char *const[]){"usermod", locked ? "--unlock" : "--lock", user, NULL}, error);
+}
+
+/*
+ * The name of the file for keys that have no name of their own. The first source that brings keys has the plain name, as
+ * on CoreOS. Each other source has its own, so that none replaces another's keys. The caller frees *ret.
+ */
+static int name_for_source(const RootAccounts *accounts, char **ret, Error *error) {
+        _cleanup_free_ char *path = realpath(accounts->source, NULL);
+        _cleanup_buffer_ Buffer first = BUFFER_INIT;
+        Slice source = slice_from(path ?: accounts->source);
+        RootFiles files = *accounts->files;
+        int r = root_files_read(&files, KEY_SOURCE_PATH, AUTHORIZED_KEYS_MAX, &first, error);
+
+        if (r == -ENOENT)
+                r = files.base.ops->write(&files.base, KEY_SOURCE_PATH, source, 0644,
+                                          (FileOwner){BOOT_FILE_KEEP, (gid_t)BOOT_FILE_KEEP}, error);
+        if (r < 0)
+                return r;
+        if (buffer_length(&first) == 0 || slice_equals(buffer_slice(&first), source))
+                *ret = strdup(PLAN_KEY_NAME);
+        else
+                *ret = str_printf(PLAN_KEY_NAME ".%08lx", crc32_z(0, (const Bytef *)source.data, source.length));
+        return *ret ? 0 : -ENOMEM;
 }
 
 static int accounts_authorize(BootAccounts *base, const char *user, const char *key_name, Slice keys, Error *error) {
         const RootAccounts *accounts = container_of(base, RootAccounts, base);
+        _cleanup_free_ char *own_name = NULL;
         RootUser found;
-        int r = root_files_find_user(accounts->files, user, &found);
+        int r = accounts->source && str_equals(key_name, PLAN_KEY_NAME) ? name_for_source(accounts, &own_name, error) : 0;
 
+        if (r < 0)
+                return r;
+        r = root_files_find_user(accounts->files, user, &found);
         if (r == -ENOENT && accounts->files->dry)
                 return 0; /* the plan makes it */
         if (r == -ENOENT)
                 return error_set(error, r, "the user %s no longer exists", user);
         if (r < 0)
                 return error_set_errno(error, r, "cannot look up the user %s", user);
-        r = authorized_keys_write(accounts->files, &found, key_name, keys, error);
+        r = authorized_keys_write(accounts->files, &found, own_name ?: key_name, keys, error);
         free(found.home);
         return r;
 }
 
 void root_accounts_init(RootAccounts *accounts, const RootFiles *files, const char *root) {
         static const BootAccountsOps ops = {accounts_exists, accounts_create, accounts_add_group, accounts_set_password,
-                                            accounts_authorize};
+                                            accounts_authorize, accounts_change_password};
 
-        *accounts = (RootAccounts){{&ops}, files, root};
+        *accounts = (RootAccounts){{&ops}, files, root, NULL};
 }

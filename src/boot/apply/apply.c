@@ -71,6 +71,11 @@ static int apply_user(Apply *apply, const Step *step, Buffer *result) {
 
                 r = set < 0 || set == 0 ? set : r;
         }
+        if (r >= 0 && step->password_change != PASSWORD_KEEP) {
+                int changed = accounts->ops->change_password(accounts, step->user, step->password_change, apply->error);
+
+                r = changed <= 0 ? changed : r;
+        }
         return r;
 }
 
@@ -82,6 +87,8 @@ static int apply_keys(Apply *apply, const Step *step) {
                 return error_set(apply->error, -EINVAL, "the keys were not fetched");
         if (exists == 0 && apply->machine->looking && plan_makes_user(apply->plan, step->user))
                 return 0;
+        if (exists == 0 && step->text_length == 0)
+                return BOOT_SAME;
         if (exists == 0)
                 return error_set(apply->error, -ENOENT,
                                  "there is no user %s; create it under users:, or give the keys to an existing user",
@@ -98,6 +105,8 @@ static int apply_file(Apply *apply, const Step *step) {
 
         if (r == BOOT_OWNER_COMES)
                 return 0;
+        if (r >= 0 && step->owns_folders && step->owner)
+                r = files->ops->make_folders(files, step->path, owner, apply->error);
         if (r >= 0 && step->kind == STEP_APPEND)
                 return files->ops->append(files, step->path, (Slice){step->text, step->text_length}, step->mode, owner,
                                           step->unless_there, apply->error);

@@ -1,3 +1,4 @@
+/* A user's ~/.ssh/authorized_keys, and the folder of named files that it is made of. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -75,30 +76,7 @@ static int write_keys(Keys *keys, int folder, const char *name, Slice text, mode
         return keys->files->dry ? 0 : root_files_fill(folder, name, text, mode, keys->owner);
 }
 
-static int keep_old_keys(Keys *keys) {
-        _cleanup_buffer_ Buffer old = BUFFER_INIT;
-        int r = read_keys(keys->ssh, FILE_NAME, &old);
-
-        if (r < 0 || buffer_length(&old) == 0)
-                return r;
-        return write_keys(keys, keys->folder, OLD_NAME, buffer_slice(&old), 0644);
-}
-
-/* FOLDER is new only when update-ssh-keys or this has never run. */
-static int open_folders(Keys *keys, int home) {
-        bool is_new;
-        int r = open_folder(keys, home, ".ssh", 0700, &keys->ssh);
-
-        if (r < 0 || keys->ssh < 0)
-                return r;
-        is_new = faccessat(keys->ssh, FOLDER, F_OK, AT_SYMLINK_NOFOLLOW) < 0;
-        r = open_folder(keys, keys->ssh, FOLDER, 0755, &keys->folder);
-        return r < 0 || !is_new ? r : keep_old_keys(keys);
-}
-
-/* ---- all files together ---- */
-
-static int list_names(int folder, StringList *names) {
+int folder_list_names(int folder, StringList *names) {
         int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;
         DIR *stream = fd < 0 ? NULL : fdopendir(fd);
         struct dirent *entry;
@@ -115,26 +93,79 @@ static int list_names(int folder, StringList *names) {
         return r;
 }
 
-static int join_files(Keys *keys) {
+/* All files of FOLDER but `except` (may be NULL), in the order of their names. */
+static int read_folder(const Keys *keys, const char *except, Buffer *to) {
         _cleanup_string_list_ StringList names = {0};
-        _cleanup_buffer_ Buffer all = BUFFER_INIT;
-        int r = list_names(keys->folder, &names);
+        int r = folder_list_names(keys->folder, &names);
 
         for (size_t i = 0; i < names.length && r >= 0; i++)
-                r = read_keys(keys->folder, names.items[i], &all);
+                if (!except || !str_equals(names.items[i], except))
+                        r = read_keys(keys->folder, names.items[i], to);
+        return r;
+}
+
+static Slice text_of(const Buffer *buffer) {
+        return buffer_length(buffer) ? buffer_slice(buffer) : (Slice){"", 0};
+}
+
+/*
+ * Makes OLD_NAME the lines of FILE_NAME that came from elsewhere: from the image, or from ssh-copy-id. So they outlast the
+ * next joining, and one that was deleted by hand does not come back.
+ */
+static int keep_other_keys(const Keys *keys) {
+        _cleanup_buffer_ Buffer now = BUFFER_INIT, given = BUFFER_INIT, old = BUFFER_INIT, kept = BUFFER_INIT;
+        Slice rest, line;
+        int r = read_keys(keys->ssh, FILE_NAME, &now);
+
+        if (r < 0 || buffer_length(&now) == 0 || keys->files->dry)
+                return r;
+        r = read_folder(keys, OLD_NAME, &given);
+        if (r >= 0)
+                r = read_keys(keys->folder, OLD_NAME, &old);
         if (r < 0)
                 return r;
-        return write_keys(keys, keys->ssh, FILE_NAME,
-                          (Slice){buffer_length(&all) ? buffer_data(&all) : "", buffer_length(&all)}, 0600);
+        for (rest = buffer_slice(&now); rest.length > 0 && slice_split(&rest, '\n', &line);) {
+                line.length++; /* read_keys() has ended each line */
+                if (!text_has_lines(text_of(&given), line) || text_has_lines(text_of(&old), line))
+                        (void)buffer_append(&kept, line.data, line.length);
+        }
+        if (buffer_failed(&kept) < 0 || slice_equals(text_of(&kept), text_of(&old)))
+                return buffer_failed(&kept);
+        return root_files_fill(keys->folder, OLD_NAME, text_of(&kept), 0644, keys->owner);
+}
+
+/* A preview does not count the keys that were added by hand as a change. */
+static int look_at_keys(Keys *keys, Slice text) {
+        _cleanup_buffer_ Buffer now = BUFFER_INIT;
+        int r = read_keys(keys->ssh, FILE_NAME, &now);
+
+        keys->changed = keys->changed || !text_has_lines(text_of(&now), text);
+        return r;
 }
 
 static int write_all(Keys *keys, const char *key_name, Slice text) {
         _cleanup_close_ int home = root_files_open_below(keys->files, keys->user->home, O_RDONLY | O_DIRECTORY);
-        int r = home < 0 ? home : open_folders(keys, home);
+        _cleanup_buffer_ Buffer all = BUFFER_INIT;
+        int r;
 
-        if (r >= 0)
-                r = write_keys(keys, keys->folder, key_name, text, 0644);
-        return r < 0 || keys->folder < 0 ? r : join_files(keys);
+        if (home < 0)
+                return home == -ENOENT && text.length == 0 ? 0 : home;
+        r = open_folder(keys, home, ".ssh", 0700, &keys->ssh);
+        if (r < 0 || keys->ssh < 0)
+                return r;
+        r = open_folder(keys, keys->ssh, FOLDER, 0755, &keys->folder);
+        if (r < 0 || keys->folder < 0)
+                return r;
+        r = keep_other_keys(keys);
+        if (r < 0)
+                return r;
+        r = write_keys(keys, keys->folder, key_name, text, 0644);
+        if (r < 0)
+                return r;
+        if (keys->files->dry)
+                return look_at_keys(keys, text);
+        r = read_folder(keys, NULL, &all);
+        return r < 0 ? r : write_keys(keys, keys->ssh, FILE_NAME, text_of(&all), 0600);
 }
 
 int authorized_keys_write(const RootFiles *files, const RootUser *user, const char *key_name, Slice keys,

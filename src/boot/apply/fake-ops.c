@@ -80,6 +80,11 @@ static int fake_load_module(BootFiles *files, const char *name, const StringList
         return is(OF_FILES(files)->missing, name) ? error_set(error, -ENOENT, "no such module") : 0;
 }
 
+static int fake_make_folders(BootFiles *files, const char *path, FileOwner owner, Error *error) {
+        (void)error;
+        return buffer_printf(&OF_FILES(files)->journal, "folders %s %d:%d\n", path, (int)owner.user, (int)owner.group);
+}
+
 static int fake_enable(UnitManager *units, const char *unit, bool runtime, Error *error) {
         FakeMachine *machine = OF_UNITS(units);
 
@@ -166,11 +171,19 @@ static int fake_authorize(BootAccounts *accounts, const char *user, const char *
         return 0;
 }
 
+static int fake_change_password(BootAccounts *accounts, const char *user, PasswordChange change, Error *error) {
+        static const char *const names[] = {"keep", "lock", "unlock", "expire"};
+
+        (void)error;
+        return buffer_printf(&OF_ACCOUNTS(accounts)->journal, "%s %s\n", names[change], user);
+}
+
 void fake_machine_init(FakeMachine *machine) {
         static const BootFilesOps files = {fake_find_owner, fake_write,  fake_append,       fake_link,       fake_run,
-                                           fake_mask,       fake_unmask, fake_set_hostname, fake_load_module};
+                                           fake_mask,       fake_unmask, fake_set_hostname, fake_load_module,
+                                           fake_make_folders};
         static const BootAccountsOps accounts = {fake_exists, fake_create, fake_add_group, fake_set_password,
-                                                 fake_authorize};
+                                                 fake_authorize, fake_change_password};
         static const UnitManagerOps units = {"fake", fake_enable, fake_reload, fake_command, fake_await, fake_free};
 
         *machine = (FakeMachine){.files = {&files}, .accounts = {&accounts}, .units = {&units}};

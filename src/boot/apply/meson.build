@@ -5,6 +5,7 @@ boot_apply_sources = files(
   'hostname.c',
   'needs.c',
   'root-files.c',
+  'root-logins.c',
   'root-users.c',
   'run-script.c',
   'text-diff.c',

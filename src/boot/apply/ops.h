@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/str.h"
+#include "boot/config/step.h"
 
 #define BOOT_FILE_KEEP ((uid_t)-1) /* the owner is who writes the file */
 
@@ -51,6 +52,9 @@ typedef struct BootFilesOps {
 
         /* Loads a module of the kernel. BOOT_SAME: not here, the root is not that of the machine. */
         int (*load_module)(BootFiles *files, const char *name, const StringList *options, Error *error);
+
+        /* Makes the missing folders above the file `path`, and gives those to `owner`. */
+        int (*make_folders)(BootFiles *files, const char *path, FileOwner owner, Error *error);
 } BootFilesOps;
 
 struct BootFiles {
@@ -74,6 +78,9 @@ typedef struct BootAccountsOps {
 
         /* Makes `keys` the user's SSH keys of that name, in place of those it had. -ENOENT: no such user. */
         int (*authorize)(BootAccounts *accounts, const char *user, const char *key_name, Slice keys, Error *error);
+
+        /* Locks, unlocks or expires the user's password. A user without a password is not unlocked. */
+        int (*change_password)(BootAccounts *accounts, const char *user, PasswordChange change, Error *error);
 } BootAccountsOps;
 
 struct BootAccounts {

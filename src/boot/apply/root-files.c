@@ -57,19 +57,24 @@ int root_files_read(const RootFiles *files, const char *path, size_t max, Buffer
 
 /* ---- folders ---- */
 
-/* Opens the folder `path` for what lies in it; one that is missing is made, its parent is there. */
-static int open_or_make(int root, const char *path, int parent, const char *name) {
+/* Opens the folder `path` for what lies in it; one that is missing is made for `owner` (may be NULL), its parent is there. */
+static int open_or_make(int root, const char *path, int parent, const char *name, const FileOwner *owner) {
+        _cleanup_close_ int made = -1;
         int fd = open_below(root, path, O_PATH | O_DIRECTORY);
 
         if (fd != -ENOENT)
                 return fd;
-        if (mkdirat(parent, name, 0755) < 0 && errno != EEXIST)
+        if (mkdirat(parent, name, 0755) < 0)
+                return errno == EEXIST ? open_below(root, path, O_PATH | O_DIRECTORY) : -errno;
+        /* The parent's owner may have put a link in its place. */
+        made = owner ? openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
+        if (owner && (made < 0 || fchown(made, owner->user, owner->group) < 0))
                 return -errno;
         return open_below(root, path, O_PATH | O_DIRECTORY);
 }
 
 /* The folder that `path` lies in, made with all above it, and the last part of the path. */
-static int open_parent(int root, const char *path, int *ret_fd, const char **ret_name, Error *error) {
+static int open_parent(int root, const char *path, const FileOwner *owner, int *ret_fd, const char **ret_name, Error *error) {
         _cleanup_free_ char *folder = strdup(path);
         _cleanup_close_ int fd = open_below(root, "/", O_PATH | O_DIRECTORY);
         const char *last = strrchr(path, '/');
@@ -84,7 +89,7 @@ static int open_parent(int root, const char *path, int *ret_fd, const char **ret
 
                 *at = '\0';
                 name = strrchr(folder, '/') + 1;
-                next = open_or_make(root, folder, fd, name);
+                next = open_or_make(root, folder, fd, name, owner);
                 if (next < 0)
                         return error_set_errno(error, next, "cannot create the directory %s", folder);
                 (void)close(fd);
@@ -187,15 +192,22 @@ static int files_write(BootFiles *base, const char *path, Slice text, mode_t mod
                 return BOOT_SAME;
         if (files->dry)
                 return 0;
-        r = open_parent(files->fd, path, &folder, &name, error);
+        r = open_parent(files->fd, path, NULL, &folder, &name, error);
         if (r < 0)
                 return r;
         r = root_files_fill(folder, name, text, mode, owner);
         return r < 0 ? error_set_errno(error, r, "cannot write %s", path) : 0;
 }
 
-/* Whether `all` has the text, beginning with a line. */
-static bool has_lines(Slice all, Slice text) {
+static int files_make_folders(BootFiles *base, const char *path, FileOwner owner, Error *error) {
+        const RootFiles *files = container_of(base, RootFiles, base);
+        _cleanup_close_ int folder = -1;
+        const char *name;
+
+        return files->dry ? 0 : open_parent(files->fd, path, &owner, &folder, &name, error);
+}
+
+bool text_has_lines(Slice all, Slice text) {
         const char *end = all.data + all.length;
 
         if (text.length == 0)
@@ -226,7 +238,7 @@ static int files_append(BootFiles *base, const char *path, Slice text, mode_t mo
                 r = root_files_read(files, path, APPEND_TO_MAX, &all, error);
         if (r < 0 && r != -ENOENT)
                 return r;
-        if (r >= 0 && unless_there && has_lines(buffer_slice(&all), text))
+        if (r >= 0 && unless_there && text_has_lines(buffer_slice(&all), text))
                 return BOOT_SAME;
         if (buffer_length(&all) > 0 && buffer_data(&all)[buffer_length(&all) - 1] != '\n')
                 (void)buffer_append_byte(&all, '\n');
@@ -261,7 +273,7 @@ static int files_run(BootFiles *base, Slice script, Error *error) {
 int root_files_lock(const RootFiles *files, const char *path, int *ret_fd, Error *error) {
         _cleanup_close_ int folder = -1, fd = -1;
         const char *name;
-        int r = open_parent(files->fd, path, &folder, &name, error);
+        int r = open_parent(files->fd, path, NULL, &folder, &name, error);
 
         if (r < 0)
                 return r;
@@ -284,7 +296,7 @@ int root_files_link(const RootFiles *files, const char *path, const char *target
                 return BOOT_SAME;
         if (files->dry)
                 return 0;
-        r = open_parent(files->fd, path, &folder, &name, error);
+        r = open_parent(files->fd, path, NULL, &folder, &name, error);
         if (r < 0)
                 return r;
         (void)unlinkat(folder, TEMPORARY_NAME, 0);
@@ -378,6 +390,7 @@ static const BootFilesOps root_files_ops = {
         .unmask = files_unmask,
         .set_hostname = files_set_hostname,
         .load_module = files_load_module,
+        .make_folders = files_make_folders,
 };
 
 int root_files_open(const char *root, RootFiles *ret, Error *error) {

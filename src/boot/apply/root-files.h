@@ -6,6 +6,8 @@
  * What is so already is left alone and told as BOOT_SAME. With `dry` nothing is changed at all, and the outcomes are those
  * that a change would have.
  */
+#include <stdio.h>
+
 #include "boot/apply/ops.h"
 
 typedef struct RootFiles {
@@ -32,6 +34,9 @@ int hostname_set(const char *name, Error *error);
 
 /* Opens what is at `path` below the root. -errno. */
 int root_files_open_below(const RootFiles *files, const char *path, int flags);
+
+/* The same for reading with stdio. NULL with errno. */
+FILE *root_files_open_stream(const RootFiles *files, const char *path);
 
 /* Opens the file `path`, made with what is above it, and waits until nobody else holds its lock; *ret_fd holds it. */
 int root_files_lock(const RootFiles *files, const char *path, int *ret_fd, Error *error);
@@ -67,6 +72,9 @@ int root_files_find_owner(const RootFiles *files, const char *owner, FileOwner *
 
 /* Puts `text` in place of the file `name` of an open folder. -errno. */
 int root_files_fill(int folder, const char *name, Slice text, mode_t mode, FileOwner owner);
+
+/* Whether `all` has the text, beginning with a line. */
+bool text_has_lines(Slice all, Slice text);
 
 /* Whether the file is there with that text, mode and owner. */
 bool root_files_is_same(int folder, const char *name, Slice text, mode_t mode, FileOwner owner);

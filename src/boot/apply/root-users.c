@@ -7,17 +7,19 @@
 
 #include "boot/apply/root-files.h"
 
-static FILE *open_stream(const RootFiles *files, const char *path) {
+FILE *root_files_open_stream(const RootFiles *files, const char *path) {
         int fd = root_files_open_below(files, path, O_RDONLY);
         FILE *stream = fd < 0 ? NULL : fdopen(fd, "re");
 
         if (fd >= 0 && !stream)
                 (void)close(fd);
+        if (fd < 0)
+                errno = -fd;
         return stream;
 }
 
 int root_files_find_user(const RootFiles *files, const char *name, RootUser *ret) {
-        FILE *stream = open_stream(files, "/etc/passwd");
+        FILE *stream = root_files_open_stream(files, "/etc/passwd");
         struct passwd *one = NULL;
         int r = -ENOENT;
 
@@ -60,7 +62,7 @@ static char *name_for_distribution(const RootFiles *files) {
 }
 
 int root_files_find_default_user(const RootFiles *files, char **ret, bool *ret_missing) {
-        FILE *stream = open_stream(files, "/etc/passwd");
+        FILE *stream = root_files_open_stream(files, "/etc/passwd");
         size_t best = SIZE_MAX;
         char *name = NULL;
         struct passwd *one;
@@ -106,7 +108,7 @@ static int find_user(const RootFiles *files, const char *name, uid_t *ret) {
 }
 
 static int find_group(const RootFiles *files, const char *name, gid_t *ret) {
-        FILE *stream = open_stream(files, "/etc/group");
+        FILE *stream = root_files_open_stream(files, "/etc/group");
         struct group *one = NULL;
         uint64_t number;
 

@@ -267,7 +267,7 @@ static const char users[] = "#cloud-config\n"
                             "write_files:\n"
                             "  - {path: /a, content: x, owner: elroy, permissions: '4755'}\n";
 
-static const char expected[] = "groupadd g\ngroupadd docker\ngroupadd sudo\nuseradd elroy --comment Elroy \"E\" J --home-dir /h --gid g --shell /bin/sh --groups "
+static const char expected[] = "groupadd docker\ngroupadd sudo\ngroupadd g\nuseradd elroy --comment Elroy \"E\" J --home-dir /h --gid g --shell /bin/sh --groups "
                                "docker,sudo --no-create-home --no-user-group --system --no-log-init\n"
                                "password elroy $6$x\n"
                                "keys elroy coreos-cloudinit ssh-rsa C c\n"

@@ -194,6 +194,19 @@ static void test_keys_of_several_names_make_one_file(void **state) {
         keys_are(fixture, "/home/u/.ssh/authorized_keys", "one\nthree\nold\n");
 }
 
+static void test_keys_that_were_added_by_hand_stay_until_they_are_deleted(void **state) {
+        Fixture *fixture = *state;
+
+        assert_int_equal(put(fixture, "/home/u/.profile", "", 0600), 0);
+        assert_int_equal(authorize(fixture, "a", "one\ntwo\n"), 0);
+        assert_int_equal(put(fixture, "/home/u/.ssh/authorized_keys", "one\ntwo\nmine\nyours", 0600), 0);
+        assert_int_equal(authorize(fixture, "a", "one\n"), 0);
+        keys_are(fixture, "/home/u/.ssh/authorized_keys", "one\nmine\nyours\n");
+        assert_int_equal(put(fixture, "/home/u/.ssh/authorized_keys", "one\nmine\n", 0600), 0);
+        assert_int_equal(authorize(fixture, "a", ""), 0);
+        keys_are(fixture, "/home/u/.ssh/authorized_keys", "mine\n");
+}
+
 /* The home's owner may put a link there, and whoever follows it writes elsewhere as root. */
 static void test_links_in_the_home_are_not_followed(void **state) {
         Fixture *fixture = *state;
@@ -266,6 +279,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_what_is_so_already_is_left_alone, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_looking_changes_nothing, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_keys_of_several_names_make_one_file, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_keys_that_were_added_by_hand_stay_until_they_are_deleted, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_links_in_the_home_are_not_followed, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_masks_come_and_go, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_owners_are_those_of_the_root, set_up, tear_down),

@@ -1,62 +1,69 @@
-/* Whom SSH keys are for that name no user: those of the top of a cloud-config, and those chosen in a cloud's console. */
+/* The default user: whether it is made, and who gets the SSH keys and the password that name no user. */
 #include <errno.h>
 
-#include "boot/config/planner.h"
+#include "boot/config/user-list.h"
 
-static const Step *find_user(const BootPlan *plan, const char *name) {
-        for (size_t i = 0; i < plan->length; i++)
-                if (plan->steps[i].kind == STEP_USER && !plan->steps[i].existing &&
-                    (!name || str_equals(plan->steps[i].user, name)))
-                        return &plan->steps[i];
-        return NULL;
+bool planner_is_new_default(const Planner *planner, const ListedUser *user) {
+        const BootFacts *facts = planner->facts;
+
+        if (!user->is_default || logins_find(facts->logins, user->name))
+                return false;
+        return facts->default_user_missing || !str_equals(user->name, facts->default_user ?: PLAN_CORE_USER);
 }
 
-int planner_add_sudo(Planner *planner, unsigned line, const char *user, const char *rules) {
-        _cleanup_free_ char *path = str_printf("/etc/sudoers.d/90-faering-%s", user);
-        Step step = {.kind = STEP_FILE, .line = line, .mode = 0440};
+/* cloud-init makes the default user on every new instance. A file that is applied by hand makes it only if it needs it. */
+bool planner_wants_default_user(const Planner *planner, const UserList *list) {
+        static const char *const keys[] = {"ssh_authorized_keys", "ssh_import_id", "password", "chpasswd"};
+        const BootFacts *facts = planner->facts;
+        const Metadata *metadata = facts->metadata;
 
-        /* sudo passes over files with a dot in their name */
-        for (char *at = path ? strrchr(path, '/') : NULL; at && *at; at++)
-                if (*at == '.' || *at == '~')
-                        *at = '_';
-        step.text = strdup(rules);
-        step.text_length = strlen(rules);
-        step.path = take_ptr(path);
-        return planner_add(planner, step, step.path && step.text);
+        if (list->default_by_user || (list->default_listed && list->default_user.n_maps > 0))
+                return true;
+        if (list->default_listed)
+                return planner->cloud_init || list->default_by_cloud || facts->default_user_missing;
+        if (!list->default_implied)
+                return false;
+        if (list->default_by_cloud || list->default_user.defaults)
+                return true;
+        if (!facts->default_user_missing || planner->coreos)
+                return false;
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                if (config_peek(planner->root, keys[i]))
+                        return true;
+        return metadata && (metadata->keys.length > 0 || (metadata->instance_id && logins_find(facts->logins, "root")));
 }
 
-/* Someone who may do everything, and logs in with a key only. */
-static int make_user(Planner *planner, unsigned line, const char *name) {
-        static const char *const options[] = {"--comment", "Default user", "--shell", "/bin/bash", "--create-home"};
-        _cleanup_free_ char *rules = str_printf("%s ALL=(ALL) NOPASSWD:ALL\n", name);
-        Step step = {.kind = STEP_USER, .line = line, .user = strdup(name)};
-        int r = 0;
+/* Who takes the place of the default user where the cloud-config has none, or NULL. cloud-init would let nobody in. */
+static const char *find_stand_in(const Planner *planner) {
+        const Step *first = plan_find_account(planner->plan, STEP_USER, NULL);
 
-        for (size_t i = 0; i < ARRAY_SIZE(options) && r >= 0; i++)
-                r = string_list_add(&step.options, options[i]);
-        r = planner_add(planner, step, step.user && rules && r >= 0);
-        return r < 0 || !rules ? r : planner_add_sudo(planner, line, name, rules);
+        if (plan_find_account(planner->plan, STEP_USER, PLAN_CORE_USER))
+                return PLAN_CORE_USER;
+        if (!planner->facts->default_user_missing)
+                return planner->facts->default_user ?: PLAN_CORE_USER;
+        return first ? first->user : NULL;
 }
 
-int planner_add_default_user(Planner *planner, unsigned line) {
-        const char *name = planner->facts->default_user ?: PLAN_CORE_USER;
+int planner_choose_key_users(Planner *planner, StringList *names) {
+        _cleanup_user_list_ UserList list = {0};
+        const ListedUser *user = &list.default_user;
+        const char *other = find_stand_in(planner);
+        bool has_default,
+                has_core = !planner->cloud_init && plan_find_account(planner->plan, STEP_USER, PLAN_CORE_USER);
+        int r = user_list_read(planner, &list);
 
-        return !planner->facts->default_user_missing || find_user(planner->plan, name) ? 0
-                                                                                       : make_user(planner, line, name);
-}
-
-int planner_choose_key_user(Planner *planner, unsigned line, char **ret) {
-        const char *name = planner->facts->default_user ?: PLAN_CORE_USER;
-        const Step *first = find_user(planner->plan, NULL);
-        int r = 0;
-
-        if (find_user(planner->plan, PLAN_CORE_USER))
-                name = PLAN_CORE_USER;
-        else if (planner->facts->default_user_missing && first)
-                name = first->user;
-        else
-                r = planner_add_default_user(planner, line);
-        if (r >= 0)
-                *ret = strdup(name);
-        return r < 0 || *ret ? r : -ENOMEM;
+        if (r < 0)
+                return r;
+        has_default = list.default_listed || list.default_implied;
+        if (other && (!has_default || (has_core && !list.default_by_user && !list.default_by_cloud)))
+                return string_list_add(names, other);
+        if (string_list_add(names, user->name) < 0)
+                return -ENOMEM;
+        /* A cloud that renames the default user does not take the keys from the one that the image has. */
+        if (list.default_by_cloud && (has_core || !planner->facts->default_user_missing) && other &&
+            !str_equals(other, user->name) && string_list_add(names, other) < 0)
+                return -ENOMEM;
+        if (plan_find_account(planner->plan, STEP_USER, user->name) || !planner_is_new_default(planner, user))
+                return 0;
+        return planner_add_user(planner, &list, user);
 }

@@ -1,61 +1,55 @@
-/* groups: a list of names, or of names with their members. */
+/* groups: names, or names with their members. Groups are made before the users, and get their members afterwards. */
 #include <errno.h>
 
-#include "boot/config/keys.h"
-#include "boot/config/planner.h"
+#include "boot/config/user-list.h"
 
-int planner_add_group(Planner *planner, unsigned line, Slice name, const ConfigNode *members) {
-        Step step = {.kind = STEP_GROUP, .line = line, .user = slice_dup(name)};
-        int r = planner_check_name(planner, line, "group", name);
+int planner_add_group(Planner *planner, unsigned line, const char *name) {
+        Step step = {.kind = STEP_GROUP, .line = line};
+        int r = planner_check_name(planner, line, "group", slice_from(name));
 
-        if (r >= 0 && members && members->kind == CONFIG_SCALAR && members->type != SCALAR_NULL)
-                r = string_list_add_slice(&step.options, members->text);
-        for (size_t i = 0; members && members->kind == CONFIG_SEQUENCE && i < members->length && r >= 0; i++)
-                if (members->entries[i].value->kind == CONFIG_SCALAR)
-                        r = string_list_add_slice(&step.options, members->entries[i].value->text);
-        for (size_t i = 0; i < step.options.length && r >= 0; i++)
-                r = planner_check_name(planner, line, "user", slice_from(step.options.items[i]));
-        if (r < 0) {
-                boot_step_deinit(&step);
+        if (r < 0 || plan_find_account(planner->plan, STEP_GROUP, name))
                 return r;
-        }
+        step.user = strdup(name);
         return planner_add(planner, step, step.user);
 }
 
-static int add_map(Planner *planner, const ConfigNode *map) {
-        int r = 0;
+int planner_add_top_groups(Planner *planner) {
+        const ConfigNode *groups = config_child(planner->root, "groups");
+        _cleanup_string_list_ StringList names = {0};
+        int r = planner_tolerate(planner, names_read(groups, &names, planner->error), NULL);
 
-        for (size_t i = 0; i < map->length && r >= 0; i++)
-                r = planner_tolerate(planner,
-                                     planner_add_group(planner, map->entries[i].line,
-                                                       slice_from(map->entries[i].written), map->entries[i].value),
-                                     NULL);
+        for (size_t i = 0; i < names.length && r >= 0; i++)
+                r = planner_tolerate(planner, planner_add_group(planner, groups->line, names.items[i]), NULL);
         return r;
 }
 
-/* "a, b" */
-static int add_text(Planner *planner, unsigned line, Slice text) {
-        Slice name;
-        int r = 0;
+static int add_members(Planner *planner, const ConfigEntry *group) {
+        Step step = {.kind = STEP_GROUP, .line = group->line};
+        int r = names_read(group->value, &step.options, planner->error);
 
-        while (r >= 0 && text.data && slice_split(&text, ',', &name)) {
-                name = slice_trim(name);
-                if (name.length > 0)
-                        r = planner_tolerate(planner, planner_add_group(planner, line, name, NULL), NULL);
+        for (size_t i = 0; i < step.options.length && r >= 0; i++)
+                r = planner_check_name(planner, group->line, "user", slice_from(step.options.items[i]));
+        /* A group with an invalid name is reported where it would be made. */
+        if (r < 0 || step.options.length == 0 ||
+            planner_check_name(planner, group->line, "group", slice_from(group->written)) < 0) {
+                boot_step_deinit(&step);
+                return r;
         }
-        return r;
+        step.user = strdup(group->written);
+        return planner_add(planner, step, step.user);
 }
 
-/* Groups come before the users that are in them, and their members after. */
 static int add_all(Planner *planner, const ConfigNode *groups) {
         int r = 0;
 
-        if (groups->kind == CONFIG_MAP)
-                return add_map(planner, groups);
-        if (groups->kind == CONFIG_SCALAR)
-                return groups->type == SCALAR_NULL ? 0 : add_text(planner, groups->line, groups->text);
-        for (size_t i = 0; i < groups->length && r >= 0; i++)
-                r = groups->entries[i].value->kind == CONFIG_SEQUENCE ? 0 : add_all(planner, groups->entries[i].value);
+        for (size_t i = 0; groups->kind != CONFIG_SCALAR && i < groups->length && r >= 0; i++) {
+                const ConfigEntry *entry = &groups->entries[i];
+
+                if (groups->kind == CONFIG_SEQUENCE)
+                        r = add_all(planner, entry->value);
+                else if (!entry->hidden)
+                        r = planner_tolerate(planner, add_members(planner, entry), NULL);
+        }
         return r;
 }
 

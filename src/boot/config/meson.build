@@ -21,6 +21,7 @@ boot_config_sources = files(
   'keys.c',
   'late.c',
   'locksmith.c',
+  'logins.c',
   'metadata-clouds.c',
   'metadata-cloudsigma.c',
   'metadata-network.c',
@@ -45,6 +46,7 @@ boot_config_sources = files(
   'scalar.c',
   'shell.c',
   'small-files.c',
+  'ssh-keys.c',
   'ssh.c',
   'step.c',
   'time-and-language.c',
@@ -54,6 +56,7 @@ boot_config_sources = files(
   'unused.c',
   'update.c',
   'user-data.c',
+  'user-list.c',
   'users.c',
   'values.c',
   'write-files.c',
@@ -63,6 +66,7 @@ libboot_config = static_library('boot-config', boot_config_sources, dependencies
 boot_config_dep = declare_dependency(link_with: libboot_config, dependencies: [unitfile_dep, invitation_dep, jansson, yaml, zlib, expat])
 
 unit_tests += [{'folder': 'boot/config', 'dependencies': [boot_config_dep], 'names': ['cloud-init', 'identify', 'metadata', 'multipart', 'network', 'network-cloud-init', 'plan', 'report', 'user-data', 'yaml']}]
+unit_tests += [{'folder': 'boot/config', 'dependencies': [boot_config_dep], 'names': ['users']}]
 fuzzers += [{'name': 'cloud-config', 'dependencies': [boot_config_dep]},
             {'name': 'metadata', 'dependencies': [boot_config_dep]},
             {'name': 'content', 'dependencies': [boot_config_dep]},

@@ -2,38 +2,58 @@
 #include <errno.h>
 
 #include "boot/config/keys.h"
-#include "boot/config/planner.h"
-#include "boot/config/shell.h"
+#include "boot/config/user-list.h"
+#include "boot/config/values.h"
 
-/* What chpasswd takes for a hash: "$6$…$…" and its kin. */
+/* Where a password can be either: "$6$…$…" and its kin are hashes. */
 static bool is_hash(Slice password) {
-        return password.length > 3 && password.data[0] == '$' && strchr("1256y", password.data[1]) &&
-               password.data[1] && memchr(password.data + 3, '$', password.length - 3);
+        Slice before, method, salt;
+
+        return !memchr(password.data, ':', password.length) && slice_split(&password, '$', &before) &&
+               before.length == 0 && slice_split(&password, '$', &method) &&
+               slice_find_word(slice_from("1,2a,2b,2y,5,6,y,gy"), ',', method) >= 0 &&
+               slice_split(&password, '$', &salt) && salt.length > 0 && password.length > 0;
 }
 
-typedef struct Passwords {
-        Planner *planner;
-        Buffer users; /* those who have to change it, quoted for the shell */
-} Passwords;
+int planner_take_password(Planner *planner, Step *step, Slice password) {
+        /* A block of YAML ends with a line break, which is not meant. */
+        if (password.length > 0 && password.data[password.length - 1] == '\n')
+                password.length--;
+        if (password.length == 0 || memchr(password.data, '\n', password.length) ||
+            memchr(password.data, '\0', password.length) ||
+            (!step->plain && memchr(password.data, ':', password.length)))
+                return error_set(planner->error, -EINVAL,
+                                 "line %u: the password of %s is empty, or contains a character that is not allowed",
+                                 step->line, step->user);
+        step->text = slice_dup(password);
+        step->text_length = password.length;
+        if (!step->text)
+                return -ENOMEM;
+        if (step->plain || password_hash_opens(step->text) || strchr("!*", step->text[0]))
+                return 0;
+        return planner_warn(planner,
+                            "line %u: the password of %s cannot be used, as it is not a hash: make one with \"openssl "
+                            "passwd -6\", or write %s",
+                            step->line, step->user, step->existing ? "type: text" : "plain_text_passwd");
+}
 
-static int set(Passwords *passwords, unsigned line, Slice user, Slice password, bool plain) {
-        Planner *planner = passwords->planner;
-        Step step = {.kind = STEP_USER, .line = line, .plain = plain, .text_length = password.length};
+static int set(Planner *planner, bool expire, unsigned line, Slice user, Slice password, bool plain) {
+        Step step = {.kind = STEP_USER,
+                     .line = line,
+                     .plain = plain,
+                     .existing = true,
+                     .password_change = expire ? PASSWORD_EXPIRE : PASSWORD_KEEP};
         int r = planner_check_name(planner, line, "user", user);
 
         if (r < 0)
                 return r;
-        if (password.length == 0 || memchr(password.data, '\n', password.length) ||
-            memchr(password.data, '\0', password.length) || (!plain && memchr(password.data, ':', password.length)))
-                return error_set(planner->error, -EINVAL,
-                                 "line %u: the password of %.*s is empty, or contains a character that is not allowed",
-                                 line, (int)user.length, user.data);
-        (void)buffer_append_byte(&passwords->users, ' ');
-        (void)shell_quote(user, &passwords->users);
         step.user = slice_dup(user);
-        step.text = slice_dup(password);
-        step.existing = true;
-        return planner_add(planner, step, step.user && step.text);
+        r = step.user ? planner_take_password(planner, &step, password) : -ENOMEM;
+        if (r < 0) {
+                boot_step_deinit(&step);
+                return r;
+        }
+        return planner_add(planner, step, true);
 }
 
 static int refuse_random(Planner *planner, unsigned line, Slice user) {
@@ -44,79 +64,90 @@ static int refuse_random(Planner *planner, unsigned line, Slice user) {
                 line, (int)user.length, user.data);
 }
 
-/* "name:password" */
-static int set_line(Passwords *passwords, unsigned line, Slice text) {
-        const char *colon = text.length ? memchr(text.data, ':', text.length) : NULL;
-        Slice user = {text.data, colon ? (size_t)(colon - text.data) : 0}, password;
-
-        if (text.length == 0)
-                return 0;
-        if (!colon)
-                return error_set(passwords->planner->error, -EINVAL,
-                                 "line %u: an entry of chpasswd is not NAME:PASSWORD", line);
-        password = (Slice){colon + 1, text.length - user.length - 1};
+/* The password is a text, a hash, or the request for a random one. */
+static int set_any(Planner *planner, bool expire, unsigned line, Slice user, Slice password) {
         if (slice_equals(password, slice_from("R")) || slice_equals(password, slice_from("RANDOM")))
-                return refuse_random(passwords->planner, line, user);
-        return set(passwords, line, user, password, !is_hash(password));
+                return refuse_random(planner, line, user);
+        return set(planner, expire, line, user, password, !is_hash(password));
 }
 
-static int set_list(Passwords *passwords, const ConfigNode *list) {
-        Slice rest = list->text, line;
+/* "name:password", one a line. */
+static int set_lines(Planner *planner, bool expire, const ConfigNode *node) {
+        Slice rest = node->kind == CONFIG_SCALAR ? node->text : slice_from("?"), text;
         int r = 0;
 
-        for (size_t i = 0; list->kind == CONFIG_SEQUENCE && i < list->length && r >= 0; i++)
-                if (list->entries[i].value->kind == CONFIG_SCALAR)
-                        r = planner_tolerate(passwords->planner,
-                                             set_line(passwords, list->entries[i].line, list->entries[i].value->text),
-                                             NULL);
-        while (list->kind == CONFIG_SCALAR && r >= 0 && rest.data && slice_split(&rest, '\n', &line))
-                r = planner_tolerate(passwords->planner, set_line(passwords, list->line, slice_trim(line)), NULL);
+        config_use_all(node);
+        while (!config_is_null(node) && r >= 0 && rest.data && slice_split(&rest, '\n', &text)) {
+                Slice user;
+
+                text = text.length < node->text.length ? slice_trim(text) : text;
+                if (text.length == 0)
+                        continue;
+                if (memchr(text.data, ':', text.length) && slice_split(&text, ':', &user))
+                        r = set_any(planner, expire, node->line, user, text.data ? text : slice_from(""));
+                else
+                        r = error_set(planner->error, -EINVAL, "line %u: an entry of chpasswd is not NAME:PASSWORD",
+                                      node->line);
+                r = planner_tolerate(planner, r, NULL);
+        }
         return r;
 }
 
-static int set_user(Passwords *passwords, const ConfigNode *user) {
+static int set_user(Planner *planner, bool expire, const ConfigNode *user) {
         Slice name = config_string(user, "name"), type = config_string(user, "type");
+        Slice password = config_string(user, "password");
 
+        if (name.length == 0)
+                return error_set(planner->error, -EINVAL, "line %u: an entry of chpasswd.users needs name and password",
+                                 user->line);
         if (slice_equals(type, slice_from("RANDOM")))
-                return refuse_random(passwords->planner, user->line, name);
-        return set(passwords, user->line, name, config_string(user, "password"),
-                   slice_equals(type, slice_from("text")));
+                return refuse_random(planner, user->line, name);
+        if (type.length > 0 && slice_find_word(slice_from("text,hash"), ',', type) < 0)
+                return value_refuse(config_entry(user, "type"), "text, hash or RANDOM", planner->error);
+        return set(planner, expire, user->line, name, password, slice_equals(type, slice_from("text")));
 }
 
-static int set_default(Passwords *passwords, const ConfigEntry *entry) {
-        _cleanup_free_ char *user = NULL;
-        int r = planner_choose_key_user(passwords->planner, entry->line, &user);
+static int set_default(Planner *planner, bool expire) {
+        _cleanup_string_list_ StringList users = {0};
+        Slice password = {"", 0};
+        int r = value_text(planner->root, "password", &password, planner->error);
 
-        if (r < 0 || entry->value->kind != CONFIG_SCALAR)
+        if (r < 0 || password.length == 0)
                 return r;
-        return set(passwords, entry->line, slice_from(user), entry->value->text, !is_hash(entry->value->text));
+        r = planner_choose_key_users(planner, &users);
+        if (r < 0)
+                return r;
+        return set_any(planner, expire, config_entry(planner->root, "password")->line, slice_from(users.items[0]),
+                       password);
 }
 
-static int expire(Passwords *passwords, unsigned line) {
-        _cleanup_buffer_ Buffer script = BUFFER_INIT;
-
-        if (buffer_length(&passwords->users) == 0)
-                return 0;
-        (void)buffer_printf(&script, "for user in%s; do passwd --quiet --expire \"$user\"; done\n",
-                            buffer_string(&passwords->users) ?: "");
-        return planner_add_run(passwords->planner, line, "ask for new passwords at the first login",
-                               buffer_steal_string(&script, NULL));
+static bool is_empty(const ConfigNode *node) {
+        return config_is_null(node) || (node->kind == CONFIG_SCALAR ? node->text.length : node->length) == 0;
 }
 
 int plan_passwords(Planner *planner) {
-        const ConfigEntry *entry = config_entry(planner->root, "chpasswd"),
-                          *password = config_entry(planner->root, "password");
-        const ConfigNode *all = entry ? entry->value : NULL, *list = config_child(all, "list"),
-                         *users = config_child(all, "users");
-        Passwords passwords = {.planner = planner};
-        int r = list ? set_list(&passwords, list) : 0;
+        const ConfigEntry *entry = config_entry(planner->root, "chpasswd");
+        const ConfigNode *all = entry ? entry->value : NULL;
+        const ConfigNode *list = config_child(all, "list"), *users = config_child(all, "users");
+        bool expire = true;
+        int r = flag_read(all, "expire", &expire, planner->error);
 
+        if (r < 0)
+                expire = false;
+        if (!config_is_null(all) && all->kind != CONFIG_MAP)
+                r = value_refuse(entry, "a mapping with users, list or expire", planner->error);
+        r = planner_tolerate(planner, r, NULL);
+        if (r >= 0 && list && list->kind != CONFIG_SEQUENCE && !is_empty(list))
+                r = set_lines(planner, expire, list);
+        for (size_t i = 0; list && list->kind == CONFIG_SEQUENCE && i < list->length && r >= 0; i++)
+                r = set_lines(planner, expire, list->entries[i].value);
+        if (r >= 0 && !is_empty(users) && users->kind != CONFIG_SEQUENCE)
+                r = planner_tolerate_item(planner, set_user(planner, expire, users), users, NULL);
         for (size_t i = 0; users && users->kind == CONFIG_SEQUENCE && i < users->length && r >= 0; i++)
-                r = planner_tolerate(planner, set_user(&passwords, users->entries[i].value), NULL);
-        if (r >= 0 && !list && !users && password)
-                r = planner_tolerate(planner, set_default(&passwords, password), NULL);
-        if (r >= 0 && (!config_child(all, "expire") || config_bool(all, "expire")))
-                r = expire(&passwords, entry ? entry->line : password ? password->line : 0);
-        buffer_deinit(&passwords.users);
-        return r;
+                r = planner_tolerate_item(planner, set_user(planner, expire, users->entries[i].value),
+                                          users->entries[i].value, NULL);
+        /* Beside these, `password` has no effect in cloud-init. It stays unused, so that it is reported. */
+        if (r < 0 || !is_empty(list) || !is_empty(users))
+                return r;
+        return set_default(planner, expire);
 }

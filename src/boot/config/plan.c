@@ -241,6 +241,8 @@ int boot_plan_make(const BootFacts *facts, Slice user_data, BootPlan *plan, Erro
                 r = plan_late(&planner);
         if (r >= 0)
                 r = plan_scripts_start(&planner);
+        if (r >= 0)
+                r = plan_login_check(&planner);
         late_deinit(&planner.late);
         string_list_deinit(&planner.scripts_to_start);
         if (r < 0 && error)

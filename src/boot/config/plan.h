@@ -8,6 +8,7 @@
  * A BootPlan owns its steps.
  */
 #include "base/buffer.h"
+#include "boot/config/logins.h"
 #include "boot/config/metadata.h"
 #include "boot/config/network.h"
 #include "boot/config/node.h"
@@ -38,6 +39,7 @@ typedef struct BootFacts {
         const char *key_name;     /* of the file that SSH keys go to; NULL: PLAN_KEY_NAME */
         const char *default_user; /* whom a cloud's keys are for; NULL: PLAN_CORE_USER */
         bool default_user_missing; /* nobody has that name yet */
+        const Logins *logins;     /* the machine's accounts; NULL: not known */
         const Metadata *metadata; /* NULL: nothing is known; its addresses are among the others */
         bool strict;              /* an address that is used and not known is an error */
         NetworkFormat network;    /* what metadata->network is to be read as */

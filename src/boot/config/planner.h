@@ -55,9 +55,6 @@ int planner_add_command(Planner *planner, unsigned line, const char *unit, const
 /* Names of users and groups. -EINVAL. */
 int planner_check_name(Planner *planner, unsigned line, const char *what, Slice name);
 
-/* The group, made if it is missing, and those who are in it: a list of names, one name, or NULL. */
-int planner_add_group(Planner *planner, unsigned line, Slice name, const ConfigNode *members);
-
 /* A script that the plan waits for; takes `script` (NULL: -ENOMEM). `what` it does is for people. */
 int planner_add_run(Planner *planner, unsigned line, const char *what, char *script);
 
@@ -66,15 +63,6 @@ int planner_add_late(Planner *planner, unsigned line, char *what);
 
 /* A STEP_FILE or STEP_APPEND that waits for the packages; takes what it has. */
 int planner_add_deferred(Planner *planner, Step step);
-
-/* Makes the machine's default user, who may do everything, if nobody is it yet. */
-int planner_add_default_user(Planner *planner, unsigned line);
-
-/* The user whom keys are for that name none; made if the machine has nobody for them. The caller frees *ret. */
-int planner_choose_key_user(Planner *planner, unsigned line, char **ret);
-
-/* Lets sudo know what the user may do; `rules` are lines of a sudoers file. */
-int planner_add_sudo(Planner *planner, unsigned line, const char *user, const char *rules);
 
 /* ---- the sections, in a file each: they call what is above, and each other only downwards: units, update, network ---- */
 
@@ -110,3 +98,4 @@ int plan_ending(Planner *planner);
 /* Once, when all parts are planned. */
 int plan_late(Planner *planner);
 int plan_scripts_start(Planner *planner);
+int plan_login_check(Planner *planner);

@@ -20,6 +20,8 @@ void boot_step_deinit(Step *step) {
 }
 
 static int format_keys(const Step *step, Buffer *to) {
+        if (!step->url && step->text_length == 0)
+                return buffer_printf(to, "empty the list of SSH keys %s of the user %s", step->key_name, step->user);
         (void)buffer_printf(to, "authorize SSH keys %s for the user %s", step->key_name, step->user);
         if (step->url)
                 (void)buffer_append_string(to, " from ");
@@ -32,7 +34,8 @@ int boot_plan_format_step(const Step *step, Buffer *to) {
                 return buffer_printf(to, "set the host name to %s", step->text);
         case STEP_USER:
                 if (step->existing)
-                        return buffer_printf(to, "set the password of the user %s", step->user);
+                        return buffer_printf(to, "set the password of the user %s%s", step->user,
+                                             step->password_change == PASSWORD_EXPIRE ? ", to be changed at the first login" : "");
                 return buffer_printf(to, "create or update the user %s%s", step->user, step->text ? ", with a password" : "");
         case STEP_KEYS:
                 return format_keys(step, to);
@@ -40,6 +43,9 @@ int boot_plan_format_step(const Step *step, Buffer *to) {
                 return buffer_printf(to, "write %s (%zu bytes, mode %04o%s%s)", step->path, step->text_length,
                                      step->mode, step->owner ? ", owner " : "", step->owner ?: "");
         case STEP_GROUP:
+                if (step->options.length > 0)
+                        return buffer_printf(to, "add %s%s to the group %s", step->options.items[0],
+                                             step->options.length > 1 ? " and others" : "", step->user);
                 return buffer_printf(to, "create the group %s", step->user);
         case STEP_APPEND:
                 return buffer_printf(to, "append to %s (%zu bytes)", step->path, step->text_length);

@@ -26,6 +26,14 @@ typedef enum StepKind {
         STEP_COMMAND, /* unit, action, wait */
 } StepKind;
 
+/* What happens to a user's password after it is set. */
+typedef enum PasswordChange {
+        PASSWORD_KEEP,
+        PASSWORD_LOCK,
+        PASSWORD_UNLOCK,
+        PASSWORD_EXPIRE, /* it has to be changed at the next login */
+} PasswordChange;
+
 typedef struct Step {
         StepKind kind;
         unsigned line; /* of the user-data; 0: no single one */
@@ -45,6 +53,7 @@ typedef struct Step {
         bool secret;  /* text is not shown */
         bool existing; /* STEP_USER: who has to be there already */
         bool plain;   /* STEP_USER: text is a password, and no hash */
+        PasswordChange password_change; /* STEP_USER */
         bool unless_there; /* STEP_APPEND: an earlier run may have done it */
         bool owns_folders; /* STEP_FILE, STEP_APPEND: folders that are made for it belong to `owner`, too */
         char *record; /* its name in the record of steps (record.h); NULL: it is done at every boot */

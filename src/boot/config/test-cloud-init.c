@@ -67,7 +67,7 @@ static const char whole[] = "#cloud-config\n"
                             "  - {path: /a, content: x}\n"
                             "  - {path: /b, content: y, defer: true, owner: 'www-data:www-data', permissions: 0o600}\n"
                             "  - {path: /c, content: z, append: true}\n"
-                            "users: [default, {name: ana, groups: 'sudo, docker', sudo: 'ALL=(ALL) NOPASSWD:ALL'}]\n"
+                            "users: [{name: ana, groups: 'sudo, docker', sudo: 'ALL=(ALL) NOPASSWD:ALL'}]\n"
                             "bootcmd: [date]\n";
 
 static void test_order_is_cloud_inits(void **state) {
@@ -132,7 +132,7 @@ static void test_default_user_is_made_where_there_is_none(void **state) {
              "authorize SSH keys coreos-cloudinit for the user debian\nauthorize SSH keys coreos-cloudinit for the "
              "user root\n");
         facts.default_user_missing = true;
-        does(&facts, "#cloud-config\nssh_authorized_keys: [k]\n",
+        does(&facts, "#cloud-config\nssh_authorized_keys: [k]\ncoreos: {}\n",
              "create or update the user debian\nwrite /etc/sudoers.d/90-faering-debian (30 bytes, mode 0440)\n"
              "authorize SSH keys coreos-cloudinit for the user debian\n");
         does(&facts, "#cloud-config\nusers: [ana]\nssh_authorized_keys: [k]\n",
@@ -164,7 +164,8 @@ static void test_chpasswd(void **state) {
              "set the password of the user a\nset the password of the user b\nset the password of the user c\n");
         make(&first_boot, text, &plan);
         assert_true(plan.steps[0].plain && !plan.steps[1].plain && plan.steps[2].plain);
-        text_has("#cloud-config\npassword: p\n", STEP_RUN, NULL, "for user in 'core'; do passwd --quiet --expire");
+        does(&first_boot, "#cloud-config\npassword: p\n",
+             "set the password of the user core, to be changed at the first login\n");
         says("#cloud-config\nchpasswd: {list: ['a:RANDOM']}\n", "line 2: no random password is made for a");
         says("#cloud-config\nchpasswd: {list: [a]}\n", "line 2: an entry of chpasswd is not NAME:PASSWORD");
 }

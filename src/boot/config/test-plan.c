@@ -266,7 +266,7 @@ static void test_one_odd_item_is_told_and_the_rest_planned(void **state) {
 
 static void test_what_is_left_out_is_told(void **state) {
         (void)state;
-        warning_is("#cloud-config\nusers: [{passwd: a}]\n", "line 2: ignored a user without a name");
+        warning_is("#cloud-config\nusers: [{passwd: a}]\ncoreos: {}\n", "line 2: ignored a user without a name");
         warning_is("#cloud-config\nhostname: a$public_ipv4\n",
                    "line 2: $public_ipv4 has no value and is replaced by nothing: set COREOS_PUBLIC_IPV4");
 }

@@ -16,7 +16,7 @@ static const ConfigKey coreos_keys[] = {
 };
 
 const ConfigKey cloud_config_keys[] = {
-        {"ssh_authorized_keys", .type = KEY_STRINGS},
+        {"ssh_authorized_keys", .type = KEY_STRINGS, .loose = true},
         {"coreos", KEY_SECTION, .keys = coreos_keys},
         {"write_files", KEY_SECTIONS, .keys = write_files_keys},
         {"hostname", .type = KEY_STRING},

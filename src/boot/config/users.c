@@ -1,12 +1,12 @@
 /*
- * users, and ssh_authorized_keys of the top. A user that is new is made with the options of useradd that its keys stand
- * for; of one that is there already only password and SSH keys are set.
+ * The accounts of a cloud-config's users. A new user is made with the options of useradd that its keys stand for. Of one
+ * that exists, only password, sudo rules and SSH keys are set.
  */
 #include <errno.h>
-#include <jansson.h>
 
 #include "boot/config/keys.h"
-#include "boot/config/planner.h"
+#include "boot/config/user-list.h"
+#include "boot/config/values.h"
 
 static const char import_deprecated[] =
         "trying to fetch from a remote endpoint introduces too many intermittent errors";
@@ -14,24 +14,24 @@ static const char import_deprecated[] =
 const ConfigKey user_keys[] = {
         {"name", .type = KEY_STRING},
         {"passwd", .type = KEY_STRING},
-        {"ssh_authorized_keys", .type = KEY_STRINGS},
+        {"ssh_authorized_keys", .type = KEY_STRINGS, .loose = true},
         {"coreos_ssh_import_github", KEY_STRING, .deprecated = import_deprecated},
         {"coreos_ssh_import_github_users", KEY_STRINGS, .deprecated = import_deprecated},
         {"coreos_ssh_import_url", KEY_STRING, .deprecated = import_deprecated},
         {"gecos", .type = KEY_STRING},
         {"homedir", .type = KEY_STRING},
-        {"no_create_home", .type = KEY_BOOL},
+        {"no_create_home", .type = KEY_BOOL, .loose = true},
         {"primary_group", .type = KEY_STRING},
         {"groups", .type = KEY_STRINGS, .loose = true},
-        {"no_user_group", .type = KEY_BOOL},
-        {"system", .type = KEY_BOOL},
-        {"no_log_init", .type = KEY_BOOL},
+        {"no_user_group", .type = KEY_BOOL, .loose = true},
+        {"system", .type = KEY_BOOL, .loose = true},
+        {"no_log_init", .type = KEY_BOOL, .loose = true},
         {"shell", .type = KEY_STRING},
-        {"create_groups", KEY_BOOL, .ours = true},
+        {"create_groups", KEY_BOOL, .ours = true, .loose = true},
         {"expiredate", KEY_STRING, .ours = true},
         {"hashed_passwd", KEY_STRING, .ours = true},
         {"inactive", KEY_STRING, .ours = true},
-        {"lock_passwd", KEY_BOOL, .ours = true},
+        {"lock_passwd", KEY_BOOL, .ours = true, .loose = true},
         {"plain_text_passwd", KEY_STRING, .ours = true},
         {"sudo", KEY_ANY, .ours = true},
         {"uid", KEY_STRING, .ours = true},
@@ -39,7 +39,7 @@ const ConfigKey user_keys[] = {
         {"selinux_user", KEY_ANY, .ours = true, .instead = "run \"semanage login\" in runcmd"},
         {"snapuser", KEY_ANY, .ours = true, .instead = "run \"snap create-user\" in runcmd"},
         {"ssh_import_id", KEY_ANY, .ours = true},
-        {"ssh_redirect_user", KEY_ANY, .ours = true, .instead = "leave out its keys"},
+        {"ssh_redirect_user", KEY_ANY, .ours = true},
         {0},
 };
 
@@ -67,12 +67,20 @@ int planner_check_name(Planner *planner, unsigned line, const char *what, Slice 
 }
 
 /* The value is not shown: it may be a password. */
-static int check_field(Planner *planner, unsigned line, const char *key, Slice user, Slice value) {
+static int check_field(Planner *planner, unsigned line, const char *key, const char *user, Slice value) {
         return fits_field(value) ? 0
                                  : error_set(planner->error, -EINVAL,
                                              "line %u: %s of the user %s contains a ':', a line break or another "
                                              "control character",
-                                             line, key, user.data);
+                                             line, key, user);
+}
+
+const Step *plan_find_account(const BootPlan *plan, StepKind kind, const char *name) {
+        for (size_t i = 0; i < plan->length; i++)
+                if (plan->steps[i].kind == kind && !plan->steps[i].existing &&
+                    (!name || str_equals(plan->steps[i].user, name)))
+                        return &plan->steps[i];
+        return NULL;
 }
 
 /* ---- options of useradd ---- */
@@ -81,370 +89,255 @@ typedef struct UserOption {
         const char *key, *option;
 } UserOption;
 
-static int add_text_options(Planner *planner, const ConfigNode *user, StringList *options) {
+static Slice text_of(const ListedUser *user, const char *key) {
+        return config_string(listed_user_map(user, key), key);
+}
+
+static int add_option(StringList *options, const char *option, const char *value) {
+        return string_list_add(options, option) < 0 ? -ENOMEM : string_list_add(options, value);
+}
+
+static int add_text_options(Planner *planner, const ListedUser *user, StringList *options) {
         static const UserOption texts[] = {
                 {"gecos", "--comment"}, {"homedir", "--home-dir"}, {"primary_group", "--gid"}, {"shell", "--shell"},
                 {"expiredate", "--expiredate"}, {"inactive", "--inactive"}, {"uid", "--uid"}};
-        int r = 0;
+        bool debian = str_equals(planner->facts->default_user ?: "", "debian");
+        const char *const defaults[ARRAY_SIZE(texts)] = {debian ? "Debian" : "Default user", NULL, NULL, "/bin/bash"};
 
-        for (size_t i = 0; i < ARRAY_SIZE(texts) && r >= 0; i++) {
-                Slice value = config_string(user, texts[i].key);
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+                Slice value = text_of(user, texts[i].key);
+                int r;
 
+                if (defaults[i] && planner_is_new_default(planner, user) && !listed_user_map(user, texts[i].key))
+                        value = slice_from(defaults[i]);
                 if (value.length == 0)
                         continue;
-                r = check_field(planner, user->line, texts[i].key, config_string(user, "name"), value);
-                if (r >= 0)
-                        r = string_list_add(options, texts[i].option);
-                if (r >= 0)
-                        r = string_list_add(options, value.data);
+                r = check_field(planner, user->line, texts[i].key, user->name, value);
+                if (r < 0)
+                        return r;
+                if (add_option(options, texts[i].option, value.data) < 0)
+                        return -ENOMEM;
         }
-        return r;
+        return 0;
 }
 
-/* A list, or text with commas, or the keys of a mapping. */
-static int read_groups(const ConfigNode *user, StringList *groups) {
-        const ConfigNode *node = config_child(user, "groups");
-        Slice rest, name;
-        int r = config_strings(user, "groups", groups);
+/* The default user's groups are those of `user`, of system_info or of the distribution, and those that `users` adds. */
+static int read_groups(Planner *planner, const ListedUser *user, StringList *groups) {
+        static const char *const usual[] = {"adm",    "audio",   "cdrom", "dialout", "dip",
+                                            "floppy", "plugdev", "sudo",  "video"};
+        const ConfigNode *first = listed_user_map(user, "groups");
+        int r = 0;
 
-        for (size_t i = 0; node && node->kind == CONFIG_MAP && i < node->length && r >= 0; i++)
-                r = string_list_add(groups, node->entries[i].written);
-        if (!node || node->kind != CONFIG_SCALAR || node->type == SCALAR_NULL)
-                return r;
-        rest = node->text;
-        while (r >= 0 && rest.data && slice_split(&rest, ',', &name)) {
-                name = slice_trim(name);
-                if (name.length > 0)
-                        r = string_list_add_slice(groups, name);
-        }
+        if (!user->is_default)
+                return names_read(config_child(first, "groups"), groups, planner->error);
+        for (size_t i = 0; i < user->n_maps && r >= 0; i++)
+                if (user->maps[i] != user->defaults || user->maps[i] == user->groups)
+                        r = names_read(config_child(user->maps[i], "groups"), groups, planner->error);
+        for (size_t i = 0; i < ARRAY_SIZE(usual) && r >= 0; i++)
+                if (!user->groups && !planner->coreos && planner_is_new_default(planner, user))
+                        r = string_list_add(groups, usual[i]);
+        string_list_sort(groups);
         return r;
 }
 
 /* Groups that are not there yet are made: the package that would bring them is often in the same cloud-config. */
-static int add_groups(Planner *planner, const ConfigNode *user, StringList *options) {
-        const ConfigNode *create = config_child(user, "create_groups");
+static int add_groups(Planner *planner, const ListedUser *user, StringList *options) {
         _cleanup_string_list_ StringList groups = {0};
         _cleanup_buffer_ Buffer joined = BUFFER_INIT;
-        Slice primary = config_string(user, "primary_group");
-        bool makes = !create || config_bool(user, "create_groups");
-        int r = read_groups(user, &groups);
+        Slice primary = text_of(user, "primary_group");
+        bool makes = true;
+        int r = flag_read(listed_user_map(user, "create_groups"), "create_groups", &makes, planner->error);
 
-        if (r >= 0 && makes && primary.length > 0)
-                r = planner_add_group(planner, user->line, primary, NULL);
+        r = planner_tolerate(planner, r, NULL);
+        if (r >= 0)
+                r = read_groups(planner, user, &groups);
         for (size_t i = 0; i < groups.length && r >= 0; i++) {
-                Slice group = slice_from(groups.items[i]);
-
-                r = makes ? planner_add_group(planner, user->line, group, NULL)
-                          : planner_check_name(planner, user->line, "group", group);
+                r = makes ? planner_add_group(planner, user->line, groups.items[i])
+                          : planner_check_name(planner, user->line, "group", slice_from(groups.items[i]));
                 (void)buffer_printf(&joined, "%s%s", i ? "," : "", groups.items[i]);
         }
+        if (r >= 0 && makes && primary.length > 0)
+                r = planner_add_group(planner, user->line, primary.data);
+        /* useradd refuses to make the user's own group if the plan has made it. */
+        if (r >= 0 && primary.length == 0 && plan_find_account(planner->plan, STEP_GROUP, user->name))
+                r = add_option(options, "--gid", user->name);
         if (r < 0 || groups.length == 0)
                 return r;
-        r = string_list_add(options, "--groups");
-        return r < 0 ? r : string_list_take(options, buffer_steal_string(&joined, NULL));
+        return buffer_string(&joined) ? add_option(options, "--groups", buffer_string(&joined)) : -ENOMEM;
 }
 
-static int add_switches(const ConfigNode *user, StringList *options) {
-        static const UserOption switches[] = {
-                {"no_user_group", "--no-user-group"}, {"system", "--system"}, {"no_log_init", "--no-log-init"}};
-        int r = string_list_add(options, config_bool(user, "no_create_home") ? "--no-create-home" : "--create-home");
-
-        for (size_t i = 0; i < ARRAY_SIZE(switches) && r >= 0; i++)
-                if (config_bool(user, switches[i].key))
-                        r = string_list_add(options, switches[i].option);
-        return r;
-}
-
-static int add_options(Planner *planner, const ConfigNode *user, StringList *options) {
-        int r = add_text_options(planner, user, options);
-
-        if (r >= 0)
-                r = add_groups(planner, user, options);
-        return r < 0 ? r : add_switches(user, options);
-}
-
-/* ---- SSH keys ---- */
-
-/* As lines; what is empty makes none. NULL: no memory. */
-static char *join_keys(const StringList *keys) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-
-        for (size_t i = 0; i < keys->length; i++) {
-                Slice key = slice_trim(slice_from(keys->items[i]));
-
-                (void)buffer_append(&text, key.data, key.length);
-                (void)buffer_append_byte(&text, '\n');
-        }
-        return buffer_steal_string(&text, NULL);
-}
-
-static int collect_keys(json_t *json, StringList *keys) {
-        json_t *one;
-        size_t i;
-        int r = 0;
-
-        json_array_foreach (json, i, one) {
-                const char *key = json_string_value(json_object_get(one, "key"));
-
-                if (r >= 0 && key)
-                        r = i < METADATA_KEYS_MAX ? string_list_add(keys, key) : -EMSGSIZE;
-        }
-        return r;
-}
-
-int keys_parse_list(Slice text, char **ret, Error *error) {
-        json_t *json = json_loadb(text.data, text.length, 0, NULL);
-        _cleanup_string_list_ StringList keys = {0};
-        int r = json_is_array(json) ? collect_keys(json, &keys)
-                                    : error_set(error, -EINVAL, "the response is not a JSON list of keys");
-
-        json_decref(json);
-        if (r == -EMSGSIZE)
-                return error_set(error, r, "the response has more than %zu keys", METADATA_KEYS_MAX);
-        if (r >= 0)
-                *ret = join_keys(&keys);
-        return r < 0 || *ret ? r : -ENOMEM;
-}
-
-/* Takes `text`, or `url` (the other NULL). */
-static int add_keys(Planner *planner, unsigned line, const char *user, char *key_name, char *text, char *url) {
-        const Step step = {.kind = STEP_KEYS,
-                           .line = line,
-                           .user = strdup(user),
-                           .key_name = key_name,
-                           .text = text,
-                           .text_length = text ? strlen(text) : 0,
-                           .url = url};
-
-        return planner_add(planner, step, step.user && key_name && (text || url));
-}
-
-static const char *key_name(const Planner *planner) {
-        return planner->facts->key_name ?: PLAN_KEY_NAME;
-}
-
-static int add_github_keys(Planner *planner, unsigned line, const char *user, Slice github) {
+/* 1 or 0. coreos-cloudinit takes no boolean in quotes. */
+static int is_set(Planner *planner, const ListedUser *user, const char *key) {
+        const ConfigNode *map = listed_user_map(user, key);
+        bool value = false;
         int r;
 
-        if (github.length == 0)
-                return 0;
-        r = planner_check_name(planner, line, "user of GitHub", github);
-        return r < 0 ? r
-                     : add_keys(planner, line, user, str_printf("github-%s", github.data), NULL,
-                                str_printf("https://api.github.com/users/%s/keys", github.data));
+        if (planner->coreos)
+                return config_bool(map, key);
+        r = planner_tolerate(planner, flag_read(map, key, &value, planner->error), NULL);
+        return r < 0 ? r : value;
 }
 
-static int add_imported_keys(Planner *planner, const ConfigNode *user, const char *name) {
-        Slice url = config_string(user, "coreos_ssh_import_url");
-        _cleanup_string_list_ StringList users = {0};
-        int r = add_github_keys(planner, user->line, name, config_string(user, "coreos_ssh_import_github"));
+static bool has_key(const ListedUser *user, const char *key) {
+        for (size_t i = 0; i < user->n_maps; i++)
+                if (config_peek(user->maps[i], key))
+                        return true;
+        return false;
+}
 
+static int add_switches(Planner *planner, const ListedUser *user, StringList *options) {
+        static const UserOption switches[] = {
+                {"no_user_group", "--no-user-group"}, {"system", "--system"}, {"no_log_init", "--no-log-init"}};
+        int r = is_set(planner, user, "no_create_home");
+
+        /* cloud-init makes no home for a system user. SSH keys need one. */
+        if (r == 0 && planner->cloud_init && !user->is_default && !has_key(user, "ssh_authorized_keys") &&
+            !has_key(user, "ssh_import_id"))
+                r = is_set(planner, user, "system");
         if (r >= 0)
-                r = config_strings(user, "coreos_ssh_import_github_users", &users);
-        for (size_t i = 0; i < users.length && r >= 0; i++)
-                r = add_github_keys(planner, user->line, name, slice_from(users.items[i]));
-        if (r < 0 || url.length == 0)
+                r = string_list_add(options, r ? "--no-create-home" : "--create-home");
+        for (size_t i = 0; i < ARRAY_SIZE(switches) && r >= 0; i++) {
+                r = is_set(planner, user, switches[i].key);
+                if (r > 0)
+                        r = string_list_add(options, switches[i].option);
+        }
+        return r;
+}
+
+/* ---- password and sudo ---- */
+
+/* Password and whether it may be used. cloud-init closes accounts to passwords unless told otherwise; coreos-cloudinit gives a
+ * password so that it can be used. The password that a user has already is locked only on request. */
+static int take_password(Planner *planner, const ListedUser *user, Step *step) {
+        static const char *const keys[] = {"passwd", "plain_text_passwd", "hashed_passwd"}; /* the last counts most */
+        const ConfigNode *lock = listed_user_map(user, "lock_passwd");
+        bool locks = planner->cloud_init;
+        Slice password = {"", 0};
+        const char *key = NULL;
+        int r;
+
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+                Slice one = text_of(user, keys[i]);
+
+                if (one.length > 0 || (password.length == 0 && has_key(user, keys[i]))) {
+                        key = keys[i];
+                        password = one;
+                }
+        }
+        r = flag_read(lock, "lock_passwd", &locks, planner->error);
+        if (r < 0)
                 return r;
-        return add_keys(planner, user->line, name, str_printf("coreos-cloudinit-%s", name), NULL, slice_dup(url));
+        if (lock && (locks || !key))
+                step->password_change = locks ? PASSWORD_LOCK : PASSWORD_UNLOCK;
+        if (!key || (password.length == 0 && (locks || !lock)))
+                return 0;
+        if (password.length == 0)
+                return planner_warn(planner, "line %u: %s of %s is empty, and no login without a password is set up",
+                                    user->line, key, user->name);
+        if (locks)
+                return planner_warn(planner, "line %u: the password of %s cannot be used: set lock_passwd: false for that",
+                                    user->line, user->name);
+        step->plain = key == keys[1];
+        return planner_take_password(planner, step, password);
+}
+
+/* One rule, or a list of them; false and null are none. */
+static int add_sudo(Planner *planner, const ListedUser *user, bool by_default) {
+        const ConfigNode *map = listed_user_map(user, "sudo"), *sudo = config_child(map, "sudo");
+        _cleanup_string_list_ StringList rules = {0};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Step step = {.kind = STEP_FILE, .line = sudo ? sudo->line : user->line, .mode = 0440};
+        bool wanted;
+        int r;
+
+        if (sudo && value_is_bool(sudo, &wanted))
+                return wanted ? error_set(planner->error, -EINVAL,
+                                          "line %u: sudo of %s must be a rule, such as \"ALL=(ALL) NOPASSWD:ALL\"",
+                                          sudo->line, user->name)
+                              : 0;
+        r = !sudo && by_default ? string_list_add(&rules, "ALL=(ALL) NOPASSWD:ALL")
+                                : value_texts(map, "sudo", &rules, planner->error);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < rules.length; i++)
+                if (*rules.items[i])
+                        (void)buffer_printf(&text, "%s %s\n", user->name, rules.items[i]);
+        if (buffer_length(&text) == 0)
+                return buffer_failed(&text);
+        step.path = str_printf("/etc/sudoers.d/90-faering-%s", user->name);
+        /* sudo passes over files with a dot in their name */
+        for (char *at = step.path ? strrchr(step.path, '/') : NULL; at && *at; at++)
+                if (*at == '.' || *at == '~')
+                        *at = '_';
+        step.text = buffer_steal_string(&text, &step.text_length);
+        return planner_add(planner, step, step.path && step.text);
 }
 
 /* ---- all of it ---- */
 
-/* Password and whether it may be used. cloud-init closes accounts to passwords unless told otherwise; coreos-cloudinit gives a
- * password so that it can be used. */
-static int take_password(Planner *planner, const ConfigNode *user, Slice name, Step *step) {
-        static const char *const keys[] = {"plain_text_passwd", "hashed_passwd", "passwd"};
-        bool locks = config_child(user, "lock_passwd") ? config_bool(user, "lock_passwd") : planner->cloud_init;
-        Slice password = {"", 0};
-        const char *key = keys[0];
-        int r;
-
-        for (size_t i = 0; i < ARRAY_SIZE(keys) && password.length == 0; i++) {
-                key = keys[i];
-                password = config_string(user, key);
-        }
-        r = check_field(planner, user->line, key, name, password);
-        if (r >= 0 && locks && password.length > 0)
-                return planner_warn(planner, "line %u: the password of %s cannot be used: set lock_passwd: false for that",
-                                    user->line, name.data);
-        if (locks && config_child(user, "lock_passwd"))
-                password = (Slice){"*", 1}; /* also of a user who had one */
-        if (r < 0 || password.length == 0)
-                return r;
-        step->plain = str_equals(key, keys[0]) && !locks;
-        step->text = slice_dup(password);
-        step->text_length = password.length;
-        return step->text ? 0 : -ENOMEM;
-}
-
-static int add_user(Planner *planner, const ConfigNode *user, Slice name) {
-        Step step = {.kind = STEP_USER, .line = user->line};
-        int r = take_password(planner, user, name, &step);
+static int add_account(Planner *planner, const ListedUser *user) {
+        Step step = {.kind = STEP_USER, .line = user->line, .user = strdup(user->name)};
+        int r = step.user ? add_text_options(planner, user, &step.options) : -ENOMEM;
 
         if (r >= 0)
-                r = add_options(planner, user, &step.options);
+                r = add_groups(planner, user, &step.options);
+        if (r >= 0)
+                r = add_switches(planner, user, &step.options);
+        if (r >= 0)
+                r = planner_tolerate(planner, take_password(planner, user, &step), NULL);
         if (r < 0) {
                 boot_step_deinit(&step);
                 return r;
         }
-        step.user = slice_dup(name);
-        return planner_add(planner, step, step.user);
+        return planner_add(planner, step, true);
 }
 
-/* One rule, or a list of them; false and null are none. */
-static int add_sudo(Planner *planner, const ConfigNode *user, const char *name) {
-        const ConfigNode *sudo = config_child(user, "sudo");
-        _cleanup_buffer_ Buffer rules = BUFFER_INIT;
+int planner_add_user(Planner *planner, const UserList *list, const ListedUser *user) {
+        /* An account that the image has made keeps its rights, unless the cloud-config asks for the default user. */
+        bool sudo = planner_is_new_default(planner, user) ||
+                    (user->is_default && (list->default_by_user || list->default_by_cloud ||
+                                          (list->default_listed && planner->cloud_init)));
+        int r = add_account(planner, user);
 
-        if (!sudo || (sudo->kind == CONFIG_SCALAR && (sudo->type == SCALAR_NULL || sudo->type == SCALAR_BOOL))) {
-                if (sudo && sudo->type == SCALAR_BOOL && scalar_is_true(sudo->text))
-                        return error_set(planner->error, -EINVAL,
-                                         "line %u: sudo of %s must be a rule, such as \"ALL=(ALL) NOPASSWD:ALL\"", sudo->line,
-                                         name);
-                return 0;
-        }
-        if (sudo->kind == CONFIG_SCALAR)
-                (void)buffer_printf(&rules, "%s %s\n", name, sudo->text.data);
-        for (size_t i = 0; sudo->kind == CONFIG_SEQUENCE && i < sudo->length; i++)
-                if (sudo->entries[i].value->kind == CONFIG_SCALAR)
-                        (void)buffer_printf(&rules, "%s %s\n", name, sudo->entries[i].value->text.data);
-        if (buffer_length(&rules) == 0)
-                return buffer_failed(&rules);
-        return buffer_string(&rules) ? planner_add_sudo(planner, sudo->line, name, buffer_string(&rules)) : -ENOMEM;
-}
-
-/* "gh:NAME" of GitHub; other places have no list of keys that could be read alike. */
-static int import_id(Planner *planner, unsigned line, const char *user, Slice id) {
-        if (id.length > 3 && memcmp(id.data, "gh:", 3) == 0)
-                return add_github_keys(planner, line, user, (Slice){id.data + 3, id.length - 3});
-        return planner_warn(planner, "line %u: the SSH keys of \"%s\" are not fetched: only gh:NAME is; list them under "
-                                     "ssh_authorized_keys",
-                            line, id.data);
-}
-
-static int add_imported_ids(Planner *planner, const ConfigNode *user, const char *name) {
-        const ConfigNode *ids = config_child(user, "ssh_import_id");
-        int r = 0;
-
-        if (ids && ids->kind == CONFIG_SCALAR && ids->type != SCALAR_NULL)
-                return import_id(planner, ids->line, name, ids->text);
-        for (size_t i = 0; ids && ids->kind == CONFIG_SEQUENCE && i < ids->length && r >= 0; i++)
-                if (ids->entries[i].value->kind == CONFIG_SCALAR)
-                        r = import_id(planner, ids->line, name, ids->entries[i].value->text);
-        return r;
-}
-
-static int plan_user(Planner *planner, const ConfigNode *user) {
-        _cleanup_string_list_ StringList keys = {0};
-        Slice name = config_string(user, "name");
-        int r;
-
-        if (name.length == 0)
-                return planner_warn(planner, "line %u: ignored a user without a name", user->line);
-        r = planner_check_name(planner, user->line, "user", name);
-        if (r >= 0)
-                r = add_user(planner, user, name);
-        if (r >= 0)
-                r = planner_tolerate(planner, add_sudo(planner, user, name.data), NULL);
-        if (r >= 0)
-                r = config_strings(user, "ssh_authorized_keys", &keys);
-        if (r >= 0 && keys.length > 0)
-                r = add_keys(planner, user->line, name.data, strdup(key_name(planner)), join_keys(&keys), NULL);
-        if (r >= 0)
-                r = add_imported_keys(planner, user, name.data);
-        return r < 0 ? r : add_imported_ids(planner, user, name.data);
-}
-
-/* A name alone: "default" is the user whom the image means, any other one is made. */
-static int plan_named_user(Planner *planner, unsigned line, Slice name) {
-        static const char *const options[] = {"--create-home"};
-        Step step = {.kind = STEP_USER, .line = line};
-        int r;
-
-        if (slice_equals(name, slice_from("default")))
-                return planner_add_default_user(planner, line);
-        r = planner_check_name(planner, line, "user", name);
-        if (r < 0)
+        if (r < 0) {
+                for (size_t i = 0; i < user->n_maps; i++)
+                        config_use_all(user->maps[i]);
                 return r;
-        r = string_list_add(&step.options, options[0]);
-        step.user = slice_dup(name);
-        return planner_add(planner, step, step.user && r >= 0);
+        }
+        r = planner_tolerate(planner, add_sudo(planner, user, sudo), NULL);
+        return r < 0 ? r : planner_add_user_keys(planner, list, user);
 }
 
-static int plan_one_user(Planner *planner, const ConfigNode *user) {
-        Slice rest = user->text, name;
+static int warn_of_nameless(Planner *planner) {
+        const ConfigNode *users = config_child(planner->root, "users");
         int r = 0;
 
-        if (user->kind == CONFIG_MAP)
-                return plan_user(planner, user);
-        if (user->kind != CONFIG_SCALAR || user->type == SCALAR_NULL)
-                return 0;
-        while (r >= 0 && rest.data && slice_split(&rest, ',', &name))
-                r = plan_named_user(planner, user->line, slice_trim(name));
+        for (size_t i = 0; users && users->kind == CONFIG_SEQUENCE && i < users->length && r >= 0; i++) {
+                const ConfigNode *user = users->entries[i].value;
+
+                if (user->kind != CONFIG_MAP || config_string(user, "name").length > 0)
+                        continue;
+                r = planner->cloud_init && !config_peek(user, "name")
+                            ? planner_warn(planner, "line %u: a user without a name is taken for the default user", user->line)
+                            : planner_warn(planner, "line %u: ignored a user without a name", user->line);
+        }
         return r;
 }
 
 int plan_users(Planner *planner) {
-        const ConfigNode *users = config_child(planner->root, "users");
-        int r = 0;
+        _cleanup_user_list_ UserList list = {0};
+        int r = planner_add_top_groups(planner);
 
-        if (users && users->kind == CONFIG_SCALAR)
-                return plan_one_user(planner, users);
-        if (!users || users->kind != CONFIG_SEQUENCE)
-                return 0;
-        for (size_t i = 0; i < users->length && r >= 0; i++)
-                r = planner_tolerate(planner, plan_one_user(planner, users->entries[i].value), NULL);
-        return r;
-}
-
-/* The step of another part of the user-data, or NULL. */
-static Step *find_keys(const Planner *planner, const char *user, const char *name) {
-        for (size_t i = 0; i < planner->plan->length; i++) {
-                Step *step = &planner->plan->steps[i];
-
-                if (step->kind == STEP_KEYS && step->text && str_equals(step->user, user) &&
-                    str_equals(step->key_name, name))
-                        return step;
-        }
-        return NULL;
-}
-
-static int append_keys(Step *step, char *more) {
-        _cleanup_free_ char *text = more;
-        char *both = text ? str_printf("%s%s", step->text, text) : NULL;
-
-        if (!both)
-                return -ENOMEM;
-        free(step->text);
-        step->text = both;
-        step->text_length = strlen(both);
-        return 0;
-}
-
-static int add_to_user(Planner *planner, unsigned line, const char *user, const StringList *keys) {
-        Step *other = find_keys(planner, user, key_name(planner));
-
-        return other ? append_keys(other, join_keys(keys))
-                     : add_keys(planner, line, user, strdup(key_name(planner)), join_keys(keys), NULL);
-}
-
-int plan_core_keys(Planner *planner) {
-        const ConfigEntry *entry = config_entry(planner->root, "ssh_authorized_keys");
-        unsigned line = entry ? entry->line : 0;
-        const Metadata *metadata = planner->facts->metadata;
-        _cleanup_string_list_ StringList keys = {0};
-        _cleanup_free_ char *user = NULL;
-        int r = config_strings(planner->root, "ssh_authorized_keys", &keys);
-
-        for (size_t i = 0; !planner->has_cloud_keys && metadata && i < metadata->keys.length && r >= 0; i++)
-                r = string_list_add(&keys, metadata->keys.items[i]);
-        planner->has_cloud_keys = true;
-        if (r < 0 || keys.length == 0)
-                return r;
-        r = planner_choose_key_user(planner, line, &user);
         if (r >= 0)
-                r = add_to_user(planner, line, user, &keys);
-        if (r < 0 || !config_child(planner->root, "disable_root") || config_bool(planner->root, "disable_root"))
+                r = user_list_read(planner, &list);
+        if (r >= 0)
+                r = warn_of_nameless(planner);
+        for (size_t i = 0; i < list.length && r >= 0; i++)
+                r = planner_tolerate(planner, planner_add_user(planner, &list, &list.users[i]), NULL);
+        if (r < 0)
                 return r;
-        return add_to_user(planner, line, "root", &keys);
+        if (planner_wants_default_user(planner, &list))
+                return planner_add_user(planner, &list, &list.default_user);
+        config_use_all(list.default_user.defaults); /* they describe a user whom nobody asks for */
+        return 0;
 }
