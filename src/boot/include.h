@@ -9,4 +9,5 @@
  * Fetches what the lines below #include name, also in parts of a message, and appends all of it as one message of several
  * parts, in order; nothing when there is no #include. One URL that does not answer is told in `problems`, and the rest counts.
  */
-int include_expand(Slice user_data, Fetch *fetch, Buffer *to, StringList *problems, Error *error);
+int include_expand(Slice user_data, Fetch *fetch, Buffer *to, StringList *problems, StringList *warnings,
+                   Error *error);

@@ -3,7 +3,7 @@ subdir('sources')
 subdir('apply')
 
 boot_dependencies = [boot_sources_dep, boot_apply_dep, libsystemd]
-libboot = static_library('boot', 'boot.c', 'include.c', 'instance.c', 'session.c', 'settings.c', include_directories: source_root, dependencies: boot_dependencies)
+libboot = static_library('boot', 'boot.c', 'include.c', 'instance.c', 'session.c', 'settings.c', 'steps-file.c', include_directories: source_root, dependencies: boot_dependencies)
 boot_dep = declare_dependency(link_with: libboot, dependencies: boot_dependencies)
 
 faering_boot = executable('faering-boot', 'main.c', include_directories: source_root, dependencies: boot_dep, install: true,

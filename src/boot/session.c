@@ -160,6 +160,7 @@ void boot_session_close(BootSession *session) {
         free(session->default_user);
         logins_deinit(&session->logins);
         instance_deinit(&session->instance);
+        steps_file_deinit(&session->steps);
         string_list_deinit(&session->problems);
         free(session->source_key);
         buffer_deinit(&session->hosts);
@@ -238,7 +239,7 @@ int boot_session_report(const BootSession *session, Report *report) {
 static int check_discovery(const BootSession *session, Fetch *fetch, Error *error) {
         _cleanup_string_list_ StringList urls = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = addresses_substitute(&session->addresses, buffer_slice(&session->user_data), &text, NULL);
+        int r = addresses_substitute(&session->addresses, buffer_slice(&session->user_data), true, &text, NULL);
 
         if (r >= 0)
                 r = report_discovery_urls(buffer_slice(&text), &urls);
@@ -263,16 +264,28 @@ int boot_session_check_strict(BootSession *session, Fetch *fetch, Error *error) 
         return r < 0 ? r : check_discovery(session, fetch, error);
 }
 
-int boot_session_include(BootSession *session, Fetch *fetch, Error *error) {
+static int include_into(Buffer *text, Fetch *fetch, StringList *problems, StringList *warnings, Error *error) {
         _cleanup_buffer_ Buffer whole = BUFFER_INIT;
-        int r = include_expand(file_text(&session->user_data), fetch, &whole, &session->problems, error);
+        int r = include_expand(file_text(text), fetch, &whole, problems, warnings, error);
 
         if (r < 0 || buffer_length(&whole) == 0)
                 return r;
-        buffer_deinit(&session->user_data);
-        session->user_data = whole;
+        buffer_deinit(text);
+        *text = whole;
         whole = BUFFER_INIT;
         return 0;
+}
+
+int boot_session_include(BootSession *session, Fetch *fetch, Error *error) {
+        StringList *warnings = &session->metadata.warnings;
+        Error why = ERROR_NONE;
+        int r = 0;
+
+        if (session->rule != RULE_OWN_KEYS && !session->as_coreos)
+                r = include_into(&session->metadata.vendor_data, fetch, warnings, warnings, &why);
+        if (r < 0 && string_list_take(warnings, str_printf("vendor-data: %s", why.text)) < 0)
+                return -ENOMEM;
+        return include_into(&session->user_data, fetch, &session->problems, warnings, error);
 }
 
 #define CLOUD_INIT_RUN "/run/cloud-init/instance-data.json"
@@ -334,7 +347,9 @@ static int find_instance(BootSession *session, Error *error) {
         session->copied = r > 0 && !session->instance.machine;
         session->source_key = make_source_key(session);
         session->accounts.source = session->source;
-        return session->source_key ? 0 : -ENOMEM;
+        if (!session->source_key)
+                return -ENOMEM;
+        return steps_file_load(&session->files, &session->instance, session->source_key, &session->steps, error);
 }
 
 /* It is enabled: also where it has not started yet. */
@@ -347,6 +362,12 @@ static bool has_networkd(const RootFiles *files) {
 
 static bool has_store(const RootFiles *files) {
         _cleanup_close_ int fd = root_files_open_below(files, "/var/lib/faering/store", O_PATH | O_DIRECTORY);
+
+        return fd >= 0;
+}
+
+static bool has_file(const void *files, const char *path) {
+        _cleanup_close_ int fd = root_files_open_below(files, path, O_PATH);
 
         return fd >= 0;
 }
@@ -368,6 +389,7 @@ int boot_session_plan_identity(BootSession *session, const char *uuid, Error *er
 
 int boot_session_plan(BootSession *session, const char *workspace, Error *error) {
         int r = find_instance(session, error);
+        _cleanup_buffer_ Buffer partitions = BUFFER_INIT;
         const BootFacts facts = {
                 .addresses = session->addresses,
                 .hostname = session->hostname,
@@ -383,6 +405,14 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
                 .networkd = has_networkd(&session->files),
                 .once_before = r >= 0 && string_list_contains(&session->instance.once, session->source_key),
                 .done_before = r >= 0 && string_list_contains(&session->instance.done, session->source_key),
+                .record = session->steps.found ? &session->steps.before : NULL,
+                .has_file = has_file,
+                .machine = &session->files,
+                .source_id = session->steps.id,
+                .late_busy = steps_file_is_late_busy(&session->files, &session->steps),
+                .partitions = root_files_read(&session->files, "/proc/partitions", FILE_SMALL_MAX, &partitions, NULL) < 0
+                                      ? (Slice){"", 0}
+                                      : buffer_slice(&partitions),
                 .begun_before = r >= 0 && was_begun(session),
                 .instance = session->instance.id,
                 .hosts = session->has_hosts ? file_text(&session->hosts) : (Slice){NULL, 0},
@@ -400,6 +430,10 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
                 r = boot_plan_make(&facts, buffer_slice(&session->user_data), &session->plan, error);
         for (size_t i = 0; i < session->problems.length && r >= 0; i++)
                 r = string_list_add(&session->plan.problems, session->problems.items[i]);
+        /* A text that could not be included may have steps of any section. */
+        if (r >= 0 && session->problems.length > 0 && (facts.record ? record_is_open(facts.record, "*") : !facts.once_before))
+                r = min_of(names_add(&session->plan.record.todo, slice_from(RECORD_EVERYTHING)), 0);
+        session->steps.late_beside = facts.late_busy;
         return r;
 }
 
@@ -410,6 +444,7 @@ int boot_session_plan_keys(BootSession *session) {
         free(session->source_key);
         session->source_key = strdup("keys");
         boot_plan_deinit(&session->plan);
+        steps_file_deinit(&session->steps);
         return session->source_key ? boot_plan_keys(&facts, &session->plan) : -ENOMEM;
 }
 
@@ -517,8 +552,11 @@ int boot_session_note_search(BootSession *session, const char *text, Error *erro
         return min_of(r, 0);
 }
 
-/* The lock is held. Another source may have noted something since this run read the file. */
-static int note_instance(BootSession *session, bool over, bool whole, Error *error) {
+/*
+ * The lock is held. Another source may have noted something since this run read the file. A source counts as done also if some
+ * steps have failed, so that a version that does not read the record of steps repeats nothing.
+ */
+static int note_instance(BootSession *session, bool over, Error *error) {
         _cleanup_instance_ Instance now = {0};
         int r = instance_load(&session->files, &now, error);
 
@@ -526,11 +564,15 @@ static int note_instance(BootSession *session, bool over, bool whole, Error *err
                 r = instance_take_machine(&now, session->instance.machine);
         if (r >= 0)
                 r = instance_take_id(&now, session->instance.id);
+        if (r >= 0 && now.begun.length == INSTANCE_SOURCES_MAX && !string_list_contains(&now.begun, session->source_key))
+                steps_file_remove(&session->files, now.begun.items[0]); /* it is forgotten now */
+        if (r >= 0 && over)
+                r = steps_file_note_end(&session->files, &session->steps, error);
         if (r >= 0)
                 r = instance_note(&now.begun, session->source_key);
         if (r >= 0 && over)
                 r = instance_note(&now.once, session->source_key);
-        if (r >= 0 && whole)
+        if (r >= 0 && over)
                 r = instance_note(&now.done, session->source_key);
         return r < 0 ? r : instance_save(&session->files, &now, error);
 }
@@ -545,6 +587,7 @@ typedef struct Listener {
         StringList *problems;
         size_t problems_length; /* in bytes */
         int *lock;
+        BootSession *recorded; /* its steps are recorded; NULL: they are not */
         BootSession *unnoted; /* its commands are not yet noted as done; NULL: they are, or none will run */
 } Listener;
 
@@ -560,9 +603,11 @@ static void on_done(void *userdata, const Step *step, int r, const char *result)
 
         if (r < 0)
                 note_problem(listener, result);
+        if (listener->recorded)
+                steps_file_note(&listener->recorded->files, &listener->recorded->steps, step, r);
         /* The late script may restart the machine before this run ends. A failure is reported by note_end(). */
         if (step->kind == STEP_LATER && listener->unnoted)
-                (void)note_instance(take_ptr(listener->unnoted), true, false, NULL);
+                (void)note_instance(take_ptr(listener->unnoted), true, NULL);
         listener->events->done(listener->userdata, step, r, result);
 }
 
@@ -610,11 +655,11 @@ static int note_beginning(BootSession *session, const UnitManager *manager, Erro
         return write_locked_state(session, &outcome, error);
 }
 
-static int note_end(BootSession *session, bool whole, Error *error) {
+static int note_end(BootSession *session, Error *error) {
         _cleanup_close_ int lock = -1;
         int r = root_files_lock(&session->files, BOOT_LOCK_PATH, &lock, error);
 
-        return r < 0 ? r : note_instance(session, true, whole, error);
+        return r < 0 ? r : note_instance(session, true, error);
 }
 
 int boot_session_apply(BootSession *session, const ApplyEvents *events, void *userdata, ApplyCount *count,
@@ -631,8 +676,13 @@ int boot_session_apply(BootSession *session, const ApplyEvents *events, void *us
                 r = root_files_lock(&session->files, BOOT_LOCK_PATH, &lock, error);
         if (r >= 0)
                 r = note_beginning(session, manager, error);
+        /* Below another root nobody runs a command: that machine does everything when it boots. */
+        if (r >= 0 && !str_equals(manager->ops->name, "none")) {
+                listener.recorded = listener.unnoted = session;
+                r = steps_file_begin(&session->files, &session->steps, &session->plan.record, error);
+        }
         if (r >= 0)
-                r = note_instance(session, false, false, error);
+                r = note_instance(session, false, error);
         if (r < 0) {
                 unlock(&lock);
                 boot_session_note_refusal(session, error);
@@ -640,15 +690,13 @@ int boot_session_apply(BootSession *session, const ApplyEvents *events, void *us
         }
         for (size_t i = 0; i < session->plan.problems.length; i++)
                 note_problem(&listener, session->plan.problems.items[i]);
-        listener.unnoted = str_equals(manager->ops->name, "none") ? NULL : session;
         r = carry_out(session, manager, &listener, &outcome.count, error);
         outcome.count.failed += session->plan.problems.length;
         outcome.manager = manager->ops->name;
         *count = outcome.count;
         unlock(&lock);
-        /* Below another root nobody has run a command: that machine does it when it boots. */
-        if (r >= 0 && !str_equals(manager->ops->name, "none"))
-                r = note_end(session, outcome.count.failed == 0, error);
+        if (r >= 0 && listener.recorded)
+                r = note_end(session, error);
         if (r < 0 || outcome.count.failed > 0) {
                 outcome.text = "failed";
                 outcome.why = r < 0 ? error->text : outcome.problems.length ? outcome.problems.items[0] : "";

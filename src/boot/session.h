@@ -9,6 +9,7 @@
 #include "boot/config/report.h"
 #include "boot/instance.h"
 #include "boot/sources/datasource.h"
+#include "boot/steps-file.h"
 
 #define BOOT_USER_DATA "/var/lib/faering/boot/user-data"
 #define BOOT_STATE_PATH "/var/lib/faering/boot/state.json"
@@ -34,6 +35,7 @@ typedef struct BootSession {
         BootRule rule;        /* set before boot_session_plan() */
         bool as_coreos;       /* the same: the program was called coreos-cloudinit */
         Instance instance;
+        StepsFile steps;      /* of this source */
         bool copied;          /* the disk is that of another machine */
         StringList problems;  /* before there is a plan */
         bool by_text;         /* a text that was changed is another one: a file's, but not a cloud's */

@@ -22,7 +22,7 @@ static void test_included_texts_come_in_order(void **state) {
 
         (void)state;
         fake_fetch_init(&fetch, pages);
-        assert_int_equal(include_expand(slice_from(text), &fetch.base, &whole, &problems, NULL), 0);
+        assert_int_equal(include_expand(slice_from(text), &fetch.base, &whole, &problems, &problems, NULL), 0);
         assert_int_equal(problems.length, 1);
         assert_non_null(strstr(problems.items[0], "http://m/none answered 404"));
         assert_int_equal(multipart_split(buffer_slice(&whole), &parts, NULL), 0);
@@ -39,8 +39,8 @@ static void test_texts_that_include_each_other_are_refused(void **state) {
 
         (void)state;
         fake_fetch_init(&fetch, pages);
-        assert_int_equal(include_expand(slice_from(pages[0].body), &fetch.base, &whole, &problems, NULL), -EMSGSIZE);
-        assert_int_equal(include_expand(slice_from("#cloud-config\n"), &fetch.base, &whole, &problems, NULL), 0);
+        assert_int_equal(include_expand(slice_from(pages[0].body), &fetch.base, &whole, &problems, &problems, NULL), -EMSGSIZE);
+        assert_int_equal(include_expand(slice_from("#cloud-config\n"), &fetch.base, &whole, &problems, &problems, NULL), 0);
 }
 
 int main(void) {

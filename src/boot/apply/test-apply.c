@@ -273,6 +273,7 @@ static const char expected[] = "groupadd docker\ngroupadd sudo\ngroupadd g\nuser
                                "keys elroy coreos-cloudinit ssh-rsa C c\n"
                                "password there $6$y\n"
                                "keys core coreos-cloudinit ssh-rsa A a\nssh-rsa B b\n"
+                               "folders /a 1001:-1\n"
                                "write /a 4755 1001:-1 x\n";
 
 static void test_users_come_before_files_and_may_own_them(void **state) {

@@ -7,9 +7,8 @@
 
 #include "base/suggest.h"
 #include "boot/config/content.h"
-#include "boot/config/foreign.h"
 #include "boot/config/keys.h"
-#include "boot/config/multipart.h"
+#include "boot/config/parts.h"
 #include "boot/config/report.h"
 #include "boot/config/user-data.h"
 
@@ -192,7 +191,8 @@ static int check_content(Report *report, const ConfigNode *file) {
         r = content_decode(config_string(file, "content"), encoding, &decoded, NULL);
         if (r >= 0 || r == -ENOMEM)
                 return r < 0 ? r : 0;
-        return report_add(report, REPORT_ERROR, REPORT_BOTH, content->line, content->column,
+        r = content_decode_loosely(config_string(file, "content"), encoding, &decoded, NULL);
+        return report_add(report, REPORT_ERROR, r < 0 ? REPORT_BOTH : REPORT_THEIRS, content->line, content->column,
                           "content cannot be decoded as \"%s\"", encoding.data);
 }
 
@@ -292,15 +292,15 @@ static int check_cloud_config(Slice text, Report *report) {
         return r < 0 ? report_yaml_problem(report, &problem, &why) : report_check_tree(&tree, report);
 }
 
-static int check_one(Slice user_data, Report *report) {
+static int check_one(const Part *part, Report *report) {
         Error why = ERROR_NONE;
         int r;
 
-        switch (user_data_kind(user_data)) {
+        switch (part->kind) {
         case USER_DATA_CLOUD_CONFIG:
-                return check_cloud_config(user_data, report);
+                return check_cloud_config(part_text(part), report);
         case USER_DATA_UNKNOWN:
-                (void)foreign_explain(user_data, &why);
+                (void)part_explain(part, &why);
                 r = report_add(report, REPORT_ERROR, REPORT_OURS, 1, 1, "%s", why.text);
                 return r < 0 ? r
                              : report_add(report, REPORT_ERROR, REPORT_THEIRS, 1, 1,
@@ -318,19 +318,17 @@ static int check_one(Slice user_data, Report *report) {
 
 /* coreos-cloudinit 1.14 knows no parts, so its voice says of them what ours does. */
 static int check_parts(Slice user_data, Report *report) {
-        _cleanup_multipart_ Multipart multipart = {0};
+        _cleanup_parts_ Parts parts = {0};
         Error why = ERROR_NONE;
-        int r = multipart_split(user_data, &multipart, &why);
+        int r = parts_split(user_data, &parts, &why);
 
         if (r < 0 && r != -ENOMEM)
                 return report_add(report, REPORT_ERROR, REPORT_BOTH, 1, 1, "%s", why.text);
-        for (size_t i = 0; i < multipart.length && r >= 0; i++) {
-                const MultipartPart *part = &multipart.parts[i];
+        for (size_t i = 0; i < parts.length && r >= 0; i++) {
+                const Part *part = &parts.items[i];
                 size_t before = report->length;
 
-                r = check_one(
-                        (Slice){buffer_length(&part->text) ? buffer_data(&part->text) : "", buffer_length(&part->text)},
-                        report);
+                r = check_one(part, report);
                 for (size_t j = before; part->line && j < report->length; j++)
                         report->entries[j].line += part->line - 1;
         }
@@ -338,7 +336,7 @@ static int check_parts(Slice user_data, Report *report) {
 }
 
 int report_check(Slice user_data, Report *report) {
-        int r = multipart_is(user_data) ? check_parts(user_data, report) : check_one(user_data, report);
+        int r = check_parts(user_data, report);
 
         report_sort(report);
         return r;

@@ -1,5 +1,6 @@
 #include "boot/config/content.h"
 
+#include <ctype.h>
 #include <errno.h>
 
 #include "base/encode.h"
@@ -44,6 +45,16 @@ int content_decode(Slice content, Slice encoding, Buffer *to, Error *error) {
         if (gzip)
                 return gzip_decode(content, CONTENT_MAX, to, error);
         return buffer_append(to, content.data, content.length);
+}
+
+int content_decode_loosely(Slice content, Slice encoding, Buffer *to, Error *error) {
+        _cleanup_free_ char *name = slice_dup(slice_trim(encoding));
+
+        if (!name)
+                return -ENOMEM;
+        for (char *at = name; *at; at++)
+                *at = (char)tolower((unsigned char)*at);
+        return content_decode(content, slice_from(name), to, error);
 }
 
 int content_decode_maybe(Slice text, Buffer *to) {

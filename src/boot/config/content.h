@@ -10,6 +10,9 @@
  * base64; -EBADMSG: no gzip; -EMSGSIZE. */
 int content_decode(Slice content, Slice encoding, Buffer *to, Error *error);
 
+/* The same with the encoding in any case, as cloud-init takes it. */
+int content_decode_loosely(Slice content, Slice encoding, Buffer *to, Error *error);
+
 /* Appends the text, decoded if it is base64: some clouds and people encode what others send as it is. What begins as a user-data
  * does is taken as it stands. */
 int content_decode_maybe(Slice text, Buffer *to);

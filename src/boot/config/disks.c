@@ -2,13 +2,16 @@
  * mounts, swap and growpart. The lines of /etc/fstab are added if they are missing; what is mounted for the first time is so at
  * once, and a disk that is not there holds nothing up (nofail).
  */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <strings.h>
 
 #include "boot/config/content.h"
 #include "boot/config/keys.h"
 #include "boot/config/planner.h"
 #include "boot/config/shell.h"
+#include "boot/config/values.h"
 
 #define FSTAB "/etc/fstab"
 
@@ -42,12 +45,40 @@ static Slice text_of(const ConfigNode *list, size_t i) {
         return node && node->kind == CONFIG_SCALAR && node->type != SCALAR_NULL ? node->text : (Slice){"", 0};
 }
 
-/* "sdb1" is /dev/sdb1; "LABEL=data", a server's path and a file system without a device stay as they are. */
-static char *device_of(Slice name) {
-        bool is_short = (name.length > 2 && strchr("svhx", name.data[0]) && name.data[0] && name.data[1] == 'd') ||
-                        (name.length > 4 && memcmp(name.data, "nvme", 4) == 0);
+/* "sdb1", "xvdb", "sr0", "nvme0n1p2", and "sdb.1" for a partition. */
+static bool is_short_name(const char *name) {
+        static const char *const beginnings[] = {"sd", "vd", "hd", "xsd", "xvd", "xhd", "sr", "nvme", "mmcblk"};
 
-        return str_printf("%s%s", is_short && !memchr(name.data, '/', name.length) ? "/dev/" : "", name.data);
+        for (size_t i = 0; i < ARRAY_SIZE(beginnings); i++)
+                if (str_starts_with(name, beginnings[i]) && name[strlen(beginnings[i])])
+                        return !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.")];
+        return false;
+}
+
+/* Names of a cloud's table of disks, which is not read. */
+static bool is_cloud_name(const char *name) {
+        return str_equals(name, "ami") || str_equals(name, "root") || str_equals(name, "swap") ||
+               ((str_starts_with(name, "ephemeral") || str_starts_with(name, "ebs")) && !strchr(name, ':'));
+}
+
+/* As in cloud-init, a disk that has a first partition stands for that. "LABEL=data" and a server's path stay as they are. */
+static char *device_of(const Planner *planner, const char *written) {
+        const char *name = str_starts_with(written, "/dev/") ? written + strlen("/dev/") : written;
+        const Slice known = planner->facts->partitions;
+        _cleanup_free_ char *first = NULL;
+        const char *joint;
+        int length;
+
+        if (!is_short_name(name))
+                return strdup(written);
+        length = (int)strcspn(name, ".");
+        joint = isdigit((unsigned char)name[length - 1]) ? "p" : "";
+        if (name[length])
+                return str_printf("/dev/%.*s%s%s", length, name, joint, name + length + 1);
+        first = str_printf(" %s%s1\n", name, joint);
+        if (first && known.length > 0 && memmem(known.data, known.length, first, strlen(first)))
+                return str_printf("/dev/%s%s1", name, joint);
+        return first ? str_printf("/dev/%s", name) : NULL;
 }
 
 /* A blank ends a field of /etc/fstab, unless it is written as a number. */
@@ -59,119 +90,163 @@ static void add_field(Slice text, Buffer *to) {
                         (void)buffer_append_byte(to, text.data[i]);
 }
 
-static int plan_mount(Planner *planner, const ConfigNode *mount, Buffer *folders) {
+/* An entry without a mount point takes back those before it for the same device. */
+static bool is_taken_back(const ConfigNode *mounts, size_t at) {
+        for (size_t i = at; i < mounts->length; i++)
+                if (text_of(mounts->entries[i].value, 1).length == 0 &&
+                    slice_equals(text_of(mounts->entries[i].value, 0), text_of(mounts->entries[at].value, 0)))
+                        return true;
+        return false;
+}
+
+static bool is_list_of_fields(const ConfigNode *list) {
+        for (size_t i = 0; i < list->length; i++)
+                if (list->entries[i].value->kind != CONFIG_SCALAR || strpbrk(text_of(list, i).data, "\n\r"))
+                        return false;
+        return list->kind == CONFIG_SEQUENCE && list->length <= FSTAB_FIELDS;
+}
+
+/* Appends the command that mounts it to `script`. */
+static int plan_mount(Planner *planner, const ConfigNode *mounts, size_t at, const ConfigNode *defaults, Buffer *script) {
         static const char *const usual[FSTAB_FIELDS] = {"", "", "auto", "defaults,nofail", "0", "2"};
-        const ConfigNode *defaults = config_child(planner->root, "mount_default_fields");
-        _cleanup_free_ char *device = device_of(text_of(mount, 0));
+        const ConfigNode *mount = mounts->entries[at].value;
+        _cleanup_free_ char *device = device_of(planner, text_of(mount, 0).data);
         _cleanup_buffer_ Buffer line = BUFFER_INIT;
         Slice folder = text_of(mount, 1);
 
         if (!device)
                 return -ENOMEM;
-        if (mount->kind != CONFIG_SEQUENCE || !is_field(slice_from(device)))
+        if (!is_list_of_fields(mount) || !*device)
                 return error_set(planner->error, -EINVAL,
-                                 "line %u: an entry of mounts must be a list, as [/dev/sdb1, /srv, ext4]", mount->line);
-        if (str_starts_with(device, "ephemeral"))
+                                 "line %u: an entry of mounts must be a list of up to six fields without line breaks, as "
+                                 "[/dev/sdb1, /srv, ext4]",
+                                 mount->line);
+        if (is_taken_back(mounts, at))
+                return folder.length > 0 || is_cloud_name(device)
+                               ? 0
+                               : planner_warn(planner, "line %u: %s has no mount point, and is not mounted", mount->line,
+                                              device);
+        if (is_cloud_name(device))
                 return error_set(planner->error, -EINVAL,
                                  "line %u: write the device itself instead of %s, as /dev/disk/by-id/NAME", mount->line,
                                  device);
-        if (folder.length == 0)
-                return planner_warn(planner, "line %u: %s has no mount point, and is ignored", mount->line, device);
-        (void)buffer_append_string(&line, device);
+        add_field(slice_from(device), &line);
         for (size_t i = 1; i < FSTAB_FIELDS; i++) {
-                Slice field = text_of(mount, i);
+                Slice field = text_of(mount, i).length > 0 ? text_of(mount, i) : text_of(defaults, i);
 
-                if (field.length == 0)
-                        field = text_of(defaults, i);
-                if (field.length == 0)
-                        field = slice_from(usual[i]);
-                if (memchr(field.data, '\n', field.length))
-                        return error_set(planner->error, -EINVAL, "line %u: an entry of mounts has a line break",
-                                         mount->line);
                 (void)buffer_append_byte(&line, ' ');
-                add_field(field, &line);
+                add_field(field.length > 0 ? field : slice_from(usual[i]), &line);
         }
         (void)buffer_append_byte(&line, '\n');
-        if (folder.data[0] == '/') {
-                (void)buffer_append_byte(folders, ' ');
-                (void)shell_quote(folder, folders);
-        }
+        if (str_equals(text_of(mount, 2).data, "swap"))
+                (void)buffer_append_string(script, "swapon -a || r=$?\n");
+        else if (folder.data[0] == '/')
+                (void)shell_add_call("use", &folder, 1, script);
         return add_fstab(planner, mount->line, buffer_steal_string(&line, NULL));
 }
 
-static int plan_mounts(Planner *planner) {
+int plan_mounts(Planner *planner) {
         const ConfigEntry *entry = config_entry(planner->root, "mounts");
-        const ConfigNode *mounts = entry ? entry->value : NULL;
-        _cleanup_buffer_ Buffer folders = BUFFER_INIT, script = BUFFER_INIT;
-        int r = 0;
+        const ConfigEntry *defaults = config_entry(planner->root, "mount_default_fields");
+        _cleanup_buffer_ Buffer script = BUFFER_INIT;
 
-        for (size_t i = 0; mounts && mounts->kind == CONFIG_SEQUENCE && i < mounts->length && r >= 0; i++)
-                r = planner_tolerate(planner, plan_mount(planner, mounts->entries[i].value, &folders), NULL);
-        if (r < 0 || buffer_length(&folders) == 0)
-                return r;
-        (void)buffer_printf(&script,
-                            "r=0\n"
-                            "for folder in%s; do\n"
-                            "        mkdir -p \"$folder\"\n"
-                            "        mountpoint -q \"$folder\" || mount \"$folder\" || r=$?\n"
-                            "done\n"
-                            "! command -v systemctl >/dev/null || systemctl daemon-reload\n"
-                            "exit $r\n",
-                            buffer_string(&folders) ?: "");
+        if (!entry || config_is_null(entry->value))
+                return 0;
+        config_use_all(entry->value); /* a mapping in it is reported as an error */
+        if (entry->value->kind != CONFIG_SEQUENCE)
+                return value_refuse(entry, "a list of lists, as [[/dev/sdb1, /srv, ext4]]", planner->error);
+        if (defaults && !config_is_null(defaults->value) && !is_list_of_fields(defaults->value))
+                return value_refuse(defaults, "a list of the six fields of /etc/fstab", planner->error);
+        for (size_t i = 0; i < entry->value->length; i++) {
+                int r = plan_mount(planner, entry->value, i, defaults ? defaults->value : NULL, &script);
+
+                r = planner_tolerate(planner, r, NULL);
+                if (r < 0)
+                        return r;
+        }
+        if (buffer_length(&script) == 0)
+                return buffer_failed(&script);
         return planner_add_run(planner, entry->line, "mount the file systems of mounts",
-                               buffer_steal_string(&script, NULL));
+                               str_printf("r=0\n"
+                                          "use() { mkdir -p \"$1\"; mountpoint -q \"$1\" || mount \"$1\" || r=$?; }\n"
+                                          "%s"
+                                          "! command -v systemctl >/dev/null || systemctl daemon-reload\n"
+                                          "exit $r\n",
+                                          buffer_string(&script) ?: ""));
 }
 
 /* ---- swap ---- */
 
-/* Bytes, "512M", "2.5G"; 0: as large as the memory, but at most `maxsize`. */
+/* Bytes, or "512M"; "auto" is 0. */
 static int read_size(Planner *planner, const ConfigNode *swap, const char *key, uint64_t *ret) {
-        Slice text = config_string(swap, key);
+        Slice text = {"", 0};
+        int r = value_text(swap, key, &text, planner->error);
 
         *ret = 0;
-        if (text.length == 0 || slice_equals(text, slice_from("auto")) || str_parse_size(text, ret) >= 0)
-                return 0;
-        return error_set(planner->error, -EINVAL, "line %u: %s of swap must be a size such as 2G, not \"%s\"",
+        if (r < 0 || text.length == 0 || strcasecmp(text.data, "auto") == 0 || str_parse_size(text, ret) >= 0)
+                return r;
+        return error_set(planner->error, -EINVAL, "line %u: %s of swap must be a size such as 2G or 1500M, not \"%s\"",
                          swap->line, key, text.data);
 }
 
-static int plan_swap(Planner *planner) {
-        const ConfigEntry *entry = config_entry(planner->root, "swap");
-        const ConfigNode *swap = entry ? entry->value : NULL;
-        Slice name = config_string(swap, "filename");
-        _cleanup_free_ char *path = path_clean(name.length ? name : slice_from("/swap.img"));
+/* The automatic size is the memory's, up to 4 GiB or its square root in GiB, and at most a quarter of the free space. */
+static const char make_swap[] =
+        "folder=$(dirname \"$file\"); mkdir -p \"$folder\"\n"
+        "if [ ! -e \"$file\" ]; then\n"
+        "        if [ $size -eq 0 ]; then\n"
+        "                size=$(($(sed -n 's/^MemTotal: *\\([0-9]*\\).*/\\1/p' /proc/meminfo) * 1024)) gib=4\n"
+        "                while [ $((gib * gib + gib)) -lt $((size >> 30)) ]; do gib=$((gib + 1)); done\n"
+        "                [ $size -le $((gib << 30)) ] || size=$((gib << 30))\n"
+        "                free=$(($(stat -fc '%f * %S' \"$folder\")))\n"
+        "                [ $most -gt 0 ] || most=$((free / 4))\n"
+        "                [ $most -le $((free / 10 * 9)) ] || most=$((free / 10 * 9))\n"
+        "                [ $size -le $most ] || size=$most\n"
+        "        fi\n"
+        "        trap 'rm -f \"$file\"' EXIT\n"
+        "        (umask 077; : >\"$file\")\n"
+        "        [ \"$(stat -fc %T \"$folder\")\" != btrfs ] || chattr +C \"$file\"\n"
+        "        fallocate -l \"$size\" \"$file\" || dd if=/dev/zero of=\"$file\" bs=1M count=$((size >> 20))\n"
+        "        mkswap \"$file\" >/dev/null\n"
+        "        trap - EXIT\n"
+        "fi\n"
+        "grep -q \"^$file \" /proc/swaps || swapon \"$file\"\n";
+
+static int plan_swap_file(Planner *planner, const ConfigEntry *entry) {
+        const ConfigNode *swap = entry->value;
+        Slice name = slice_from("/swap.img");
+        _cleanup_free_ char *path = NULL;
         _cleanup_buffer_ Buffer script = BUFFER_INIT;
         uint64_t size, most;
         int r;
 
-        if (!swap || swap->kind != CONFIG_MAP ||
-            (config_child(swap, "size") && slice_equals(config_string(swap, "size"), slice_from("0"))))
+        if (swap->kind != CONFIG_MAP)
+                return value_refuse(entry, "keys and values, as {size: 2G}", planner->error);
+        if (value_text(swap, "filename", &name, planner->error) < 0 || read_size(planner, swap, "size", &size) < 0 ||
+            read_size(planner, swap, "maxsize", &most) < 0)
+                return -EINVAL;
+        if (config_string(swap, "size").length == 0)
+                return planner_warn(planner, "line %u: swap has no size, so no swap file is made; write size: auto",
+                                    entry->line);
+        if (name.length == 0 || (size == 0 && strcasecmp(config_string(swap, "size").data, "auto") != 0))
                 return 0;
+        path = path_clean(name);
         if (!path)
                 return -ENOMEM;
-        r = read_size(planner, swap, "size", &size);
-        if (r >= 0)
-                r = read_size(planner, swap, "maxsize", &most);
-        if (r < 0)
-                return r;
         if (!is_field(slice_from(path)))
                 return error_set(planner->error, -EINVAL, "line %u: the filename of swap has a blank", swap->line);
         (void)buffer_append_string(&script, "set -e\nfile=");
         (void)shell_quote(slice_from(path), &script);
-        (void)buffer_printf(&script, "\nsize=%" PRIu64 " most=%" PRIu64 "\n", size, most);
-        (void)buffer_append_string(&script,
-                                   "[ $size -gt 0 ] || size=$(($(awk '/^MemTotal/ {print $2}' /proc/meminfo) * 1024))\n"
-                                   "[ $most -eq 0 ] || [ $size -le $most ] || size=$most\n"
-                                   "if [ ! -e \"$file\" ]; then\n"
-                                   "        trap 'rm -f \"$file\"' EXIT\n"
-                                   "        fallocate -l \"$size\" \"$file\"\n"
-                                   "        chmod 600 \"$file\"\n"
-                                   "        mkswap \"$file\" >/dev/null\n"
-                                   "        trap - EXIT\n"
-                                   "fi\n"
-                                   "grep -q \"^$file \" /proc/swaps || swapon \"$file\"\n");
+        (void)buffer_printf(&script, "\nsize=%" PRIu64 " most=%" PRIu64 "\n%s", size, most, make_swap);
         r = planner_add_run(planner, entry->line, "make and use the swap file", buffer_steal_string(&script, NULL));
         return r < 0 ? r : add_fstab(planner, entry->line, str_printf("%s none swap sw,nofail 0 0\n", path));
+}
+
+int plan_swap(Planner *planner) {
+        const ConfigEntry *entry = config_entry(planner->root, "swap");
+
+        if (!entry || config_is_null(entry->value))
+                return 0;
+        return planner_tolerate_item(planner, plan_swap_file(planner, entry), entry->value, NULL);
 }
 
 /* ---- growpart ---- */
@@ -182,12 +257,12 @@ static const char grow[] =
         "        part=$(findmnt -nvo SOURCE \"$folder\") type=$(findmnt -no FSTYPE \"$folder\")\n"
         "        disk=$(lsblk -no PKNAME \"$part\" | head -n 1)\n"
         "        number=$(cat \"/sys/class/block/$(basename \"$part\")/partition\" 2>/dev/null)\n"
-        "        if [ -n \"$disk\" ] && [ -n \"$number\" ]; then\n"
+        "        if [ $partition = yes ] && [ -n \"$disk\" ] && [ -n \"$number\" ]; then\n"
         "                command -v growpart >/dev/null || { echo 'growpart is missing: install cloud-guest-utils'; "
         "exit 1; }\n"
         "                growpart \"/dev/$disk\" \"$number\" || [ $? = 1 ] || r=1\n"
         "        fi\n"
-        "        case $type in\n"
+        "        [ $resize = no ] || case $type in\n"
         "        ext[234]) resize2fs \"$part\" ;;\n"
         "        xfs) xfs_growfs \"$folder\" ;;\n"
         "        btrfs) btrfs filesystem resize max \"$folder\" ;;\n"
@@ -195,30 +270,49 @@ static const char grow[] =
         "done\n"
         "exit $r\n";
 
-static int plan_grow(Planner *planner) {
-        const ConfigEntry *entry =
-                config_entry(planner->root, "growpart") ?: config_entry(planner->root, "resize_rootfs");
-        const ConfigNode *devices = config_child(entry ? entry->value : NULL, "devices");
-        Slice mode = config_string(entry ? entry->value : NULL, "mode");
-        _cleanup_buffer_ Buffer folders = BUFFER_INIT;
+/* 1: partitions are to be grown. */
+static int read_growpart(Planner *planner, const ConfigEntry *entry, StringList *devices, bool *ret_always) {
+        const ConfigNode *mode = config_child(entry->value, "mode");
+        bool on = true;
 
-        if (!entry || (mode.length > 0 && scalar_type_of(mode) == SCALAR_BOOL) ||
-            (entry->value->kind == CONFIG_SCALAR && entry->value->type == SCALAR_BOOL &&
-             !scalar_is_true(entry->value->text)))
-                return 0;
-        for (size_t i = 0; devices && devices->kind == CONFIG_SEQUENCE && i < devices->length; i++) {
-                (void)buffer_append_byte(&folders, ' ');
-                (void)shell_quote(text_of(devices, i), &folders);
-        }
-        return planner_add_run(
-                planner, entry->line, "grow the partition and its file system to the disk's size",
-                str_printf("r=0\nfor folder in%s%s", buffer_length(&folders) ? buffer_string(&folders) : " /", grow));
+        if (entry->value->kind != CONFIG_MAP)
+                return config_is_null(entry->value) || value_is_bool(entry->value, &on)
+                               ? on
+                               : value_refuse(entry, "keys and values, as {mode: auto}", planner->error);
+        if (!config_is_null(mode) && !value_is_bool(mode, &on) &&
+            !(mode->kind == CONFIG_SCALAR && (str_equals(mode->text.data, "auto") || str_equals(mode->text.data, "growpart"))))
+                return value_refuse(config_peek(entry->value, "mode"), "auto, growpart or off", planner->error);
+        if (value_bool(entry->value, "ignore_growroot_disabled", ret_always, planner->error) < 0 ||
+            value_texts(entry->value, "devices", devices, planner->error) < 0)
+                return -EINVAL;
+        return on && (devices->length > 0 || !config_peek(entry->value, "devices"));
 }
 
-int plan_disks(Planner *planner) {
-        int r = planner_tolerate(planner, plan_grow(planner), NULL);
+/* Either key asks for both, as cloud-init does both unless one is turned off. */
+int plan_grow(Planner *planner) {
+        const ConfigEntry *growpart = config_entry(planner->root, "growpart");
+        const ConfigEntry *resize = config_entry(planner->root, "resize_rootfs");
+        _cleanup_string_list_ StringList devices = {0};
+        _cleanup_buffer_ Buffer script = BUFFER_INIT;
+        bool always = false, resizes = true;
+        int grows = growpart ? read_growpart(planner, growpart, &devices, &always) : 1;
 
-        if (r >= 0 && !planner->facts->done_before)
-                r = planner_tolerate(planner, plan_mounts(planner), NULL);
-        return r < 0 || planner->facts->done_before ? r : plan_swap(planner);
+        if (grows < 0)
+                return planner_tolerate_item(planner, grows, growpart->value, NULL);
+        if (!str_equals(config_string(planner->root, "resize_rootfs").data, "noblock") &&
+            value_bool(planner->root, "resize_rootfs", &resizes, planner->error) < 0)
+                return -EINVAL;
+        if (!(growpart && grows) && !(resize && resizes))
+                return 0;
+        (void)buffer_printf(&script, "r=0 partition=%s resize=%s\n%sfor folder in%s", grows ? "yes" : "no",
+                            resizes ? "yes" : "no", always ? "" : "[ ! -e /etc/growroot-disabled ] || partition=no\n",
+                            devices.length > 0 && grows ? "" : " /");
+        for (size_t i = 0; i < devices.length && grows; i++) {
+                (void)buffer_append_byte(&script, ' ');
+                (void)shell_quote(slice_from(devices.items[i]), &script);
+        }
+        (void)buffer_append_string(&script, grow);
+        return planner_add_run(planner, (growpart ?: resize)->line,
+                               "grow the partition and its file system to the disk's size",
+                               buffer_steal_string(&script, NULL));
 }

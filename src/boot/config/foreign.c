@@ -65,7 +65,6 @@ typedef struct Header {
 } Header;
 
 static const Header headers[] = {
-        {"#cloud-config-archive", "write its parts as a MIME multipart message, or as one #cloud-config"},
         {"#cloud-config-jsonp", "write the result of the patch as a #cloud-config"},
         {"#part-handler",
          "it is Python code for cloud-init; run it as a script that starts with #!/usr/bin/env python3"},

@@ -1,363 +1,271 @@
+/* Gathers the steps that come last, and writes them as one script with its unit. */
 #include "boot/config/late.h"
 
 #include <errno.h>
-#include <stdio.h>
 
-#include "boot/config/keys.h"
-#include "boot/config/planner.h"
+#include "base/array.h"
+#include "boot/config/once.h"
 #include "boot/config/shell.h"
 
-/* One package that is missing does not take the others with it. The settings of files that were changed stay. */
-static const char beginning[] =
-        "#!/bin/sh\n"
-        "# Written by faering-boot from this machine's user-data. The output is in the journal: journalctl -u "
-        "faering-boot-late\n"
-        "result=" LATE_RESULT "\n"
+/* The script sets $result and $record before these. */
+static const char bookkeeping[] =
         "problems=0\n"
         "problem() {\n"
         "        problems=$((problems + 1))\n"
-        "        echo \"$*\" | tee -a \"$result.new\"\n"
+        "        printf '%s\\n' \"$*\" | tee -a \"$result.$$\"\n"
         "}\n"
+        "due() { # STEP\n"
+        "        step=$1 problems_before=$problems\n"
+        "        ! grep -sqxF \"done $step\" \"$record\"\n"
+        "}\n"
+        "note() { # STEP...\n"
+        "        [ ! -e \"$record\" ] || { printf 'done %s\\n' \"$@\" >>\"$record\" && sync \"$record\"; }\n"
+        "}\n"
+        "note_success() {\n"
+        "        [ $problems != $problems_before ] || note \"$step\"\n"
+        "}\n";
+
+/* apt itself waits only for dpkg's lock, and not for those of its lists and archives. Changed settings files stay. */
+static const char package_functions[] =
         "apt() {\n"
         "        trap 'exit 1' TERM # a shutdown waits for dpkg\n"
-        "        DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=-1 -o "
-        "Dpkg::Options::=--force-confdef "
-        "-o Dpkg::Options::=--force-confold \"$@\"\n"
-        "        status=$?; trap - TERM; return $status\n"
-        "}\n"
-        "add_packages() {\n"
-        "        apt install -- \"$@\" && return\n"
-        "        for one; do\n"
-        "                apt install -- \"$one\" || problem \"cannot install the package $one\"\n"
+        "        errors=$result.$$.apt waiting=no\n"
+        "        while :; do\n"
+        "                LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=-1 \\\n"
+        "                        -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \"$@\" "
+        "2>\"$errors\"\n"
+        "                status=$?\n"
+        "                [ $waiting = yes ] && grep -q '^E: Could not get lock' \"$errors\" || cat \"$errors\" >&2\n"
+        "                if grep -q '^E: Could not get lock' \"$errors\"; then\n"
+        "                        [ $waiting = yes ] || echo 'Another program has the lock of apt; waiting for it'\n"
+        "                        waiting=yes; sleep 2\n"
+        "                elif ! grep -q '^E: dpkg was interrupted' \"$errors\" ||\n"
+        "                        ! DEBIAN_FRONTEND=noninteractive dpkg --configure -a --force-confdef "
+        "--force-confold; then\n"
+        "                        rm -f \"$errors\"; trap - TERM; return $status\n"
+        "                fi\n"
         "        done\n"
         "}\n"
-        "need() { # FILE PACKAGE...\n"
-        "        [ ! -e \"$1\" ] || return 0\n"
-        "        needed=$1; shift; apt update; add_packages \"$@\"; [ -e \"$needed\" ]\n"
+        "refreshed=no\n"
+        "refresh() {\n"
+        "        [ $refreshed = yes ] || { apt -o APT::Update::Error-Mode=any update && refreshed=yes; }\n"
+        "}\n"
+        "add_package() {\n"
+        "        apt install -- \"$1\" || problem \"cannot install the package $1\"\n"
+        "}\n"
+        "need() { # FILE PACKAGE\n"
+        "        [ -e \"$1\" ] || { refresh; add_package \"$2\"; [ -e \"$1\" ]; }\n"
         "}\n"
         "add_key() { # ID SERVER PATH\n"
         "        need /usr/bin/gpg gpg && need /usr/bin/dirmngr dirmngr && keys=$(mktemp -d) || return\n"
         "        gpg --homedir \"$keys\" --batch --keyserver \"$2\" --recv-keys -- \"$1\"\n"
         "        gpg --homedir \"$keys\" --batch --armor --export -- \"$1\" >\"$keys/key\"\n"
-        "        if [ -s \"$keys/key\" ]; then put \"$keys/key\" \"$3\" 0644 root:root\n"
+        "        if [ -s \"$keys/key\" ]; then put \"$keys/key\" \"$3\" 0644 root:root; refreshed=no\n"
         "        else problem \"cannot fetch the key $1 from $2; write the key itself under key:\"; fi\n"
         "        gpgconf --homedir \"$keys\" --kill all; rm -rf \"$keys\"\n"
         "}\n"
+        "set_debconf() {\n"
+        "        printf '%s\\n' \"$1\" | debconf-set-selections || problem 'cannot set debconf_selections'\n"
+        "}\n";
+
+static const char other_functions[] =
         "start_clock() {\n"
         "        systemctl enable \"$1\" && systemctl restart \"$1\" || problem \"cannot start $1\"\n"
         "}\n"
-        "set_debconf() {\n"
-        "        debconf-set-selections <<END || problem 'cannot set debconf_selections'\n$1\nEND\n"
+        "make_folder() { # PATH OWNER\n"
+        "        [ -d \"$1\" ] || { make_folder \"$(dirname \"$1\")\" \"$2\" && mkdir -m 755 \"$1\" &&\n"
+        "                { chown -- \"$2\" \"$1\" || ! rmdir \"$1\"; }; }\n"
         "}\n"
         "put() { # FILE PATH MODE OWNER\n"
-        "        mkdir -p \"$(dirname \"$2\")\" && cp \"$1\" \"$2.new~\" && chown \"$4\" \"$2.new~\" && chmod \"$3\" "
-        "\"$2.new~\" &&\n"
-        "                mv -f \"$2.new~\" \"$2\" || { rm -f \"$2.new~\"; problem \"cannot write $2\"; }\n"
+        "        make_folder \"$(dirname \"$2\")\" \"$4\" && cp \"$1\" \"$2.new~\" && chown -- \"$4\" \"$2.new~\" &&\n"
+        "                chmod \"$3\" \"$2.new~\" && sync \"$2.new~\" && mv -fT \"$2.new~\" \"$2\" ||\n"
+        "                { rm -f \"$2.new~\"; problem \"cannot write $2\"; }\n"
         "}\n"
-        "add() { # FILE PATH\n"
-        "        mkdir -p \"$(dirname \"$2\")\" && cat \"$1\" >>\"$2\" || problem \"cannot append to $2\"\n"
-        "}\n"
-        ": >\"$result.new\"\n"
-        "echo running >\"$result\"\n";
-
-static const char ending[] = "[ $problems -gt 0 ] || echo done >\"$result.new\"\n"
-                             "mv \"$result.new\" \"$result\"\n";
+        "add() { # FILE PATH MODE OWNER; an empty mode or owner stays as it is\n"
+        "        make_folder \"$(dirname \"$2\")\" \"${4:-root:root}\" && touch \"$2\" &&\n"
+        "                { [ -z \"$4\" ] || chown -- \"$4\" \"$2\"; } && { [ -z \"$3\" ] || chmod \"$3\" \"$2\"; } &&\n"
+        "                cat \"$1\" >>\"$2\" && sync \"$2\" || problem \"cannot append to $2\"\n"
+        "}\n";
 
 /* A first boot may still be getting its address. An upgrade takes as long as it takes, also when the machine goes down. */
-static const char unit[] = "[Unit]\n"
-                           "Description=Packages and commands of this machine's user-data\n"
-                           "Wants=network-online.target\n"
-                           "After=network-online.target\n\n"
-                           "[Service]\n"
-                           "Type=oneshot\n"
-                           "TimeoutStartSec=infinity\n"
-                           "TimeoutStopSec=30min\n"
-                           "TasksMax=infinity\n"
-                           "KillMode=process\n" /* what runcmd starts in the background goes on */
-                           "ExecStart=/bin/sh " LATE_FOLDER "/script\n";
+static const char unit_format[] = "[Unit]\n"
+                                  "Description=Packages and commands of this machine's user-data\n"
+                                  "Wants=network-online.target\n"
+                                  "After=network-online.target%s\n\n"
+                                  "[Service]\n"
+                                  "Type=oneshot\n"
+                                  "TimeoutStartSec=infinity\n"
+                                  "TimeoutStopSec=30min\n"
+                                  "TasksMax=infinity\n"
+                                  "KillMode=process\n" /* what runcmd starts in the background goes on */
+                                  "ExecStart=/bin/sh %s\n";
+
+static void step_deinit(LateStep *step) {
+        free(step->order);
+        free(step->what);
+        free(step->commands);
+        free(step->record);
+}
 
 void late_deinit(Late *late) {
-        string_list_deinit(&late->what);
-        buffer_deinit(&late->packages);
-        buffer_deinit(&late->files);
-        buffer_deinit(&late->commands);
-        buffer_deinit(&late->end);
+        for (size_t i = 0; i < late->length; i++)
+                step_deinit(&late->steps[i]);
+        free(late->steps);
+        buffer_deinit(&late->runcmd);
+        buffer_deinit(&late->runcmd_done);
 }
 
-int planner_add_late(Planner *planner, unsigned line, char *what) {
-        if (planner->late.line == 0)
-                planner->late.line = line;
-        return string_list_take(&planner->late.what, what);
+int planner_add_late(Planner *planner, LateStep step, const char *subject) {
+        _cleanup_(step_deinit) LateStep own = step;
+        Late *late = &planner->late;
+
+        if (!own.commands || (subject && once_claim(planner, subject, false, &own.record) < 0))
+                return -ENOMEM;
+        if (subject && !own.record)
+                return 0;
+        if (late->length == PLAN_STEPS_MAX)
+                return error_set(planner->error, -EMSGSIZE, "line %u: more than %zu steps", own.line, PLAN_STEPS_MAX);
+        if (array_reserve(&late->steps, &late->capacity, late->length + 1) < 0)
+                return -ENOMEM;
+        own.number = late->length;
+        late->steps[late->length++] = own;
+        own = (LateStep){0};
+        return 1;
 }
 
-/* ---- packages ---- */
-
-/* apt's forms: name, name:arch, name=version, name/release. */
-static bool is_package(Slice name) {
-        if (name.length == 0 || name.length > 255 || name.data[0] == '-')
-                return false;
-        for (size_t i = 0; i < name.length; i++)
-                if (!strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.+~:=/*^-_", name.data[i]) ||
-                    !name.data[i])
-                        return false;
-        return true;
+int planner_add_late_text(Planner *planner, LateStage stage, unsigned line, const char *what, char *commands) {
+        return planner_add_late(
+                planner, (LateStep){.stage = stage, .line = line, .what = strdup(what), .commands = commands}, what);
 }
 
-static int add_package(Planner *planner, const ConfigNode *one, StringList *packages) {
-        _cleanup_free_ char *versioned = NULL;
-        Slice name = one->kind == CONFIG_SCALAR ? one->text : (Slice){"", 0};
-
-        if (one->kind == CONFIG_SEQUENCE && one->length == 2 && one->entries[0].value->kind == CONFIG_SCALAR &&
-            one->entries[1].value->kind == CONFIG_SCALAR) {
-                versioned = str_printf("%s=%s", one->entries[0].value->text.data, one->entries[1].value->text.data);
-                if (!versioned)
-                        return -ENOMEM;
-                name = slice_from(versioned);
-        }
-        if (!is_package(name))
-                return error_set(planner->error, -EINVAL,
-                                 "line %u: \"%.*s\" cannot be the name of a package; write NAME, or [NAME, VERSION]",
-                                 one->line, (int)min_of(name.length, (size_t)64), name.data);
-        return string_list_add_slice(packages, name);
-}
-
-static int add_list(Planner *planner, const ConfigNode *list, StringList *packages);
-
-/* {apt: [...], snap: [...]} */
-static int add_by_manager(Planner *planner, const ConfigNode *managers, StringList *packages) {
-        int r = 0;
-
-        for (size_t i = 0; i < managers->length && r >= 0; i++) {
-                const ConfigEntry *entry = &managers->entries[i];
-
-                if (str_equals(entry->name, "apt"))
-                        r = add_list(planner, entry->value, packages);
-                else
-                        r = planner_warn(planner,
-                                         "line %u: packages of %s are not installed; run its own command in runcmd",
-                                         entry->line, entry->name);
-        }
-        return r;
-}
-
-static int add_list(Planner *planner, const ConfigNode *list, StringList *packages) {
-        int r = 0;
-
-        if (list->kind == CONFIG_SCALAR)
-                return list->type == SCALAR_NULL
-                               ? 0
-                               : planner_tolerate(planner, add_package(planner, list, packages), NULL);
-        for (size_t i = 0; i < list->length && r >= 0; i++) {
-                const ConfigNode *one = list->entries[i].value;
-
-                if (one->kind == CONFIG_MAP)
-                        r = add_by_manager(planner, one, packages);
-                else if (one->kind != CONFIG_SCALAR || one->type != SCALAR_NULL)
-                        r = planner_tolerate(planner, add_package(planner, one, packages), NULL);
-        }
-        return r;
-}
-
-int plan_packages(Planner *planner) {
-        const ConfigEntry *entry = config_entry(planner->root, "packages");
-        const ConfigEntry *upgrade =
-                config_entry(planner->root, "package_upgrade") ?: config_entry(planner->root, "apt_upgrade");
-        const ConfigEntry *update =
-                config_entry(planner->root, "package_update") ?: config_entry(planner->root, "apt_update");
-        bool upgrades = upgrade && config_bool(planner->root, upgrade->name);
-        _cleanup_string_list_ StringList packages = {0};
-        _cleanup_buffer_ Buffer names = BUFFER_INIT;
-        Buffer *to = &planner->late.packages;
-        int r = entry && entry->value->kind != CONFIG_MAP ? add_list(planner, entry->value, &packages) : 0;
-
-        if (r < 0 || (packages.length == 0 && !upgrades && !(update && config_bool(planner->root, update->name))))
-                return r;
-        (void)buffer_append_string(to, "apt update || problem 'cannot update the list of packages'\n");
-        if (r >= 0 && upgrades)
-                r = buffer_append_string(to, "apt dist-upgrade || problem 'cannot upgrade the packages'\n");
-        for (size_t i = 0; i < packages.length; i++) {
-                (void)buffer_append_string(to, i ? " " : "add_packages ");
-                (void)shell_quote(slice_from(packages.items[i]), to);
-                (void)buffer_printf(&names, " %s", packages.items[i]);
-        }
-        if (packages.length > 0)
-                (void)buffer_append_byte(to, '\n');
-        if (upgrades)
-                r = planner_add_late(planner, upgrade->line, strdup("upgrade all packages"));
-        else if (packages.length == 0)
-                r = planner_add_late(planner, update->line, strdup("update the list of packages"));
-        if (r >= 0 && packages.length > 0)
-                r = planner_add_late(planner, entry->line,
-                                     str_printf("install the packages%s", buffer_string(&names) ?: ""));
-        return r;
+/* While the script of another source waits or runs, this one gets a folder and a unit of its own. */
+char *planner_late_path(const Planner *planner, const char *name) {
+        if (planner->facts->late_busy)
+                return str_printf(LATE_FOLDER "/%s/%s", planner->facts->source_id, name);
+        return str_printf(LATE_FOLDER "/%s", name);
 }
 
 /* ---- files that wait for packages ---- */
 
 int planner_add_deferred(Planner *planner, Step step) {
-        Late *late = &planner->late;
-        _cleanup_free_ char *path = take_ptr(step.path), *owner = take_ptr(step.owner);
-        Buffer *to = &late->files;
-        int r = path ? planner_add_late(planner, step.line, str_printf("write %s", path)) : -ENOMEM;
-
-        (void)buffer_printf(to, "%s " LATE_FOLDER "/%u ", step.kind == STEP_APPEND ? "add" : "put", late->staged);
-        (void)shell_quote(slice_from(path ?: ""), to);
-        if (step.kind == STEP_FILE) {
-                (void)buffer_printf(to, " %04o ", step.mode);
-                (void)shell_quote(slice_from(owner ?: "root:root"), to);
-        }
-        (void)buffer_append_byte(to, '\n');
-        step.kind = STEP_FILE;
-        step.mode = 0600;
-        step.path = str_printf(LATE_FOLDER "/%u", late->staged++);
-        return planner_add(planner, step, r >= 0 && step.path);
-}
-
-/* ---- commands ---- */
-
-int plan_runcmd(Planner *planner) {
-        const ConfigEntry *entry = config_entry(planner->root, "runcmd");
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        size_t length;
+        _cleanup_(boot_step_deinit) Step file = step;
+        _cleanup_buffer_ Buffer commands = BUFFER_INIT;
+        _cleanup_free_ char *number = str_printf("%u", planner->late.staged++), *staged = NULL, *what = NULL;
+        _cleanup_free_ char *mode = file.mode == PLAN_MODE_KEEP ? strdup("") : str_printf("%04o", file.mode);
+        bool appends = file.kind == STEP_APPEND;
         int r;
 
-        if (!entry || (entry->value->kind == CONFIG_SCALAR && entry->value->type == SCALAR_NULL))
-                return 0;
-        r = shell_add_commands(entry->value, "runcmd", &text, &length, planner->error);
-        if (r < 0 || length == 0)
+        staged = number ? planner_late_path(planner, number) : NULL;
+        what = str_printf("write %s", file.path);
+        if (!staged || !what || !mode)
+                return -ENOMEM;
+        (void)shell_add_call(appends ? "add" : "put",
+                             (const Slice[]){slice_from(staged), slice_from(file.path), slice_from(mode),
+                                             slice_from(file.owner ?: appends ? "" : "root:root")},
+                             4, &commands);
+        r = planner_add_late_text(planner, LATE_FILES, file.line, what, buffer_steal_string(&commands, NULL));
+        if (r < 0 || (r == 0 && (appends || planner->once)))
                 return r;
-        (void)buffer_append(&planner->late.commands, buffer_data(&text), buffer_length(&text));
-        return planner_add_late(planner, entry->line, str_printf("run the commands of runcmd (%zu)", length));
+        if (r > 0) { /* otherwise the packages are there, and a file for every boot is written at once */
+                free(file.path);
+                free(file.owner);
+                file = (Step){.kind = STEP_FILE, .line = file.line, .path = take_ptr(staged), .text = file.text,
+                              .text_length = file.text_length, .mode = 0600};
+        }
+        step = file;
+        file = (Step){0};
+        return planner_add(planner, step, true);
 }
 
-/* ---- the end ---- */
+/* ---- the script ---- */
 
-/* "now", "+5", or minutes alone. */
-static int add_power_state(Planner *planner, const ConfigEntry *entry) {
-        static const char *const modes[][2] = {{"poweroff", "-P"}, {"reboot", "-r"}, {"halt", "-H"}};
-        const ConfigNode *state = entry->value, *condition = config_child(state, "condition");
-        Slice mode = config_string(state, "mode"), delay = config_string(state, "delay");
-        Buffer *to = &planner->late.end;
-        const char *option = NULL;
-        size_t length = 0;
-        uint64_t minutes;
+static int compare_steps(const void *first, const void *second) {
+        const LateStep *a = first, *b = second;
+        int order = strcmp(a->order ?: "", b->order ?: "");
 
-        for (size_t i = 0; i < ARRAY_SIZE(modes); i++)
-                if (slice_equals(mode, slice_from(modes[i][0])))
-                        option = modes[i][1];
-        if (!option)
-                return error_set(planner->error, -EINVAL,
-                                 "line %u: mode of power_state must be poweroff, reboot or halt, not \"%s\"",
-                                 entry->line, mode.data);
-        if (delay.length > 0 && delay.data[0] == '+')
-                delay = (Slice){delay.data + 1, delay.length - 1};
-        if (delay.length == 0 || slice_equals(delay, slice_from("now")))
-                minutes = 0;
-        else if (str_parse_u64(delay, 1000000, &minutes) < 0)
-                return error_set(planner->error, -EINVAL,
-                                 "line %u: delay of power_state must be \"now\" or minutes, not \"%s\"", entry->line,
-                                 delay.data);
-        if (condition && condition->kind == CONFIG_SCALAR && condition->type == SCALAR_BOOL) {
-                if (!scalar_is_true(condition->text))
-                        return 0;
-        } else if (condition) {
-                _cleanup_buffer_ Buffer command = BUFFER_INIT;
-                ConfigEntry one = {.value = (ConfigNode *)(uintptr_t)condition};
-                const ConfigNode list = {
-                        .kind = CONFIG_SEQUENCE, .entries = &one, .length = 1, .line = condition->line};
-                int r = shell_add_commands(&list, "condition", &command, &length, planner->error);
-
-                if (r < 0)
-                        return r;
-                (void)buffer_printf(to, "(\n%s) &&\n        ", buffer_string(&command) ?: "");
-        }
-        (void)buffer_printf(to, "shutdown %s +%u ", option, (unsigned)minutes);
-        (void)shell_quote(config_string(state, "message"), to);
-        (void)buffer_append_byte(to, '\n');
-        return planner_add_late(planner, entry->line, str_printf("%.*s the machine", (int)mode.length, mode.data));
+        if (a->stage != b->stage)
+                return a->stage < b->stage ? -1 : 1;
+        return order != 0 ? order : a->number < b->number ? -1 : 1;
 }
 
-static void add_final_message(Planner *planner, Slice message) {
-        static const char *const values[][2] = {{"uptime", "$(cut -d' ' -f1 /proc/uptime)"},
-                                                {"timestamp", "$(date -R)"},
-                                                {"version", "Faering " FAERING_VERSION},
-                                                {"datasource", "user-data"}};
-        Buffer *to = &planner->late.end;
+/* A command is recorded before it runs: it may restart the machine, and half of it cannot be run again. */
+static void add_step(const LateStep *step, Buffer *script) {
+        bool is_command = step->stage >= LATE_VENDOR_SCRIPTS;
 
-        (void)buffer_append_string(to, "echo ");
-        (void)shell_quote(message, to);
-        (void)buffer_append_string(to, " | sed");
-        for (size_t i = 0; i < ARRAY_SIZE(values); i++)
-                (void)buffer_printf(to, " -e \"s|[\\$]%s|%s|gI\"", values[i][0], values[i][1]);
-        (void)buffer_append_byte(to, '\n');
+        if (!step->record) {
+                (void)buffer_append_string(script, step->commands);
+                return;
+        }
+        (void)buffer_append_string(script, "if due ");
+        (void)shell_quote(slice_from(step->record), script);
+        (void)buffer_printf(script, "; then\n%s%s%sfi\n", is_command ? "note \"$step\"\n" : "", step->commands,
+                            is_command ? "" : "note_success\n");
 }
 
-int plan_ending(Planner *planner) {
-        const ConfigEntry *reboot = config_entry(planner->root, "package_reboot_if_required")
-                                            ?: config_entry(planner->root, "apt_reboot_if_required");
-        const ConfigEntry *power = config_entry(planner->root, "power_state");
-        const ConfigEntry *message = config_entry(planner->root, "final_message");
-        int r = 0;
+static char *make_script(const Planner *planner) {
+        const Late *late = &planner->late;
+        bool beside = planner->facts->late_busy;
+        _cleanup_buffer_ Buffer script = BUFFER_INIT;
+        size_t at = 0;
 
-        if (message && message->value->kind == CONFIG_SCALAR && message->value->text.length > 0) {
-                add_final_message(planner, message->value->text);
-                r = planner_add_late(planner, message->line, strdup("write the final message to the journal"));
-        }
-        if (r >= 0 && reboot && config_bool(planner->root, reboot->name)) {
-                (void)buffer_append_string(&planner->late.end, "[ ! -e /run/reboot-required ] || shutdown -r +1\n");
-                r = planner_add_late(planner, reboot->line, strdup("restart the machine if its packages need that"));
-        }
-        if (r < 0 || !power || power->value->kind != CONFIG_MAP)
+        (void)buffer_printf(&script,
+                            "#!/bin/sh\n"
+                            "# Written by faering-boot from this machine's user-data. The output is in the journal: "
+                            "journalctl -u '" LATE_NAME "*'\n"
+                            "result=" LATE_RESULT " record=" RECORD_FOLDER "/%s\n%s%s%s",
+                            planner->facts->source_id ?: "none", bookkeeping, package_functions, other_functions);
+        (void)buffer_append_string(&script, beside ? "grep -svx -e done -e running \"$result\" >\"$result.$$\"\n"
+                                                   : ": >\"$result.$$\"\ntrap 'rm -f " LATE_BUSY "' EXIT\n");
+        (void)buffer_append_string(&script, "echo running >\"$result\"\n");
+        for (; at < late->length && late->steps[at].stage < LATE_END; at++)
+                add_step(&late->steps[at], &script);
+        (void)buffer_append_string(&script, "[ -s \"$result.$$\" ] || echo done >\"$result.$$\"\n"
+                                            "mv \"$result.$$\" \"$result\"\n");
+        for (; at < late->length; at++)
+                add_step(&late->steps[at], &script);
+        return buffer_steal_string(&script, NULL);
+}
+
+/* The script itself is not shown: the steps behind it say what it does. */
+static int add_files(Planner *planner, unsigned line, const char *unit) {
+        _cleanup_free_ char *path = planner_late_path(planner, "script"), *unit_path = planner_unit_path(unit, true);
+        Step step = {.kind = STEP_FILE, .line = line, .mode = 0700, .secret = true};
+        int r;
+
+        if (!path || !unit_path)
+                return -ENOMEM;
+        step.path = strdup(path);
+        step.text = make_script(planner);
+        step.text_length = step.text ? strlen(step.text) : 0;
+        r = planner_add(planner, step, step.path && step.text);
+        if (r < 0)
                 return r;
-        return planner_tolerate(planner, add_power_state(planner, power), NULL);
-}
-
-/* ---- all of it ---- */
-
-/* The steps that come after it tell what is in the script, so it is not shown itself. */
-static int add_text(Planner *planner, const char *path, mode_t mode, bool hidden, Buffer *text) {
-        Step step = {
-                .kind = STEP_FILE, .line = planner->late.line, .path = strdup(path), .mode = mode, .secret = hidden};
-
-        step.text = buffer_steal_string(text, &step.text_length);
-        return planner_add(planner, step, step.path && step.text);
-}
-
-static void append(Buffer *to, const Buffer *more) {
-        if (buffer_length(more) > 0)
-                (void)buffer_append(to, buffer_data(more), buffer_length(more));
+        return planner_add_file(planner, line, unit_path,
+                                str_printf(unit_format, planner->facts->late_busy ? " " LATE_UNIT : "", path));
 }
 
 int plan_late(Planner *planner) {
+        const BootFacts *facts = planner->facts;
         Late *late = &planner->late;
-        _cleanup_buffer_ Buffer script = BUFFER_INIT, commands = BUFFER_INIT;
-        int r = 0;
+        _cleanup_free_ char *unit =
+                facts->late_busy ? str_printf(LATE_NAME "-%s.service", facts->source_id) : strdup(LATE_UNIT);
+        unsigned line;
+        int r;
 
-        if (late->what.length == 0)
+        if (late->length == 0)
                 return 0;
-        (void)buffer_append_string(&script, beginning);
-        append(&script, &late->packages);
-        append(&script, &late->files);
-        if (buffer_length(&late->commands) > 0) {
-                (void)buffer_append_string(&commands, "#!/bin/sh\n");
-                append(&commands, &late->commands);
-                r = add_text(planner, LATE_FOLDER "/runcmd", 0700, false, &commands);
-                (void)buffer_append_string(&script,
-                                           LATE_FOLDER "/runcmd || problem \"the last command of runcmd ended with "
-                                                       "status $?\"\n");
-        }
-        (void)buffer_append_string(&script, ending);
-        append(&script, &late->end);
-        if (r >= 0)
-                r = add_text(planner, LATE_FOLDER "/script", 0700, true, &script);
-        if (r >= 0)
-                r = planner_add_file(planner, late->line, "/run/systemd/system/" LATE_UNIT, strdup(unit));
-        for (size_t i = 0; i < late->what.length && r >= 0; i++) {
-                Step step = {.kind = STEP_LATER, .line = late->line, .action = strdup(late->what.items[i])};
+        line = late->steps[0].line;
+        qsort(late->steps, late->length, sizeof(*late->steps), compare_steps);
+        r = unit ? add_files(planner, line, unit) : -ENOMEM;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < late->length; i++) {
+                Step step = {.kind = STEP_LATER, .line = late->steps[i].line, .action = take_ptr(late->steps[i].what)};
 
-                r = planner_add(planner, step, step.action);
+                r = step.action ? planner_add(planner, step, true) : 0;
+                if (r < 0)
+                        return r;
         }
-        if (r >= 0)
-                r = planner_add(planner, (Step){.kind = STEP_RELOAD}, true);
-        return r < 0 ? r : planner_add_command(planner, late->line, LATE_UNIT, "start", false);
+        r = planner_add(planner, (Step){.kind = STEP_RELOAD}, true);
+        return r < 0 ? r : planner_add_command(planner, line, unit, "start", false);
 }

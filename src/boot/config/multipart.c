@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "base/encode.h"
+#include "boot/config/foreign.h"
 
 typedef struct Reader {
         Slice rest;
@@ -33,9 +34,13 @@ static bool begins_with(Slice text, const char *what) {
 
 /* ---- headers ---- */
 
+enum { TYPE, ENCODING, DISPOSITION, MERGE, X_MERGE, LAUNCH_INDEX, HEADERS_COUNT };
+
+static const char *const header_names[HEADERS_COUNT] = {
+        "Content-Type:", "Content-Transfer-Encoding:", "Content-Disposition:", "Merge-Type:", "X-Merge-Type:", "Launch-Index:"};
+
 typedef struct Headers {
-        Slice type, encoding; /* "" : none. A type goes on over its folded lines */
-        bool any;
+        Slice values[HEADERS_COUNT]; /* "": none. A value goes on over its folded lines */
 } Headers;
 
 static Slice value_behind(Slice line, const char *name) {
@@ -54,38 +59,38 @@ static bool is_header(Slice line) {
 
 /* Up to the empty line. -EINVAL: something else stands there. */
 static int read_headers(Reader *reader, Headers *headers) {
-        bool type_goes_on = false;
-        Slice line;
+        Slice line, *last = NULL;
 
-        *headers = (Headers){.type = {"", 0}, .encoding = {"", 0}};
+        for (size_t k = 0; k < HEADERS_COUNT; k++)
+                headers->values[k] = (Slice){"", 0};
         for (size_t i = 0; next_line(reader, &line); i++) {
                 if (line.length == 0)
                         return 0;
                 if (i == MULTIPART_HEADERS_MAX)
                         return -EINVAL;
                 if (i > 0 && (line.data[0] == ' ' || line.data[0] == '\t')) {
-                        if (type_goes_on)
-                                headers->type.length = (size_t)(line.data + line.length - headers->type.data);
+                        if (last)
+                                *last = slice_trim((Slice){last->data, (size_t)(line.data + line.length - last->data)});
                         continue;
                 }
+                if (i == 0 && begins_with(line, "From ")) /* Python's email package writes it */
+                        continue;
                 if (!is_header(line))
                         return -EINVAL;
-                headers->any = true;
-                type_goes_on = begins_with(line, "Content-Type:");
-                if (type_goes_on)
-                        headers->type = value_behind(line, "Content-Type:");
-                if (begins_with(line, "Content-Transfer-Encoding:"))
-                        headers->encoding = value_behind(line, "Content-Transfer-Encoding:");
+                last = NULL;
+                for (size_t k = 0; k < HEADERS_COUNT; k++)
+                        if (begins_with(line, header_names[k])) {
+                                last = &headers->values[k];
+                                *last = value_behind(line, header_names[k]);
+                        }
         }
         return 0;
 }
 
-/* The value of boundary=, without quotes; "" when there is none. */
-static Slice find_boundary(Slice type) {
-        static const char name[] = "boundary=";
-
-        for (size_t at = 0; at + strlen(name) < type.length; at++) {
-                Slice rest = {type.data + at, type.length - at};
+/* The value of a parameter such as "boundary=", without quotes; "" when there is none. */
+static Slice find_parameter(Slice header, const char *name) {
+        for (size_t at = 0; at + strlen(name) < header.length; at++) {
+                Slice rest = {header.data + at, header.length - at};
                 const char *end;
 
                 if (!begins_with(rest, name))
@@ -103,12 +108,27 @@ static Slice find_boundary(Slice type) {
         return (Slice){"", 0};
 }
 
+static PartHeaders part_headers(const Headers *headers) {
+        const Slice *values = headers->values;
+        PartHeaders part = {.filename = find_parameter(values[DISPOSITION], "filename="),
+                            .merge = values[MERGE].length > 0 ? values[MERGE] : values[X_MERGE],
+                            .launch_index = values[LAUNCH_INDEX]};
+        Slice type = values[TYPE];
+
+        (void)slice_split(&type, ';', &part.type);
+        part.type = slice_trim(part.type);
+        if (part.filename.length == 0)
+                part.filename = find_parameter(values[TYPE], "name=");
+        return part;
+}
+
 static int read_head(Reader *reader, Slice *ret_boundary) {
         Headers headers;
 
-        if (read_headers(reader, &headers) < 0 || !begins_with(headers.type, "multipart/"))
+        reader->rest = foreign_skip_mark(reader->rest);
+        if (read_headers(reader, &headers) < 0 || !begins_with(headers.values[TYPE], "multipart/"))
                 return -EINVAL;
-        *ret_boundary = find_boundary(headers.type);
+        *ret_boundary = find_parameter(headers.values[TYPE], "boundary=");
         return 0;
 }
 
@@ -144,20 +164,40 @@ static bool is_encoding(Slice encoding, const char *name) {
         return encoding.length == strlen(name) && strncasecmp(encoding.data, name, encoding.length) == 0;
 }
 
+/* "=3D" is a byte, and "=" at the end of a line joins it with the next. */
+static int decode_quoted(Slice text, Buffer *to) {
+        for (size_t at = 0; at < text.length; at++) {
+                const char *here = text.data + at;
+
+                if (*here == '=' && (at + 1 == text.length || here[1] == '\n')) {
+                        at++;
+                } else if (*here == '=' && at + 2 < text.length && isxdigit((unsigned char)here[1]) &&
+                           isxdigit((unsigned char)here[2])) {
+                        (void)decode_hex(to, (Slice){here + 1, 2});
+                        at += 2;
+                } else {
+                        (void)buffer_append_byte(to, *here);
+                }
+        }
+        return buffer_failed(to);
+}
+
 static int decode(MultipartPart *part, Slice encoding, size_t number, Error *error) {
         _cleanup_buffer_ Buffer raw = BUFFER_INIT;
 
         if (encoding.length == 0 || is_encoding(encoding, "7bit") || is_encoding(encoding, "8bit") ||
             is_encoding(encoding, "binary"))
                 return 0;
-        if (!is_encoding(encoding, "base64"))
+        if (!is_encoding(encoding, "base64") && !is_encoding(encoding, "quoted-printable"))
                 return error_set(
                         error, -EINVAL,
-                        "part %zu of the user-data has the unknown encoding \"%.*s\": use 7bit, 8bit, binary or base64",
+                        "part %zu of the user-data has the unknown encoding \"%.*s\": use 7bit, 8bit, binary, base64 or quoted-printable",
                         number, (int)min_of(encoding.length, (size_t)64), encoding.data);
         raw = part->text;
         part->text = BUFFER_INIT;
         part->line = 0;
+        if (!is_encoding(encoding, "base64"))
+                return decode_quoted(buffer_slice(&raw), &part->text);
         if (decode_base64(&part->text, BASE64_STANDARD,
                           (Slice){buffer_length(&raw) ? buffer_data(&raw) : "", buffer_length(&raw)}) < 0)
                 return error_set(error, -EINVAL, "part %zu of the user-data is not base64", number);
@@ -166,6 +206,7 @@ static int decode(MultipartPart *part, Slice encoding, size_t number, Error *err
 
 /* The line end in front of a boundary belongs to the boundary. */
 static int read_part(Reader *reader, Slice boundary, MultipartPart *part, size_t number, bool *ret_last, Error *error) {
+        const Reader beginning = *reader;
         Headers headers;
         Slice line;
 
@@ -173,15 +214,16 @@ static int read_part(Reader *reader, Slice boundary, MultipartPart *part, size_t
                 return error_set(error, -EINVAL,
                                  "line %u: the headers of part %zu of the user-data do not end with an empty line",
                                  reader->line - 1, number);
-        if (begins_with(headers.type, "multipart/"))
-                return error_set(error, -EINVAL, "part %zu of the user-data is itself a multipart message, which is not supported", number);
+        part->headers = part_headers(&headers);
+        if (begins_with(part->headers.type, "multipart/"))
+                *reader = beginning;
         part->line = reader->line;
         for (bool first = true; next_line(reader, &line); first = false) {
                 Boundary kind = boundary_of(line, boundary);
 
                 if (kind != BOUNDARY_NONE) {
                         *ret_last = kind == BOUNDARY_LAST;
-                        return buffer_failed(&part->text) < 0 ? -ENOMEM : decode(part, headers.encoding, number, error);
+                        return buffer_failed(&part->text) < 0 ? -ENOMEM : decode(part, headers.values[ENCODING], number, error);
                 }
                 if (!first)
                         (void)buffer_append_byte(&part->text, '\n');

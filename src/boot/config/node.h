@@ -89,6 +89,13 @@ int config_tree_parse(Slice text, ConfigTree *tree, YamlProblem *ret_problem, Er
 void config_tree_deinit(ConfigTree *tree);
 #define _cleanup_config_tree_ _cleanup_(config_tree_deinit)
 
+/* For trees that are merged: a new empty node, and memory that the tree frees (NULL is -ENOMEM). */
+int config_tree_add_node(ConfigTree *tree, ConfigKind kind, unsigned line, ConfigNode **ret);
+int config_tree_keep(ConfigTree *tree, void *memory);
+
+/* Adds `lines` to every line number. */
+void config_tree_shift(ConfigTree *tree, unsigned lines);
+
 /* The entry that counts under `name`, or NULL; NULL also when `map` is NULL or no mapping. */
 const ConfigEntry *config_peek(const ConfigNode *map, const char *name);
 

@@ -4,9 +4,11 @@
 #include <stdio.h>
 
 #include "base/json-write.h"
-#include "boot/config/foreign.h"
-#include "boot/config/multipart.h"
-#include "boot/config/planner.h"
+#include "boot/config/documents.h"
+#include "boot/config/keys.h"
+#include "boot/config/once.h"
+#include "boot/config/report.h"
+#include "boot/config/unused.h"
 
 void boot_plan_deinit(BootPlan *plan) {
         for (size_t i = 0; i < plan->length; i++)
@@ -15,236 +17,171 @@ void boot_plan_deinit(BootPlan *plan) {
         string_list_deinit(&plan->warnings);
         string_list_deinit(&plan->problems);
         string_list_deinit(&plan->absent);
+        string_list_deinit(&plan->unused);
+        record_deinit(&plan->record);
         *plan = (BootPlan){0};
 }
 
-/* How often a section is carried out. */
-typedef enum Frequency {
-        EACH_BOOT,
-        EACH_INSTANCE, /* cloud-init's rule; coreos-cloudinit's is each boot */
-        ONCE,          /* for each instance, whatever the rule: it cannot be done twice */
-} Frequency;
+/* ---- keys that nothing has used ---- */
 
-typedef struct Section {
-        int (*plan)(Planner *planner);
-        Frequency frequency;
-        bool own; /* of coreos or faering: also beside an installed cloud-init */
-} Section;
+/* The report is printed beside the plan, and has more to say of the keys that it knows. */
+static bool is_reported(const Report *report, const ConfigEntry *entry) {
+        for (size_t i = 0; i < report->length; i++) {
+                const ReportEntry *one = &report->entries[i];
 
-/* cloud-init's order: bootcmd, users, files; packages, the files that wait for them and runcmd come last, see late.h. */
-static const Section sections[] = {
-        {plan_identity, EACH_BOOT, true},
-        {plan_bootcmd, EACH_BOOT, false},
-        {plan_disks, EACH_BOOT, false},
-        {plan_hostname, EACH_INSTANCE, false},
-        {plan_users, EACH_INSTANCE, false},
-        {plan_groups, EACH_INSTANCE, false},
-        {plan_core_keys, EACH_INSTANCE, false},
-        {plan_passwords, ONCE, false},
-        {plan_ssh, EACH_INSTANCE, false},
-        {plan_time, EACH_INSTANCE, false},
-        {plan_locale, EACH_INSTANCE, false},
-        {plan_apt, EACH_INSTANCE, false},
-        {plan_write_files, EACH_INSTANCE, false},
-        {plan_oem, EACH_BOOT, true},
-        {plan_update, EACH_BOOT, true},
-        {plan_etc_hosts, EACH_BOOT, false},
-        {plan_flannel, EACH_BOOT, true},
-        {plan_environment_file, EACH_BOOT, true},
-        {plan_units, EACH_BOOT, true},
-        {plan_cluster, EACH_BOOT, true},
-        {plan_packages, ONCE, false},
-        {plan_runcmd, ONCE, false},
-        {plan_ending, ONCE, false},
-};
-
-static bool is_due(const Planner *planner, const Section *section) {
-        const BootFacts *facts = planner->facts;
-
-        if (facts->rule == RULE_OWN_KEYS)
-                return section->own;
-        if (section->frequency == ONCE)
-                return !facts->once_before;
-        return !facts->done_before || section->frequency == EACH_BOOT ||
-               (section->frequency == EACH_INSTANCE && (!planner->cloud_init || facts->rule == RULE_NOW));
+                if (one->who != REPORT_THEIRS && one->line == entry->line % DOCUMENT_LINES &&
+                    one->column == entry->column && strstr(one->text, entry->name))
+                        return true;
+        }
+        return false;
 }
 
-/* Who asks for it a second time may wonder. */
-static int tell_of_done(Planner *planner) {
-        static const char *const once[] = {"packages", "runcmd", "chpasswd", "power_state"};
-        int r = 0;
+static int report_key(Planner *planner, const Documents *documents, const Report *report, const UnusedKey *key) {
+        const ConfigEntry *entry = key->entry;
+        const ConfigKey *known = config_key_find(cloud_init_keys, key->path);
+        bool of_vendor = entry->line / DOCUMENT_LINES > documents->user.length;
+        const char *instead = known && !of_vendor ? known->instead : NULL;
+        _cleanup_free_ char *text = str_printf("line %u: \"%s\" is not carried out%s%s", entry->line, key->path,
+                                               instead ? "; " : "", instead ?: "");
 
-        for (size_t i = 0; i < ARRAY_SIZE(once) && r >= 0; i++) {
-                const ConfigEntry *entry = config_entry(planner->root, once[i]);
+        if (!text || string_list_add(&planner->plan->unused, text) < 0)
+                return -ENOMEM;
+        if (!of_vendor && is_reported(report, entry))
+                return 0;
+        if (!of_vendor && planner->facts->strict)
+                return error_set(planner->error, -EINVAL, "%s", text);
+        return planner_warn(planner, "%s", text);
+}
 
-                if (entry)
-                        r = planner_warn(planner,
-                                         "line %u: %s was carried out already; remove /var/lib/faering/boot/instance.json to have "
-                                         "it done again",
-                                         entry->line, entry->name);
+static int report_unused(Planner *planner, const Documents *documents, const Report *report) {
+        _cleanup_unused_keys_ UnusedKeys unused = {0};
+        const ConfigNode *root = planner->root;
+        int r;
+
+        for (size_t i = 0; root && planner->facts->rule == RULE_OWN_KEYS && i < root->length; i++) {
+                const ConfigEntry *entry = &root->entries[i];
+
+                if (str_equals(entry->name, "coreos") || str_equals(entry->name, "faering"))
+                        continue;
+                config_use(entry); /* by cloud-init */
+                config_use_all(entry->value);
         }
+        r = config_find_unused(root, &unused);
+        for (size_t i = 0; i < unused.length && r >= 0; i++)
+                r = report_key(planner, documents, report, &unused.items[i]);
         return r;
 }
 
-static int plan_cloud_config(Planner *planner) {
-        int r = 0;
+/* ---- the parts ---- */
 
+/* `document` is NULL for a user-data without a cloud-config. */
+static int plan_keys(Planner *planner, const Document *document, bool beside_script) {
         BootRule rule = planner->facts->rule;
 
-        planner->cloud_init = (rule == RULE_BY_CONTENT || rule == RULE_NOW) && planner->root &&
-                              !config_child(planner->root, "coreos") && !config_child(planner->root, "faering");
-        planner->coreos = planner->facts->as_coreos || config_child(planner->root, "coreos");
-        for (size_t i = 0; i < ARRAY_SIZE(sections) && r >= 0; i++)
-                if (is_due(planner, &sections[i]))
-                        r = planner_tolerate(planner, sections[i].plan(planner), NULL);
-        return r < 0 || rule != RULE_NOW || !planner->facts->once_before ? r : tell_of_done(planner);
+        planner->root = document ? document->root : NULL;
+        planner->line = document ? document->line : 0;
+        planner->cloud_init = (rule == RULE_BY_CONTENT || rule == RULE_NOW) && !(document && document->own);
+        planner->coreos = planner->facts->as_coreos || (document && document->coreos);
+        return plan_sections(planner, beside_script);
 }
 
-/* Empty lines in front, so that the lines of a part are those of the whole. */
-static int pad_lines(const Planner *planner, Slice text, Buffer *to) {
-        for (unsigned line = 1; line < planner->line; line++)
-                (void)buffer_append_byte(to, '\n');
-        return buffer_append(to, text.data, text.length);
+static int plan_cloud_configs(Planner *planner, const Documents *documents, Slice user_data) {
+        _cleanup_report_ Report report = {0};
+        bool any = false, scripts = false;
+        int r = report_check(user_data, &report);
+
+        for (size_t i = 0; i < documents->length && r >= 0; i++) {
+                const Document *document = &documents->items[i];
+
+                scripts = scripts || document->part->kind != USER_DATA_EMPTY;
+                if (!document_has_keys(document))
+                        continue;
+                any = true;
+                r = plan_keys(planner, document, false);
+                if (r >= 0)
+                        r = report_unused(planner, documents, &report);
+        }
+        if (r < 0 || any || (scripts && planner->facts->rule == RULE_OWN_KEYS))
+                return r;
+        return plan_keys(planner, NULL, scripts);
 }
 
-static int plan_tree(Planner *planner, Slice text) {
-        _cleanup_config_tree_ ConfigTree tree = {0};
-        _cleanup_buffer_ Buffer padded = BUFFER_INIT;
-        int r = pad_lines(planner, text, &padded);
+static int plan_part(Planner *planner, const Documents *documents, const Document *document) {
+        Slice text = user_data_body(document_text(document));
 
-        if (r >= 0)
-                r = config_tree_parse(buffer_slice(&padded), &tree, NULL,
-                                      planner->error);
-        if (r < 0)
-                return r == -ENOMEM ? r : error_prefix(planner->error, r, "the cloud-config is not YAML");
-        if (tree.root && tree.root->kind == CONFIG_MAP)
-                planner->root = tree.root;
-        else if (tree.root && !(tree.root->kind == CONFIG_SCALAR && tree.root->type == SCALAR_NULL))
-                return error_set(planner->error, -EINVAL, "line %u: the cloud-config is not a mapping of keys to "
-                                                          "values",
-                                 tree.root->line);
-        planner->reload = planner->network = false;
-        r = plan_cloud_config(planner);
-        planner->root = NULL;
-        return r;
+        planner->line = document->line;
+        planner->section = "scripts";
+        if (document->part->kind == USER_DATA_BOOTHOOK)
+                return plan_boothook(planner, text);
+        if (document->part->kind == USER_DATA_INCLUDE)
+                return planner_warn(planner, "what #include names is fetched when the user-data is applied");
+        if (!document->of_vendor && !documents->user.several)
+                return plan_only_script(planner, document->part, text);
+        return plan_late_script(planner, document->part, document->number, document->of_vendor, text);
 }
 
-/* The first line that has it and is no comment; 0: none has. */
-static unsigned line_of(Slice text, const char *what) {
-        Slice line;
+static int plan_parts_of_kind(Planner *planner, const Documents *documents, UserDataKind kind) {
+        for (size_t i = 0; i < documents->length && planner->facts->rule != RULE_OWN_KEYS; i++) {
+                const Document *document = &documents->items[i];
+                int r = document->part->kind == kind && !document->left_out ? plan_part(planner, documents, document) : 0;
 
-        for (unsigned number = 1; slice_split(&text, '\n', &line); number++)
-                if (line.length > 0 && memmem(line.data, line.length, what, strlen(what)) &&
-                    slice_trim(line).data[0] != '#')
-                        return number;
+                if (r < 0)
+                        return r;
+        }
         return 0;
 }
 
-/* "http://:2379" is the trap: it looks like an address, and nothing listens there. */
-static int tell_of_missing(Planner *planner, Slice text, unsigned missing) {
-        unsigned before = planner->line ? planner->line - 1 : 0;
-        int r = 0;
+/* What comes once, when all parts are planned. */
+static int plan_end(Planner *planner) {
+        static int (*const stages[])(Planner *) = {plan_runcmd_script, plan_late, plan_script_start, once_finish,
+                                                   plan_login_check};
+        const Metadata *metadata = planner->facts->metadata;
 
-        for (Address one = 0; one < ADDRESSES_COUNT && r >= 0; one++) {
-                unsigned line = missing & 1U << one ? line_of(text, address_name(one)) : 0;
+        if (metadata && planner->facts->rule != RULE_OWN_KEYS &&
+            string_list_add_all(&planner->plan->warnings, &metadata->warnings) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < ARRAY_SIZE(stages); i++) {
+                int r = stages[i](planner);
 
-                if (line == 0)
-                        continue;
-                line += before;
-                if (planner->facts->strict)
-                        return error_set(planner->error, -EINVAL,
-                                         "line %u: %s has no value: set %s in the environment or in /etc/environment, "
-                                         "or use a datasource that provides it",
-                                         line, address_name(one), address_variable(one));
-                r = planner_warn(planner, "line %u: %s has no value and is replaced by nothing: set %s", line,
-                                 address_name(one), address_variable(one));
+                if (r < 0)
+                        return r;
         }
-        return r;
+        return 0;
 }
 
-/* A script comes alone, but what the meta-data says counts beside it. */
-static int plan_script_user_data(Planner *planner, Slice script) {
-        static int (*const parts[])(Planner *) = {plan_hostname, plan_core_keys, plan_environment_file};
-        int r = 0;
+static int plan_documents(Planner *planner, Documents *documents, Slice user_data) {
+        int r = documents_read(planner, user_data, documents);
 
-        if (planner->facts->rule == RULE_OWN_KEYS ||
-            (planner->facts->rule == RULE_BY_CONTENT && planner->facts->done_before))
-                return 0;
-        for (size_t i = 0; i < ARRAY_SIZE(parts) && r >= 0; i++)
-                r = planner_tolerate(planner, parts[i](planner), NULL);
-        if (r >= 0)
-                r = planner_tolerate(planner, plan_network(planner), NULL);
-        return r < 0 ? r : plan_script(planner, script);
-}
-
-static int plan_kind(Planner *planner, Slice text, UserDataKind kind) {
-        switch (kind) {
-        case USER_DATA_CLOUD_CONFIG:
-                return plan_tree(planner, text);
-        case USER_DATA_SCRIPT:
-                return plan_script_user_data(planner, user_data_body(text));
-        case USER_DATA_EMPTY:
-                return plan_cloud_config(planner);
-        case USER_DATA_IGNITION:
-                return 0;
-        case USER_DATA_BOOTHOOK:
-                return planner->facts->rule == RULE_OWN_KEYS ? 0 : plan_boothook(planner, user_data_body(text));
-        case USER_DATA_INCLUDE:
-                return planner_warn(planner, "what #include names is fetched when the user-data is applied");
-        case USER_DATA_UNKNOWN:
-        default:
-                return foreign_explain(text, planner->error);
-        }
-}
-
-/* One cloud-config, or one script. */
-static int plan_one(Planner *planner, Slice user_data) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        unsigned missing;
-        int r = addresses_substitute(&planner->facts->addresses, user_data, &text, &missing);
-        Slice whole;
-
-        if (r == -EMSGSIZE)
-                return error_set(planner->error, r, "the user-data has more than %zu bytes with its addresses put in",
-                                 CONFIG_TEXT_MAX);
-        if (r >= 0)
-                r = tell_of_missing(planner, user_data, missing);
         if (r < 0)
                 return r;
-        whole = (Slice){buffer_length(&text) ? buffer_data(&text) : "", buffer_length(&text)};
-        planner->plan->kind = user_data_kind(whole);
-        return plan_kind(planner, whole, planner->plan->kind);
-}
-
-static int plan_parts(Planner *planner, Slice user_data) {
-        _cleanup_multipart_ Multipart multipart = {0};
-        int r = multipart_split(user_data, &multipart, planner->error);
-
-        for (size_t i = 0; i < multipart.length && r >= 0; i++) {
-                const Buffer *part = &multipart.parts[i].text;
-
-                planner->line = multipart.parts[i].line;
-                r = plan_one(planner, (Slice){buffer_length(part) ? buffer_data(part) : "", buffer_length(part)});
-                if (r < 0 && r != -ENOMEM && !str_starts_with(planner->error->text, "line "))
-                        return error_prefix(planner->error, r, "part %zu", i + 1);
-        }
-        planner->plan->kind = USER_DATA_CLOUD_CONFIG;
-        return r;
+        planner->plan->kind = documents->user.several ? USER_DATA_CLOUD_CONFIG : documents->user.items[0].kind;
+        if (planner->plan->kind == USER_DATA_IGNITION)
+                return 0;
+        r = plan_identity(planner);
+        if (r < 0)
+                return r;
+        r = plan_parts_of_kind(planner, documents, USER_DATA_INCLUDE);
+        if (r < 0)
+                return r;
+        r = plan_parts_of_kind(planner, documents, USER_DATA_BOOTHOOK);
+        if (r < 0)
+                return r;
+        r = plan_cloud_configs(planner, documents, user_data);
+        if (r < 0)
+                return r;
+        r = plan_parts_of_kind(planner, documents, USER_DATA_SCRIPT);
+        return r < 0 ? r : plan_end(planner);
 }
 
 int boot_plan_make(const BootFacts *facts, Slice user_data, BootPlan *plan, Error *error) {
+        _cleanup_documents_ Documents documents = {0};
         Error why = ERROR_NONE;
         Planner planner = {.facts = facts, .plan = plan, .error = &why};
-        int r = multipart_is(user_data) ? plan_parts(&planner, user_data) : plan_one(&planner, user_data);
+        int r = plan_documents(&planner, &documents, user_data);
 
-        if (r >= 0)
-                r = plan_late(&planner);
-        if (r >= 0)
-                r = plan_scripts_start(&planner);
-        if (r >= 0)
-                r = plan_login_check(&planner);
-        late_deinit(&planner.late);
-        string_list_deinit(&planner.scripts_to_start);
+        if (documents_name_lines(&documents, plan, &why) < 0)
+                r = -ENOMEM;
+        planner_deinit(&planner);
         if (r < 0 && error)
                 *error = why;
         if (r < 0)
@@ -257,6 +194,7 @@ static int plan_alone(int (*section)(Planner *planner), const BootFacts *facts, 
         Planner planner = {.facts = facts, .plan = plan, .error = &why};
         int r = section(&planner);
 
+        planner_deinit(&planner);
         if (r < 0)
                 boot_plan_deinit(plan);
         return r;
@@ -280,6 +218,7 @@ int boot_plan_format_json(const BootPlan *plan, const bool *same, Buffer *to) {
                 boot_step_write_json(&json, &plan->steps[i], same ? &same[i] : NULL);
         json_end_array(&json);
         json_field_strings(&json, "warnings", &plan->warnings);
+        json_field_strings(&json, "unused", &plan->unused);
         json_field_strings(&json, "problems", &plan->problems);
         json_end_object(&json);
         (void)buffer_append_byte(to, '\n');

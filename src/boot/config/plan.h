@@ -12,6 +12,7 @@
 #include "boot/config/metadata.h"
 #include "boot/config/network.h"
 #include "boot/config/node.h"
+#include "boot/config/record.h"
 #include "boot/config/step.h"
 #include "boot/config/user-data.h"
 
@@ -48,10 +49,16 @@ typedef struct BootFacts {
         bool has_store;           /* and has the data of a store */
         BootRule rule;
         bool as_coreos;           /* the program was called coreos-cloudinit */
+        const StepRecord *record; /* of earlier boots of this instance; NULL: there is none, and the next two count */
         bool done_before;         /* all of it was carried out for this instance */
         bool once_before;         /* at least what cannot be done twice was: commands, packages, passwords */
+        const char *source_id;    /* names the record's file */
+        bool late_busy;           /* the late script of another source has not ended */
         bool begun_before;        /* some of it may have been */
         Slice hosts;              /* /etc/hosts; data NULL: there is none */
+        bool (*has_file)(const void *machine, const char *path); /* NULL: not known */
+        const void *machine;
+        Slice partitions;         /* /proc/partitions */
         const char *instance;     /* the machine's identity in its cloud; NULL: not known */
         const char *codename;     /* of the distribution: "trixie"; NULL: not known */
         const char *mirror;       /* where apt gets the distribution's packages; NULL: not known */
@@ -68,6 +75,8 @@ typedef struct BootPlan {
         StringList warnings; /* what will not be done, and why */
         StringList problems; /* the same, of what should have been: each with its line and what to do */
         StringList absent;   /* paths and units that will not be there because of them */
+        StringList unused;   /* a message for each key that is not carried out. `warnings` has those that the report lacks */
+        StepRecord record;   /* of the steps that are done once: which are to do, and which were done before */
 } BootPlan;
 
 void boot_plan_deinit(BootPlan *plan);

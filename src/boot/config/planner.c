@@ -7,6 +7,13 @@
 #include "base/array.h"
 #include "boot/config/unused.h"
 
+void planner_deinit(Planner *planner) {
+        late_deinit(&planner->late);
+        free(planner->script_unit);
+        free(planner->script_record);
+        names_deinit(&planner->named);
+}
+
 static int add_step(Planner *planner, const Step *step) {
         BootPlan *plan = planner->plan;
 

@@ -1,6 +1,7 @@
 #pragma once
 /* A plan while it is made: what the sections of a cloud-config add their steps to. */
 #include "boot/config/late.h"
+#include "boot/config/parts.h"
 #include "boot/config/plan.h"
 
 typedef struct Planner {
@@ -16,9 +17,15 @@ typedef struct Planner {
         bool cloud_init;             /* the part follows cloud-init's rules, and not those of coreos-cloudinit */
         bool coreos;                 /* the part was written for CoreOS: coreos-cloudinit's recorded behaviour counts */
         Late late;                   /* of all parts together */
-        StringList scripts_to_start; /* units of scripts: they come last */
+        char *script_unit;           /* of a user-data that is one script: it is started last */
+        char *script_record;         /* that script's name in the record */
+        const char *section;         /* that is being planned, as the record names it */
+        bool once;                   /* its steps are done once for each instance */
+        Names named;                 /* steps in the record, so far */
         Error *error;
 } Planner;
+
+void planner_deinit(Planner *planner);
 
 /* Adds `step`, whose strings it takes, also on failure. `complete` is false when a string of it is NULL for want of
  * memory. -ENOMEM, -EMSGSIZE. */
@@ -58,8 +65,23 @@ int planner_check_name(Planner *planner, unsigned line, const char *what, Slice 
 /* A script that the plan waits for; takes `script` (NULL: -ENOMEM). `what` it does is for people. */
 int planner_add_run(Planner *planner, unsigned line, const char *what, char *script);
 
-/* Something was added to the late script; takes `what`, which says so to people (NULL: -ENOMEM). */
-int planner_add_late(Planner *planner, unsigned line, char *what);
+/*
+ * Adds a step to the late script, and takes its strings. With a `subject` it is done once, and named by that in the record.
+ * 1: it was added; 0: an earlier boot has done it.
+ */
+int planner_add_late(Planner *planner, LateStep step, const char *subject);
+
+/* The same for a step that is named by `what` it does. Takes `commands` (NULL: -ENOMEM). */
+int planner_add_late_text(Planner *planner, LateStage stage, unsigned line, const char *what, char *commands);
+
+/* The path of a file of the late script. The caller frees. */
+char *planner_late_path(const Planner *planner, const char *name);
+
+/* A boolean at the top that has an older name, too. *ret_line is the line that says true, or 0. */
+int planner_read_switch(Planner *planner, const char *name, const char *old_name, unsigned *ret_line);
+
+/* The permissions of an element of write_files; 0644 if it has none. -EINVAL. */
+int planner_read_mode(Planner *planner, const ConfigNode *file, const char *path, mode_t *ret);
 
 /* A STEP_FILE or STEP_APPEND that waits for the packages; takes what it has. */
 int planner_add_deferred(Planner *planner, Step step);
@@ -80,22 +102,33 @@ int plan_update_commands(Planner *planner);
 int plan_units(Planner *planner);
 int plan_network(Planner *planner);
 int plan_cluster(Planner *planner);
-int plan_script(Planner *planner, Slice script);
+int plan_network_alone(Planner *planner); /* with the restart of networkd, which plan_units() has otherwise */
 int plan_identity(Planner *planner);
 int plan_bootcmd(Planner *planner);
 int plan_boothook(Planner *planner, Slice text);
 int plan_groups(Planner *planner);
 int plan_passwords(Planner *planner);
 int plan_ssh(Planner *planner);
-int plan_time(Planner *planner);
+int plan_timezone(Planner *planner);
+int plan_ntp(Planner *planner);
 int plan_locale(Planner *planner);
-int plan_disks(Planner *planner);
+int plan_grow(Planner *planner);
+int plan_mounts(Planner *planner);
+int plan_swap(Planner *planner);
 int plan_apt(Planner *planner);
 int plan_packages(Planner *planner);
 int plan_runcmd(Planner *planner);
 int plan_ending(Planner *planner);
 
-/* Once, when all parts are planned. */
+/* All sections of planner->root in their order, or only those that count beside a script. */
+int plan_sections(Planner *planner, bool beside_script);
+
+/* A script that is the whole user-data, and one among other parts. `script` is the part's text with the addresses put in. */
+int plan_only_script(Planner *planner, const Part *part, Slice script);
+int plan_late_script(Planner *planner, const Part *part, size_t number, bool of_vendor, Slice script);
+
+/* Once, when all parts are planned, in this order. */
+int plan_runcmd_script(Planner *planner);
 int plan_late(Planner *planner);
-int plan_scripts_start(Planner *planner);
+int plan_script_start(Planner *planner);
 int plan_login_check(Planner *planner);

@@ -36,6 +36,7 @@ int plan_bootcmd(Planner *planner) {
 
         if (!entry || (entry->value->kind == CONFIG_SCALAR && entry->value->type == SCALAR_NULL))
                 return 0;
+        config_use_all(entry->value); /* a mapping in it is reported as an error */
         begin_script(planner, &text);
         r = shell_add_commands(entry->value, "bootcmd", &text, &length, planner->error);
         if (r < 0 || length == 0)
@@ -44,10 +45,23 @@ int plan_bootcmd(Planner *planner) {
         return what ? planner_add_run(planner, entry->line, what, buffer_steal_string(&text, NULL)) : -ENOMEM;
 }
 
-/* The first line names the kind; what is behind it is a script with a first line of its own, or for the shell. */
+/* Behind the line that names the kind, if the part has one, is a script with a first line of its own, or for the shell. */
 int plan_boothook(Planner *planner, Slice text) {
-        const char *end = memchr(text.data, '\n', text.length);
-        Slice script = end ? (Slice){end + 1, text.length - (size_t)(end + 1 - text.data)} : (Slice){"", 0};
+        _cleanup_buffer_ Buffer script = BUFFER_INIT;
+        Slice line;
 
-        return planner_add_run(planner, planner->line ?: 1, "run the boothook", slice_dup(script));
+        if (user_data_kind(text) == USER_DATA_BOOTHOOK)
+                (void)slice_split(&text, '\n', &line);
+        for (bool first = true; slice_split(&text, '\n', &line); first = false) {
+                bool names_program = first && line.length > 1 && memcmp(line.data, "#!", 2) == 0;
+
+                if (first && !names_program)
+                        begin_script(planner, &script);
+                if (line.length > 0 && line.data[line.length - 1] == '\r')
+                        line.length--;
+                (void)buffer_printf(&script, "%.*s%s", (int)line.length, line.data, text.data ? "\n" : "");
+                if (names_program && line.length > 2 && memcmp(line.data + line.length - 2, "sh", 2) == 0)
+                        begin_script(planner, &script);
+        }
+        return planner_add_run(planner, planner->line ?: 1, "run the boothook", buffer_steal_string(&script, NULL));
 }

@@ -2,7 +2,8 @@
 #include <errno.h>
 
 #include "boot/config/keys.h"
-#include "boot/config/planner.h"
+#include "boot/config/once.h"
+#include "boot/config/values.h"
 
 const ConfigKey oem_keys[] = {
         {"id", .type = KEY_STRING},       {"name", .type = KEY_STRING},           {"version_id", .type = KEY_STRING},
@@ -37,14 +38,14 @@ static Slice short_name(Slice name) {
 }
 
 /* cloud-init gives a machine the short name, and the whole one to /etc/hosts; coreos-cloudinit takes what is written. */
-static Slice name_of_config(const Planner *planner) {
+static Slice name_of_config(const Planner *planner, bool prefers_whole) {
         Slice name = config_string(planner->root, "hostname"), whole = config_string(planner->root, "fqdn");
 
-        if (config_bool(planner->root, "preserve_hostname"))
-                return (Slice){"", 0};
-        if (name.length == 0 || (whole.length > 0 && config_bool(planner->root, "prefer_fqdn_over_hostname")))
+        if (name.length > 0 && whole.length > 0)
+                return prefers_whole ? whole : name;
+        if (name.length == 0)
                 name = whole;
-        return planner->cloud_init && !config_bool(planner->root, "prefer_fqdn_over_hostname") ? short_name(name) : name;
+        return planner->cloud_init && !prefers_whole ? short_name(name) : name;
 }
 
 /* Clouds have names that are longer than a host's can be: Google's has the zone and the project in it. */
@@ -56,12 +57,17 @@ static Slice name_of_metadata(const Planner *planner) {
 }
 
 int plan_hostname(Planner *planner) {
-        const ConfigEntry *entry = config_entry(planner->root, "hostname") ?: config_entry(planner->root, "fqdn");
-        Slice name = name_of_config(planner), other = name_of_metadata(planner);
+        const ConfigEntry *entry = config_peek(planner->root, "hostname") ?: config_peek(planner->root, "fqdn");
         Step step = {.kind = STEP_HOSTNAME, .line = entry ? entry->line : 0};
-        int r = 0;
+        bool preserves = false, prefers_whole = false;
+        int r = value_bool(planner->root, "prefer_fqdn_over_hostname", &prefers_whole, planner->error);
+        Slice name = name_of_config(planner, prefers_whole), other = name_of_metadata(planner);
 
-        if (name.length == 0 && !is_named(planner->plan) && !config_bool(planner->root, "preserve_hostname"))
+        if (r >= 0)
+                r = value_bool(planner->root, "preserve_hostname", &preserves, planner->error);
+        if (r < 0 || preserves)
+                return r;
+        if (name.length == 0 && !is_named(planner->plan))
                 name = other;
         if (name.length == 0)
                 return 0;
@@ -73,6 +79,9 @@ int plan_hostname(Planner *planner) {
         if (entry && other.length > 0 && !slice_equals(name, other))
                 r = planner_warn(planner, "line %u: using hostname %.*s instead of %.*s from the meta-data", entry->line,
                                  (int)name.length, name.data, (int)other.length, other.data);
+        if (!entry && planner->cloud_init && !prefers_whole && short_name(name).length < name.length)
+                r = planner_warn(planner, "using the whole hostname %.*s from the meta-data, where cloud-init would use its "
+                                          "first part; hostname: chooses another", (int)name.length, name.data);
         if (r < 0)
                 return r;
         step.text = slice_dup(name);
@@ -86,7 +95,7 @@ static const char *planned_hostname(const Planner *planner) {
         const char *name = planner->facts->hostname;
 
         for (size_t i = 0; i < planner->plan->length; i++)
-                if (planner->plan->steps[i].kind == STEP_HOSTNAME)
+                if (planner->plan->steps[i].kind == STEP_HOSTNAME && !once_is_done(&planner->plan->steps[i]))
                         name = planner->plan->steps[i].text;
         return name;
 }
@@ -108,6 +117,11 @@ static int merge_hosts(Planner *planner, unsigned line) {
 
         if (whole.length == 0)
                 whole = config_string(planner->root, "hostname");
+        if (!memchr(whole.data, '.', whole.length) && planner->facts->metadata && planner->facts->metadata->hostname &&
+            slice_equals(short_name(slice_from(planner->facts->metadata->hostname)), slice_from(name)))
+                whole = slice_from(planner->facts->metadata->hostname);
+        if (strpbrk(whole.data, " \t\r\n#"))
+                return error_set(planner->error, -EINVAL, "line %u: /etc/hosts cannot have the name \"%.128s\"", line, whole.data);
         (void)buffer_append_string(&text, "127.0.1.1 ");
         if (whole.length > 0 && !slice_equals(whole, slice_from(name)))
                 (void)buffer_printf(&text, "%s ", whole.data);
@@ -126,18 +140,19 @@ static int merge_hosts(Planner *planner, unsigned line) {
 }
 
 int plan_etc_hosts(Planner *planner) {
-        const ConfigEntry *entry = config_entry(planner->root, "manage_etc_hosts");
+        const ConfigEntry *entry = config_peek(planner->root, "manage_etc_hosts");
         Slice value = config_string(planner->root, "manage_etc_hosts");
-        bool is_localhost = slice_equals(value, slice_from("localhost"));
+        bool is_localhost = slice_equals(value, slice_from("localhost")), is_bool, on = false;
 
         if (value.length == 0)
                 return 0;
         if (is_localhost && !planner->cloud_init)
                 return planner_add_file(planner, entry->line, "/etc/hosts",
                                         str_printf("127.0.0.1 %s\n", planned_hostname(planner)));
-        if (is_localhost || slice_equals(value, slice_from("template")) || scalar_is_true(value))
+        is_bool = value_is_bool(entry->value, &on);
+        if (is_localhost || slice_equals(value, slice_from("template")) || on)
                 return merge_hosts(planner, entry->line);
-        if (scalar_type_of(value) == SCALAR_BOOL)
+        if (is_bool)
                 return 0;
         return error_set(planner->error, -EINVAL, "line %u: manage_etc_hosts must be true, false or localhost, not \"%s\"",
                          entry->line, value.data);

@@ -82,9 +82,9 @@ static void test_order_is_cloud_inits(void **state) {
         for (size_t i = 0; i < ARRAY_SIZE(order); i++)
                 assert_int_equal(plan.steps[at++].kind, order[i]);
         script = find(&plan, STEP_FILE, "/var/lib/faering/boot/late/script");
-        assert_non_null(strstr(script->text, "add_packages 'nginx' 'git=1:2.3'\n"
-                                             "put /var/lib/faering/boot/late/0 '/b' 0600 'www-data:www-data'\n"
-                                             "/var/lib/faering/boot/late/runcmd ||"));
+        assert_non_null(strstr(script->text, "apt install -- 'nginx' 'git=1:2.3'"));
+        assert_true(strstr(script->text, "'git=1:2.3'") < strstr(script->text, "/late/0' '/b' '0600' 'www-data:www-data'\n"));
+        assert_true(strstr(script->text, "/late/0'") < strstr(script->text, "/var/lib/faering/boot/late/runcmd ||"));
         assert_string_equal(find(&plan, STEP_FILE, "/var/lib/faering/boot/late/runcmd")->text,
                             "#!/bin/sh\necho a\n'echo' 'it'\\''s'\n");
         assert_string_equal(find(&plan, STEP_FILE, "/etc/sudoers.d/90-faering-ana")->text,
@@ -233,7 +233,8 @@ static void test_keys_of_sources(void **state) {
                  "deb [signed-by=/etc/apt/keyrings/b.asc] http://b x y\n");
         text_has(text, STEP_FILE, "/etc/apt/trusted.gpg.d/c.asc", "ALONE\n");
         text_has(text, STEP_FILE, "/var/lib/faering/boot/late/script",
-                 "add_key 'F00D' 'k' '/etc/apt/keyrings/a.asc'\nset_debconf 'a b boolean true'\n");
+                 "add_key 'F00D' 'k' '/etc/apt/keyrings/a.asc'\n");
+        text_has(text, STEP_FILE, "/var/lib/faering/boot/late/script", "set_debconf 'a b boolean true'\n");
         assert_true(slice_equals(apt_first_mirror(slice_from("# deb http://no\ndeb [a=b] http://m x y\n")),
                                  slice_from("http://m")));
         assert_true(slice_equals(apt_first_mirror(slice_from("Types: deb\nURIs: mirror+file:///m\n")),

@@ -57,11 +57,9 @@ static void test_damaged_messages_are_refused(void **state) {
         is_refused(HEAD "--x\n\n#cloud-config\n", "part 1 of the user-data has no end: the line --x-- is missing");
         is_refused(HEAD "--x\nno header\n",
                    "line 4: the headers of part 1 of the user-data do not end with an empty line");
-        is_refused(HEAD "--x\nContent-Transfer-Encoding: quoted-printable\n\n--x--\n",
-                   "part 1 of the user-data has the unknown encoding \"quoted-printable\": use 7bit, 8bit, "
-                   "binary or base64");
-        is_refused(HEAD "--x\nContent-Type: multipart/mixed; boundary=y\n\n--x--\n",
-                   "part 1 of the user-data is itself a multipart message, which is not supported");
+        is_refused(HEAD "--x\nContent-Transfer-Encoding: uuencode\n\n--x--\n",
+                   "part 1 of the user-data has the unknown encoding \"uuencode\": use 7bit, 8bit, "
+                   "binary, base64 or quoted-printable");
         is_refused(HEAD "--x\nContent-Transfer-Encoding: base64\n\n@@\n--x--\n",
                    "part 1 of the user-data is not base64");
 }

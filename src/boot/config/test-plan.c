@@ -214,7 +214,7 @@ static void test_script_runs_in_a_unit_of_its_own(void **state) {
         (void)state;
         plan_is(&about, "#!/bin/sh\n:\n",
                 "write /w/scripts/7 (12 bytes, mode 0744)\n"
-                "write /run/systemd/system/coreos-cloudinit-7.service (135 bytes, mode 0644)\n"
+                "write /run/systemd/system/coreos-cloudinit-7.service (152 bytes, mode 0644)\n"
                 "write /w/scripts/unit-name (26 bytes, mode 0644)\n"
                 "reload the unit files\n"
                 "start coreos-cloudinit-7.service, without waiting\n");
@@ -227,7 +227,7 @@ static void test_workspace_is_taken_from_the_root(void **state) {
         about.workspace = "a/../w";
         plan_is(&about, "#!/bin/sh\n:\n",
                 "write /w/scripts/7 (12 bytes, mode 0744)\n"
-                "write /run/systemd/system/coreos-cloudinit-7.service (135 bytes, mode 0644)\n"
+                "write /run/systemd/system/coreos-cloudinit-7.service (152 bytes, mode 0644)\n"
                 "write /w/scripts/unit-name (26 bytes, mode 0644)\n"
                 "reload the unit files\n"
                 "start coreos-cloudinit-7.service, without waiting\n");
@@ -247,7 +247,7 @@ static void test_one_odd_item_is_told_and_the_rest_planned(void **state) {
         told("#cloud-config\nwrite_files:\n  - {path: /a, content: b}\n  - {path: /c, encoding: b64, content: "
                 "'@'}\n",
                 "line 4: cannot decode the content of /c: the content is not base64");
-        told("#cloud-config\nwrite_files: [{path: /a, permissions: 493}]\n",
+        told("#cloud-config\nwrite_files: [{path: /a, permissions: '493'}]\n",
                 "permissions \"493\" of /a are not an octal number");
         told("#cloud-config\nwrite_files: [{content: a}]\n", "has no path");
         told("#cloud-config\nwrite_files: [{path: !!binary L2EAYg==}]\n", "line 2: a path or owner contains a NUL character");

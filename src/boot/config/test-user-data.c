@@ -32,7 +32,7 @@ static void substitute(const char *text, const char *expected, unsigned expected
         assert_int_equal(addresses_set(&addresses, ADDRESS_PUBLIC_IPV4, slice_from("1.2.3.4"), NULL), 0);
         assert_int_equal(addresses_set(&addresses, ADDRESS_PRIVATE_IPV4, slice_from("10.0.0.1"), NULL), 0);
         assert_int_equal(addresses_set(&addresses, ADDRESS_PRIVATE_IPV6, slice_from(""), NULL), 0);
-        assert_int_equal(addresses_substitute(&addresses, slice_from(text), &to, &missing), 0);
+        assert_int_equal(addresses_substitute(&addresses, slice_from(text), true, &to, &missing), 0);
         assert_string_equal(buffer_string(&to), expected);
         assert_int_equal(missing, expected_missing);
 }
@@ -79,7 +79,7 @@ static void test_substitution_cannot_grow_without_end(void **state) {
         assert_int_equal(addresses_set(&addresses, ADDRESS_PUBLIC_IPV4, slice_from(address), NULL), 0);
         while (buffer_length(&text) < CONFIG_TEXT_MAX / 4)
                 assert_int_equal(buffer_append_string(&text, name), 0);
-        assert_int_equal(addresses_substitute(&addresses, buffer_slice(&text), &to, NULL),
+        assert_int_equal(addresses_substitute(&addresses, buffer_slice(&text), true, &to, NULL),
                          -EMSGSIZE);
 }
 

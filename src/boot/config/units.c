@@ -208,55 +208,8 @@ int plan_units(Planner *planner) {
         return r < 0 ? r : plan_update_commands(planner);
 }
 
-/* Windows ends lines with CR LF, and a program's name in the first line has no CR. Text that has such ends on all of its lines
- * loses them. */
-static char *without_carriage_returns(Slice script, size_t *ret_length) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        Slice rest = script, line;
-        bool all = script.length > 0;
+int plan_network_alone(Planner *planner) {
+        int r = planner_tolerate(planner, plan_network(planner), NULL);
 
-        while (all && rest.data && slice_split(&rest, '\n', &line))
-                all = (line.length > 0 && line.data[line.length - 1] == '\r') || !rest.data;
-        for (size_t i = 0; i < script.length; i++)
-                if (!all || script.data[i] != '\r' || i + 1 == script.length || script.data[i + 1] != '\n')
-                        (void)buffer_append_byte(&text, script.data[i]);
-        return buffer_steal_string(&text, ret_length);
-}
-
-/* A script is kept, and run by a unit of its own that nobody waits for. The program of its first line runs it. */
-int plan_script(Planner *planner, Slice script) {
-        _cleanup_free_ char *name = planner->scripts++
-                                            ? str_printf("%s-%u", planner->facts->script_name, planner->scripts)
-                                            : strdup(planner->facts->script_name);
-        _cleanup_free_ char *workspace = path_clean(slice_from(planner->facts->workspace));
-        _cleanup_free_ char *path = str_printf("%s/scripts/%s", workspace, name);
-        _cleanup_free_ char *unit = str_printf("coreos-cloudinit-%s.service", name);
-        _cleanup_free_ char *note = str_printf("%s/scripts/unit-name", workspace);
-        _cleanup_free_ char *unit_file = unit ? planner_unit_path(unit, true) : NULL;
-        Step step = {.kind = STEP_FILE, .line = 1, .mode = 0744};
-        int r;
-
-        if (!name || !workspace || !path || !unit_file || !note)
-                return -ENOMEM;
-        step.path = strdup(path);
-        step.text = without_carriage_returns(script, &step.text_length);
-        r = planner_add(planner, step, step.path && step.text);
-        if (r >= 0)
-                r = planner_add_file(
-                        planner, 1, unit_file,
-                        str_printf("[Unit]\nDescription=The user-data script of this machine\nAfter=" LATE_UNIT
-                                   "\n\n[Service]\nType=oneshot\nExecStart=%s\n",
-                                   path));
-        if (r >= 0)
-                r = string_list_add(&planner->scripts_to_start, unit);
-        return r < 0 ? r : planner_add_file(planner, 1, note, take_ptr(unit));
-}
-
-/* Behind the packages and commands of other parts, which a script may need. */
-int plan_scripts_start(Planner *planner) {
-        int r = planner->scripts_to_start.length ? planner_add(planner, (Step){.kind = STEP_RELOAD}, true) : 0;
-
-        for (size_t i = 0; i < planner->scripts_to_start.length && r >= 0; i++)
-                r = planner_add_command(planner, 1, planner->scripts_to_start.items[i], "start", false);
-        return r;
+        return r < 0 ? r : add_reload(planner);
 }

@@ -1,5 +1,6 @@
 #include "boot/config/user-data.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -43,7 +44,7 @@ Slice user_data_body(Slice text) {
 }
 
 UserDataKind user_data_kind(Slice text) {
-        Slice line;
+        Slice line, rest;
 
         text = user_data_body(text);
         if (text.length == 0)
@@ -55,8 +56,11 @@ UserDataKind user_data_kind(Slice text) {
                 return USER_DATA_CLOUD_CONFIG;
         if (slice_equals(trim_right(line), slice_from("#cloud-boothook")))
                 return USER_DATA_BOOTHOOK;
-        if (slice_equals(trim_right(line), slice_from("#include")) ||
-            slice_equals(trim_right(line), slice_from("#include-once")))
+        if (slice_equals(trim_right(line), slice_from("#cloud-config-archive")))
+                return USER_DATA_ARCHIVE;
+        rest = trim_right(line);
+        (void)slice_split(&rest, ' ', &line); /* the first URL may follow in the same line */
+        if (slice_equals(line, slice_from("#include")) || slice_equals(line, slice_from("#include-once")))
                 return USER_DATA_INCLUDE;
         return is_ignition(text) ? USER_DATA_IGNITION : USER_DATA_UNKNOWN;
 }
@@ -177,16 +181,42 @@ static Address name_at(Slice rest) {
         return (Address)i;
 }
 
-int addresses_substitute(const Addresses *addresses, Slice text, Buffer *to, unsigned *ret_missing) {
+static bool is_of_name(char c) {
+        return isalnum((unsigned char)c) || c == '_';
+}
+
+/* Whether the text has "private_ipv4=…" as a shell writes it. "private_ipv4=$private_ipv4" asks for ours. */
+static bool is_assigned(Slice text, Address address) {
+        const char *name = names[address] + 1, *end = text.data + text.length;
+        size_t length = strlen(name);
+
+        for (const char *at = text.data; (at = memmem(at, (size_t)(end - at), name, length)); at += length) {
+                Slice value = {at + length, (size_t)(end - at) - length};
+
+                if (value.length == 0 || value.data[0] != '=' || (at > text.data && !memchr(" \t\n;'\"", at[-1], 6)))
+                        continue;
+                while (value.length > 0 && memchr("=\"'", value.data[0], 3))
+                        value = (Slice){value.data + 1, value.length - 1};
+                return name_at(value) == ADDRESSES_COUNT;
+        }
+        return false;
+}
+
+int addresses_substitute(const Addresses *addresses, Slice text, bool as_coreos, Buffer *to, unsigned *ret_missing) {
+        bool own[ADDRESSES_COUNT];
         size_t before = buffer_length(to), plain = 0;
         unsigned missing = 0;
 
+        for (Address one = 0; one < ADDRESSES_COUNT; one++)
+                own[one] = !as_coreos && text.length > 0 && is_assigned(text, one);
         for (size_t at = 0; at < text.length;) {
                 Address which =
                         text.data[at] == '$' ? name_at((Slice){text.data + at, text.length - at}) : ADDRESSES_COUNT;
                 bool escaped = at > 0 && text.data[at - 1] == '\\';
+                size_t behind = which == ADDRESSES_COUNT ? at : at + strlen(names[which]);
+                bool longer = !as_coreos && behind < text.length && is_of_name(text.data[behind]);
 
-                if (which == ADDRESSES_COUNT) {
+                if (which == ADDRESSES_COUNT || (!escaped && (longer || own[which]))) {
                         at++;
                         continue;
                 }

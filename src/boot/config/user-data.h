@@ -10,6 +10,7 @@ typedef enum UserDataKind {
         USER_DATA_CLOUD_CONFIG, /* the first line is #cloud-config, blanks may follow */
         USER_DATA_BOOTHOOK,     /* the first line is #cloud-boothook: a script for each boot, before all else */
         USER_DATA_INCLUDE,      /* the first line is #include: URLs of further user-data */
+        USER_DATA_ARCHIVE,      /* the first line is #cloud-config-archive: a YAML list of parts */
         USER_DATA_IGNITION,     /* JSON with Ignition's version: left to Ignition */
         USER_DATA_UNKNOWN,
 } UserDataKind;
@@ -49,9 +50,10 @@ int addresses_set(Addresses *addresses, Address address, Slice value, Error *err
 /*
  * Appends `text` with each $public_ipv4 and so on replaced by its value, or by nothing when that is not known; in
  * ret_missing (may be NULL) the bit 1 << address then is set. "\$public_ipv4" gives the name itself. What follows the
- * name does not matter: "$public_ipv44" is the address and a 4. -EMSGSIZE: above CONFIG_TEXT_MAX.
+ * name matters unless `as_coreos`, where "$public_ipv44" is the address and a 4. Otherwise a script's own variables stay:
+ * those with a longer name, and one that the text itself assigns. -EMSGSIZE: above CONFIG_TEXT_MAX.
  */
-int addresses_substitute(const Addresses *addresses, Slice text, Buffer *to, unsigned *ret_missing);
+int addresses_substitute(const Addresses *addresses, Slice text, bool as_coreos, Buffer *to, unsigned *ret_missing);
 
 /* Appends the URL for people and logs: without user, password and query, which may be secrets. */
 int url_format_shown(const char *url, Buffer *to);

@@ -85,7 +85,7 @@ const ConfigNode *config_child(const ConfigNode *map, const char *name) {
 }
 
 /* The tree keeps `memory` from here on, or it is freed. */
-static int keep_memory(ConfigTree *tree, void *memory) {
+int config_tree_keep(ConfigTree *tree, void *memory) {
         if (!memory)
                 return -ENOMEM;
         if (array_reserve(&tree->memory, &tree->memory_capacity, tree->n_memory + 1) < 0) {
@@ -107,25 +107,40 @@ static int count_nodes(Reader *reader, size_t weight, unsigned line) {
         return 0;
 }
 
-static int new_node(Reader *reader, ConfigKind kind, const yaml_event_t *event, ConfigNode **ret) {
-        ConfigTree *tree = reader->tree;
+int config_tree_add_node(ConfigTree *tree, ConfigKind kind, unsigned line, ConfigNode **ret) {
         ConfigNode *node;
-        int r = count_nodes(reader, 1, (unsigned)event->start_mark.line + 1);
 
-        if (r < 0)
-                return r;
         if (array_reserve(&tree->nodes, &tree->capacity, tree->length + 1) < 0)
                 return -ENOMEM;
         node = calloc(1, sizeof(*node));
         if (!node)
                 return -ENOMEM;
         node->kind = kind;
-        node->line = (unsigned)event->start_mark.line + 1;
-        node->column = (unsigned)event->start_mark.column + 1;
+        node->line = line;
         node->weight = node->height = 1;
         tree->nodes[tree->length++] = node;
         *ret = node;
         return 0;
+}
+
+void config_tree_shift(ConfigTree *tree, unsigned lines) {
+        for (size_t i = 0; i < tree->length; i++) {
+                tree->nodes[i]->line += lines;
+                for (size_t k = 0; k < tree->nodes[i]->length; k++)
+                        tree->nodes[i]->entries[k].line += lines;
+        }
+}
+
+static int new_node(Reader *reader, ConfigKind kind, const yaml_event_t *event, ConfigNode **ret) {
+        unsigned line = (unsigned)event->start_mark.line + 1;
+        int r = count_nodes(reader, 1, line);
+
+        if (r < 0)
+                return r;
+        r = config_tree_add_node(reader->tree, kind, line, ret);
+        if (r >= 0)
+                (*ret)->column = (unsigned)event->start_mark.column + 1;
+        return r;
 }
 
 /* ---- entries ---- */
@@ -228,7 +243,7 @@ static int remember_anchor(Reader *reader, const yaml_char_t *name, ConfigNode *
         if (reader->n_anchors == ANCHORS_MAX)
                 return error_set(reader->error, -EMSGSIZE, "line %u: more than %d anchors", node->line, ANCHORS_MAX);
         copy = strdup((const char *)name);
-        r = keep_memory(reader->tree, copy);
+        r = config_tree_keep(reader->tree, copy);
         if (r < 0)
                 return r;
         reader->anchors[reader->n_anchors++] = (Anchor){copy, node};
@@ -253,11 +268,11 @@ static void note_oddity(ConfigTree *tree, const yaml_event_t *event) {
 static int take_key(Reader *reader, const yaml_event_t *event) {
         Frame *frame = &reader->stack[reader->depth - 1];
         char *name = slice_dup((Slice){(const char *)event->data.scalar.value, event->data.scalar.length}), *written = name;
-        int r = keep_memory(reader->tree, name);
+        int r = config_tree_keep(reader->tree, name);
 
         if (r >= 0 && strchr(name, '-')) {
                 written = strdup(name);
-                r = keep_memory(reader->tree, written);
+                r = config_tree_keep(reader->tree, written);
         }
 
         if (r < 0)
@@ -286,7 +301,7 @@ static int decode_binary(Reader *reader, ConfigNode *node) {
         if (decode_base64(&bytes, BASE64_STANDARD, node->text) < 0)
                 return refuse(reader, node->line, "!!binary value contains invalid base64 data");
         text = buffer_steal_string(&bytes, &length);
-        r = keep_memory(reader->tree, text);
+        r = config_tree_keep(reader->tree, text);
         if (r >= 0)
                 node->text = (Slice){text, length};
         return r;
@@ -305,7 +320,7 @@ static int take_scalar(Reader *reader, const yaml_event_t *event) {
         if (r < 0)
                 return r;
         text = slice_dup((Slice){(const char *)event->data.scalar.value, event->data.scalar.length});
-        r = keep_memory(reader->tree, text);
+        r = config_tree_keep(reader->tree, text);
         if (r < 0)
                 return r;
         node->text = (Slice){text, event->data.scalar.length};

@@ -139,6 +139,11 @@ int boot_verb_validate(void *userdata, int argc, char **argv) {
                 return boot_complain(group, &error);
         for (size_t i = 0; i < session.plan.problems.length && !has_errors(&report); i++)
                 cli_complain(group->program, "%s", session.plan.problems.items[i]);
+        for (size_t i = 0; i < session.plan.unused.length; i++)
+                if (string_list_contains(&session.plan.warnings, session.plan.unused.items[i])) {
+                        printf("%s\n", session.plan.unused.items[i]);
+                        lines++;
+                }
         return lines + session.plan.problems.length > 0 ? CLI_FAILED : CLI_OK;
 }
 
