@@ -185,6 +185,7 @@ int sealed_writer_finish(SealedWriter *writer, Error *error) {
 
 struct SealedReader {
         Slice passphrase;
+        Slice other; /* empty: there is none */
         Cipher cipher; /* without a context until the head is read */
         SealedTake take;
         void *userdata;
@@ -204,6 +205,10 @@ int sealed_reader_new(Slice passphrase, SealedTake take, void *userdata, SealedR
         reader->userdata = userdata;
         *ret = reader;
         return 0;
+}
+
+void sealed_reader_also_try(SealedReader *reader, Slice passphrase) {
+        reader->other = slice_equals(passphrase, reader->passphrase) ? (Slice){0} : passphrase;
 }
 
 SealedReader *sealed_reader_free(SealedReader *reader) {
@@ -256,6 +261,8 @@ static int read_head(SealedReader *reader, Error *error) {
             cost > SEALED_COST_MAX)
                 return damaged(reader, error);
         r = derive(reader->passphrase, cost, (const uint8_t *)salt.data, &keys, error);
+        if (r >= 0 && reader->other.length > 0 && memcmp(keys.check, check.data, CHECK_BYTES) != 0)
+                r = derive(reader->other, cost, (const uint8_t *)salt.data, &keys, error);
         if (r < 0)
                 return r;
         r = memcmp(keys.check, check.data, CHECK_BYTES) == 0 ? cipher_begin(&reader->cipher, &keys, false) : -EACCES;

@@ -34,6 +34,9 @@ int sealed_reader_new(Slice passphrase, SealedTake take, void *userdata, SealedR
 SealedReader *sealed_reader_free(SealedReader *reader); /* NULL is allowed; returns NULL */
 CLEANUP_DEFINE(SealedReader, sealed_reader_free)
 
+/* Before the first bytes: another passphrase, which is tried if the first is wrong. It is borrowed in the same way. */
+void sealed_reader_also_try(SealedReader *reader, Slice passphrase);
+
 /* Bytes as they were stored. With `error`: -EINVAL: these are no such stream; -ENOTSUP: of a later version; -EACCES: the passphrase is
  * another; -EBADMSG: damaged; and what `take` returns. The reader is then of no more use. */
 int sealed_reader_feed(SealedReader *reader, Slice bytes, Error *error);

@@ -173,3 +173,37 @@ bool utf8_is_valid(Slice text) {
         }
         return true;
 }
+
+Slice text_skip_mark(Slice text) {
+        return text.length >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0 ? (Slice){text.data + 3, text.length - 3} : text;
+}
+
+int text_refuse_utf16(Slice file, Error *error) {
+        const char *at = file.data;
+        bool marked = file.length >= 2 && (memcmp(at, "\xff\xfe", 2) == 0 || memcmp(at, "\xfe\xff", 2) == 0);
+        bool alternates = file.length >= 4 && !at[0] == !at[2] && !at[1] == !at[3] && !at[0] != !at[1];
+
+        return marked || alternates ? error_set(error, -EINVAL, "the file is in UTF-16: save it as UTF-8") : 0;
+}
+
+int text_normalize(Slice file, Buffer *to, Error *error) {
+        Slice text = text_skip_mark(file);
+        size_t line = 1;
+        int r = text_refuse_utf16(file, error);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < text.length; i++) {
+                char c = text.data[i];
+
+                if (c == '\0')
+                        return error_set(error, -EINVAL, "line %zu has a NUL byte", line);
+                if (c == '\r' && i + 1 < text.length && text.data[i + 1] == '\n')
+                        continue;
+                if (c == '\r')
+                        c = '\n';
+                line += c == '\n';
+                (void)buffer_append_byte(to, c);
+        }
+        return buffer_failed(to);
+}

@@ -1,6 +1,7 @@
 #pragma once
 /* Text encodings of bytes: hexadecimal, base64, UTF-8. */
 #include "base/buffer.h"
+#include "base/error.h"
 #include "base/str.h"
 
 /* Lower-case digits, appended. */
@@ -23,3 +24,14 @@ int decode_base64(Buffer *buffer, Base64Alphabet alphabet, Slice text);
 /* Length (1 to 4) of the valid UTF-8 sequence at the front, or 0: not shortest form, surrogate, above U+10FFFF, cut. */
 size_t utf8_sequence_length(const char *bytes, size_t length);
 bool utf8_is_valid(Slice text);
+
+/* ---- text files as editors save them ---- */
+
+/* The text behind UTF-8's byte order mark, if it has one. */
+Slice text_skip_mark(Slice text);
+
+/* -EINVAL with `error`: the file is UTF-16, as its byte order mark or its first two characters show. */
+int text_refuse_utf16(Slice file, Error *error);
+
+/* Appends the file without a byte order mark, and with LF for each CRLF or lone CR. -EINVAL: UTF-16, or a NUL. */
+int text_normalize(Slice file, Buffer *to, Error *error);

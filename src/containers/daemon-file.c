@@ -110,14 +110,15 @@ static json_t *take_defaults(json_t *file) {
 
 static int read_file(const char *path, ContainersSettings *settings, Error *error) {
         const bool has_dockerd = access("/usr/sbin/dockerd", F_OK) == 0 || access("/usr/bin/dockerd", F_OK) == 0;
-        json_error_t where;
-        _cleanup_json_ json_t *file = json_load_file(path, 0, &where);
+        _cleanup_json_ json_t *file = NULL;
         const char *key;
         json_t *value;
-        int r;
+        int r = registry_config_load_file(path, &file, error);
 
+        if (r < 0)
+                return r == -ENOMEM ? r : -EINVAL;
         if (!json_is_object(file))
-                return error_set(error, -EINVAL, "cannot read a JSON object from %s: %s", path, where.text);
+                return error_set(error, -EINVAL, "%s must hold a JSON object, not a list", path);
         settings->defaults = take_defaults(file);
         r = take_string(file, "bip", &settings->bridge_address, error);
         if (r >= 0)

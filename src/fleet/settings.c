@@ -169,49 +169,70 @@ void fleet_settings_tell_ignored(const FleetSettings *settings, void (*tell)(con
 
 /* ---- the configuration file ---- */
 
-static int config_line(FleetSettings *settings, const char *file, unsigned number, char *line, Error *error) {
-        char *text = line + strspn(line, " \t"), *equals, *value;
-        Slice key;
-        int r;
+/*
+ * Cuts a comment off the text behind the "=": it begins with # or ; after a blank or a closing quote, outside of quotes.
+ * Quotes count only in a value that begins with one, or in a list; elsewhere they may be part of a password.
+ */
+static Slice cut_comment(Slice text, char quote) {
+        Slice value = slice_trim(text);
+        bool has_quotes = value.length > 0 && (value.data[0] == quote || value.data[0] == '['), quoted = false;
+        bool ends_quoted = value.length > 0 && value.data[value.length - 1] == quote;
 
-        text[strcspn(text, "\r\n")] = '\0';
-        if (*text == '\0' || *text == '#' || *text == ';' || *text == '[')
-                return 0;
-        equals = strchr(text, '=');
-        if (!equals)
-                return error_set(error, -EINVAL, "%s:%u: expected key=value", file, number);
-        key = slice_trim((Slice){text, (size_t)(equals - text)});
-        value = equals + 1 + strspn(equals + 1, " \t");
-        for (size_t n = strlen(value); n > 0 && (value[n - 1] == ' ' || value[n - 1] == '\t'); n--)
-                value[n - 1] = '\0';
-        if (strlen(value) >= 2 && value[0] == '"' && value[strlen(value) - 1] == '"') {
-                value++;
-                value[strlen(value) - 1] = '\0';
+        for (size_t i = 0; i < text.length; i++) {
+                const char *at = text.data + i;
+
+                quoted ^= has_quotes && *at == quote;
+                if (i > 0 && !quoted && (*at == '#' || *at == ';') &&
+                    (at[-1] == ' ' || at[-1] == '\t' || (has_quotes && at[-1] == quote && !ends_quoted)))
+                        return slice_trim((Slice){text.data, i});
         }
-        text[key.length + (size_t)(key.data - text)] = '\0';
-        r = options_set(fleet_options(settings), key.data, value, error);
-        return r < 0 ? error_prefix(error, r, "%s:%u", file, number) : 0;
+        return value;
+}
+
+static int config_line(FleetSettings *settings, Slice line, Error *error) {
+        _cleanup_free_ char *key = NULL, *text = NULL;
+        Slice name, value = slice_trim(line);
+        char quote = '"';
+
+        if (value.length == 0 || strchr("#;[", value.data[0]))
+                return 0;
+        if (line.length > CONFIG_LINE_MAX - 2)
+                return error_set(error, -EINVAL, "a line is longer than %d bytes", CONFIG_LINE_MAX - 2);
+        if (!slice_split(&value, '=', &name) || !value.data)
+                return error_set(error, -EINVAL, "expected key=value");
+        key = slice_dup(slice_trim(name));
+        if (!key)
+                return -ENOMEM;
+        /* fleet knew only double quotes, so single ones may be part of a password that is in use. */
+        if (slice_trim(value).length > 0 && slice_trim(value).data[0] == '\'' && !str_ends_with(key, "password"))
+                quote = '\'';
+        value = cut_comment(value, quote);
+        if (value.length > 0 && value.data[0] == quote) {
+                if (value.length < 2 || value.data[value.length - 1] != quote)
+                        return error_set(error, -EINVAL, "the value begins with a quote, but does not end with one");
+                value = (Slice){value.data + 1, value.length - 2};
+        }
+        text = slice_dup(value);
+        return text ? options_set(fleet_options(settings), key, text, error) : -ENOMEM;
 }
 
 static int read_config(FleetSettings *settings, const char *path, bool must, Error *error) {
-        char line[CONFIG_LINE_MAX];
-        unsigned number = 0;
-        FILE *file = fopen(path, "re");
-        int r = 0;
+        _cleanup_buffer_ Buffer file = BUFFER_INIT, text = BUFFER_INIT;
+        Slice rest, line;
+        int r = file_read(path, FILE_SMALL_MAX, &file, error);
 
-        if (!file)
-                return errno == ENOENT && !must ? 0 : error_set_errno(error, -errno, "cannot open %s", path);
-        while (r >= 0 && fgets(line, sizeof(line), file)) {
-                number++;
-                if (strlen(line) + 1 == sizeof(line) && line[sizeof(line) - 2] != '\n')
-                        r = error_set(error, -EINVAL, "%s:%u: a line is longer than %d bytes", path, number, CONFIG_LINE_MAX - 2);
-                else
-                        r = config_line(settings, path, number, line, error);
+        if (r < 0)
+                return r == -ENOENT && !must ? 0 : r;
+        r = text_normalize(buffer_slice(&file), &text, error);
+        if (r < 0)
+                return error_prefix(error, r, "%s", path);
+        rest = buffer_slice(&text);
+        for (unsigned number = 1; rest.data && slice_split(&rest, '\n', &line); number++) {
+                r = config_line(settings, line, error);
+                if (r < 0)
+                        return error_prefix(error, r, "%s:%u", path, number);
         }
-        if (r >= 0 && ferror(file)) /* a folder */
-                r = error_set_errno(error, -errno, "cannot read %s", path);
-        (void)fclose(file);
-        return r;
+        return 0;
 }
 
 /* ---- who this machine is ---- */

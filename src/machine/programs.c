@@ -13,7 +13,7 @@
 enum { COPY_PIECE = 1 << 20 };
 
 #define UNITS "usr/lib/systemd/system"
-#define KEEPER_COMMAND "faering cluster keep --before"
+#define KEEPER_COMMAND "faering cluster keep --"
 
 /* ---- copying and linking ---- */
 

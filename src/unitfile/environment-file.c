@@ -9,7 +9,12 @@
 typedef struct Reader {
         Slice rest;
         unsigned line; /* of the next character */
+        Error *doubt;  /* gets the first line that does not do what it seems to; may be NULL */
 } Reader;
+
+static void note_doubt(Reader *reader, unsigned line, const char *why) {
+        (void)error_set(take_ptr(reader->doubt), 0, "line %u %s", line, why);
+}
 
 static bool at_end(const Reader *reader) {
         return reader->rest.length == 0;
@@ -47,6 +52,7 @@ static void skip_comment(Reader *reader) {
 
 /* Up to the closing quote, or to the end of the text. */
 static int read_quoted(Reader *reader, char quote, Buffer *value) {
+        unsigned line = reader->line;
         int r = 0;
 
         while (r >= 0 && !at_end(reader)) {
@@ -66,6 +72,7 @@ static int read_quoted(Reader *reader, char quote, Buffer *value) {
                 if (r >= 0)
                         r = buffer_append_byte(value, c);
         }
+        note_doubt(reader, line, "opens a quote that is never closed, so the rest of the file is part of its value");
         return r;
 }
 
@@ -139,14 +146,16 @@ static int read_line(Reader *reader, StringList *list, Error *error) {
                 (void)take(reader);
                 name.length++;
         }
+        if (at_end(reader) || !environment_name_is_valid(slice_trim(name)) || *reader->rest.data != '=')
+                note_doubt(reader, line, "is ignored: write NAME=value, without \"export\"");
         if (at_end(reader) || take(reader) != '=')
                 return 0; /* no assignment */
         r = read_value(reader, &value);
         return r < 0 ? r : add_entry(slice_trim(name), &value, line, list, error);
 }
 
-static int parse(Slice text, StringList *list, Error *error) {
-        Reader reader = {.rest = text, .line = 1};
+static int parse(Slice text, StringList *list, Error *doubt, Error *error) {
+        Reader reader = {.rest = text, .line = 1, .doubt = doubt};
         int r = 0;
 
         while (r >= 0 && !at_end(&reader)) {
@@ -162,18 +171,32 @@ static int parse(Slice text, StringList *list, Error *error) {
         return r;
 }
 
-int environment_file_parse(Slice text, StringList *list, Error *error) {
+static int parse_file(Slice text, StringList *list, Error *doubt, Error *error) {
         _cleanup_string_list_ StringList entries = {0};
+        _cleanup_buffer_ Buffer plain = BUFFER_INIT;
         int r;
 
         if (text.length > ENVIRONMENT_FILE_MAX)
                 return error_set(error, -EMSGSIZE, "longer than %zu bytes", ENVIRONMENT_FILE_MAX);
-        if (text.length > 0 && memchr(text.data, '\0', text.length))
-                return error_set(error, -EINVAL, "contains NUL bytes");
-        r = parse(text, &entries, error);
+        r = text_normalize(text, &plain, error);
+        if (r < 0)
+                return r;
+        r = parse(buffer_slice(&plain), &entries, doubt, error);
         for (size_t i = 0; r >= 0 && i < entries.length; i++) {
                 r = string_list_take(list, entries.items[i]);
                 entries.items[i] = NULL;
         }
         return r;
+}
+
+int environment_file_parse(Slice text, StringList *list, Error *error) {
+        return parse_file(text, list, NULL, error);
+}
+
+int environment_file_check(Slice text, Error *error) {
+        _cleanup_string_list_ StringList entries = {0};
+        Error doubt = ERROR_NONE;
+        int r = parse_file(text, &entries, &doubt, error);
+
+        return r < 0 || !doubt.text[0] ? r : error_set(error, -EINVAL, "%s", doubt.text);
 }

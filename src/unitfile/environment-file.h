@@ -11,6 +11,10 @@
  * the value go, unless quoted. Within '…' all stands for itself; within "…" a backslash makes one of " \ ` $ plain, and
  * one before a line end joins the lines; outside of quotes a backslash makes any character plain. Quoted text may span
  * lines. As in systemd, a line without '=' and one whose name cannot be a variable's are passed over.
- * -EINVAL: the value is not UTF-8 or has a control character that is no blank, with the line. -EMSGSIZE, -ENOMEM.
+ * Unlike systemd, this takes a byte order mark.
+ * -EINVAL: the file is UTF-16, or a value is not UTF-8 or has a control character that is no blank, with the line. -EMSGSIZE, -ENOMEM.
  */
 int environment_file_parse(Slice text, StringList *list, Error *error);
+
+/* Also -EINVAL for the first line that is passed over, or that leaves a quote open. For warnings. */
+int environment_file_check(Slice text, Error *error);

@@ -57,10 +57,36 @@ static void test_what_is_no_text_is_refused_and_adds_nothing(void **state) {
         assert_int_equal(list.length, 0);
 }
 
+static void test_files_from_windows(void **state) {
+        _cleanup_string_list_ StringList list = {0};
+        Error error = ERROR_NONE;
+
+        (void)state;
+        ASSERT_ENTRIES("\xef\xbb\xbf" "A=1\r\nB=\"x\r\ny\"\r\nC=a\\\r\nb\r\n", "A=1", "B=x\ny", "C=ab");
+        assert_int_equal(environment_file_parse((Slice){"\xff\xfe" "A\0", 4}, &list, &error), -EINVAL);
+        assert_non_null(strstr(error.text, "UTF-16"));
+        assert_int_equal(environment_file_parse((Slice){"\0A\0=", 4}, &list, &error), -EINVAL);
+        assert_non_null(strstr(error.text, "UTF-16"));
+}
+
+static void test_check_names_the_first_doubtful_line(void **state) {
+        static const char *const texts[] = {"A=1\nexport B=2\nC\n", "\r\nB 2\r\n", "A=1\nB", "# \"\nB=\"2\nC=3\n"};
+        Error error = ERROR_NONE;
+
+        (void)state;
+        assert_int_equal(environment_file_check(slice_from("# a\n\nA = '1'\n"), &error), 0);
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+                assert_int_equal(environment_file_check(slice_from(texts[i]), &error), -EINVAL);
+                assert_true(str_starts_with(error.text, "line 2 "));
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_plain_lines),
                 cmocka_unit_test(test_comments_and_lines_that_are_none),
+                cmocka_unit_test(test_files_from_windows),
+                cmocka_unit_test(test_check_names_the_first_doubtful_line),
                 cmocka_unit_test(test_quotes),
                 cmocka_unit_test(test_backslashes),
                 cmocka_unit_test(test_what_is_no_text_is_refused_and_adds_nothing),

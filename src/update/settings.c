@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/log.h"
 #include "base/options.h"
 #include "os/file.h"
 #include "unitfile/environment-file.h"
@@ -112,11 +113,14 @@ static int apply(const Option *options, const StringList *variables, Error *erro
 static int apply_file(const Option *options, const char *path, Error *error) {
         _cleanup_string_list_ StringList variables = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Error doubt = ERROR_NONE;
         int r = file_read(path, ENVIRONMENT_FILE_MAX, &text, error);
 
         if (r < 0 || buffer_length(&text) == 0)
                 return r == -ENOENT ? 0 : r;
         r = environment_file_parse(buffer_slice(&text), &variables, error);
+        if (r >= 0 && environment_file_check(buffer_slice(&text), &doubt) < 0)
+                log_warning("%s: %s", path, doubt.text);
         if (r >= 0)
                 r = apply(options, &variables, error);
         return r < 0 ? error_prefix(error, r, "%s", path) : 0;

@@ -20,7 +20,8 @@ SETTINGS = {"bip": "10.77.0.1/24", "mtu": 1300, "dns": ["10.77.0.1"], "log-drive
 @pytest.fixture(name="engine", scope="module")
 def make_engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
     folder = tmp_path_factory.mktemp("options")
-    (folder / "daemon.json").write_text(json.dumps({**SETTINGS, "hosts": [f"unix://{folder}/second.sock"]}))
+    (folder / "daemon.json").write_text(json.dumps({**SETTINGS, "hosts": [f"unix://{folder}/second.sock"]}, indent=1),
+                                        encoding="utf-8-sig", newline="\r\n")  # as Notepad saves it
     with Engine(folder, "--config-file", str(folder / "daemon.json"),
                 host="mkdir -p /run/systemd/journal /dev/more; mknod /dev/more/null c 1 3") as engine:
         yield engine
@@ -31,6 +32,15 @@ def docker(engine: Engine, line: str, status: int = 0, typed: str = "") -> str:
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=WAIT_SECONDS, check=False)
     assert done.returncode == status, done.stdout
     return done.stdout.strip()
+
+
+@pytest.mark.parametrize("content, told", [(b'{\r\n"mtu": 1300,\r\n}', "is not JSON: line 3"), ("{}".encode("utf-16"), "UTF-16")])
+def test_daemon_json_that_cannot_be_read(tmp_path: Path, content: bytes, told: str):
+    (tmp_path / "daemon.json").write_bytes(content)
+    done = subprocess.run([BUILD / "src/containers/faering-containers", "--config-file", tmp_path / "daemon.json", "--no-bridge",
+                           "--state-dir", tmp_path, "--listen", f"unix://{tmp_path}/socket"],
+                          capture_output=True, text=True, timeout=WAIT_SECONDS, check=False)
+    assert done.returncode == 2 and told in done.stderr
 
 
 def test_daemon_json_gives_defaults(engine: Engine):

@@ -65,6 +65,13 @@ systemd_user=false
     assert "is ignored" not in machine.log.read_text()
 
 
+@pytest.mark.parametrize("line, value", [('"a=b"  # the "front"', "b"), ("a=b ; front", "b"), ('"a=b"# front', "b"), ("'a=b'\t# it's", "b"),
+                                         ('"a=b #c"', "b #c"), ("a=http://b/#c;d", "http://b/#c;d"), ('a=19" # front', '19"')])
+def test_comment_behind_a_value_in_a_file_from_windows(daemon, store, line, value):
+    machine = daemon(f'\ufeffmetadata={line}\r\netcd_servers=["{store.url}"] # one\r\n')
+    assert own(machine)["metadata"] == {"a": value}
+
+
 def test_keys_without_a_meaning_are_noted(daemon, store):
     lines = "".join(f"{key}={value}\n" for key, value in IGNORED.items())
     machine = daemon(f"etcd_servers={store.url}\n{lines}")
@@ -83,6 +90,7 @@ def test_the_command_line_counts_before_variables_and_these_before_the_file(daem
 
 @pytest.mark.parametrize("config,told", [("no_such_key=1\n", ("fleet.conf:1", "no_such_key")), ("agent_ttl=soon\n", ("fleet.conf:1", "agent_ttl")),
                                          ("etcd_username=me\n", ("etcd_password is missing",)), ("just words\n", ("fleet.conf:1", "key=value")),
+                                         ('\r\npublic_ip="10.0.0.1 # front\r\n', ("fleet.conf:2", "quote")), ("a\0=\0", ("fleet.conf", "UTF-16")),
                                          ("metadata=" + 5000 * "a" + "=b\n", ("fleet.conf:1", "a line is longer than"))])
 def test_wrong_settings_are_refused_with_their_place(daemon, config, told):
     machine = daemon(config)

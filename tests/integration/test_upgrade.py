@@ -219,6 +219,18 @@ def test_0_2_backup_is_restored(site: Site, host: Host) -> None:
     new.pull_plug()
 
 
+@pytest.mark.parametrize("name, line, told", [
+    ("root/cluster.backup", "\ufeffpassphrase\r\n".encode(), ""), ("windows.backup", "\ufeffpassphrase\r\n".encode(), ""),
+    ("windows.backup", b"other\r\n", "wrong passphrase"), ("root/cluster.backup", "passphrase\r\n".encode("utf-16"), "UTF-16")])
+def test_0_2_backup_with_a_passphrase_file_from_windows(tmp_path: Path, name: str, line: bytes, told: str) -> None:
+    unpack_second("machine", tmp_path)
+    (tmp_path / "passphrase").write_bytes(line)
+    backup = (SECOND if name == "windows.backup" else tmp_path) / name
+    done = subprocess.run([BUILD / "src/cli/faering", "restore", "--check", "--passphrase-file", tmp_path / "passphrase", "-"],
+                          input=backup.read_bytes(), capture_output=True, timeout=WAIT_SECONDS, check=False)
+    assert done.returncode == (1 if told else 0) and told in done.stderr.decode(), done.stderr
+
+
 def test_0_2_kept_clients(tmp_path: Path) -> None:
     """The test plays both clients, and the shim of the attached one."""
     waits, attached = (text.encode("latin-1") for text in json.loads((SECOND / "kept-clients.json").read_text()))

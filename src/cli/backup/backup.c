@@ -251,8 +251,8 @@ static int save(Backup *backup, const char *path, const char *passphrase_file, E
         if (r >= 0)
                 r = backup_target_open(&backup->target, path, error);
         if (r >= 0)
-                r = sealed_writer_new(buffer_slice(&passphrase), SEALED_COST, on_sealed, backup, &backup->sealed,
-                                      error);
+                r = sealed_writer_new(passphrase_clean(buffer_slice(&passphrase)), SEALED_COST, on_sealed, backup,
+                                      &backup->sealed, error);
         if (r < 0)
                 return r;
         r = fetch_all(backup, &store);

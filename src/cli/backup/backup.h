@@ -37,5 +37,8 @@ int restored_prepare(BackupReader *reader, Restored *ret, Error *error);
 
 /* The first line of `file`; NULL: what somebody types at the terminal, twice if it is `new`. To be ended with passphrase_deinit(). */
 int passphrase_get(const char *file, bool new, Buffer *ret, Error *error);
+
+/* The passphrase in such a line: without a byte order mark and the CR of a CRLF. Version 0.2.0 used the line as it is. */
+Slice passphrase_clean(Slice line);
 void passphrase_deinit(Buffer *passphrase);
 #define _cleanup_passphrase_ _cleanup_(passphrase_deinit)

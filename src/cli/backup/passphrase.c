@@ -2,8 +2,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <termios.h>
 
+#include "base/encode.h"
 #include "cli/backup/backup.h"
 #include "os/file.h"
 
@@ -17,7 +19,17 @@ void passphrase_deinit(Buffer *passphrase) {
         buffer_deinit(passphrase);
 }
 
-static int read_file(const char *path, Buffer *ret, Error *error) {
+Slice passphrase_clean(Slice line) {
+        Slice text = text_skip_mark(line);
+
+        if (text_refuse_utf16(line, NULL) < 0)
+                return line;
+        while (text.length > 0 && text.data[text.length - 1] == '\r')
+                text.length--;
+        return text;
+}
+
+static int read_file(const char *path, bool new, Buffer *ret, Error *error) {
         const char *end;
         int r = file_read(path, PASSPHRASE_MAX, ret, error);
 
@@ -26,7 +38,14 @@ static int read_file(const char *path, Buffer *ret, Error *error) {
         end = buffer_length(ret) > 0 ? memchr(buffer_data(ret), '\n', buffer_length(ret)) : NULL;
         if (end)
                 buffer_truncate(ret, (size_t)(end - buffer_data(ret)));
-        return buffer_length(ret) > 0 ? 0 : error_set(error, -EINVAL, "the first line of %s is empty", path);
+        if ((new ? passphrase_clean(buffer_slice(ret)) : buffer_slice(ret)).length == 0)
+                return error_set(error, -EINVAL, "the first line of %s is empty", path);
+        /* Not an error: regular backups with such a file have to go on, and to open again. */
+        if (text_refuse_utf16(buffer_slice(ret), NULL) < 0)
+                (void)fprintf(stderr,
+                              "warning: %s is in UTF-16, so its passphrase differs from the same text typed or in "
+                              "UTF-8; save it as UTF-8, and keep this file for the backups made with it\n", path);
+        return 0;
 }
 
 /* ---- the terminal ---- */
@@ -99,5 +118,5 @@ static int ask_terminal(bool new, Buffer *ret, Error *error) {
 }
 
 int passphrase_get(const char *file, bool new, Buffer *ret, Error *error) {
-        return file ? read_file(file, ret, error) : ask_terminal(new, ret, error);
+        return file ? read_file(file, new, ret, error) : ask_terminal(new, ret, error);
 }

@@ -85,9 +85,11 @@ static int read_backup(const char *path, Slice passphrase, Restored *restored, E
                 return error_set_errno(error, -errno, "cannot read %s", path);
         r = backup_reader_new(NULL, &contents);
         if (r >= 0)
-                r = sealed_reader_new(passphrase, on_opened, contents, &sealed);
-        if (r >= 0)
+                r = sealed_reader_new(passphrase_clean(passphrase), on_opened, contents, &sealed);
+        if (r >= 0) {
+                sealed_reader_also_try(sealed, passphrase);
                 r = read_pieces(fd, sealed, error);
+        }
         if (r >= 0)
                 r = restored_prepare(contents, restored, error);
         return r < 0 && error->text[0] ? error_prefix(error, r, "%s", is_input ? "standard input" : path) : r;

@@ -1,7 +1,11 @@
 /*
  * keep: runs the keeper (cluster/rules/keeper.h). The units of the daemons call it with --before as their ExecCondition=. That
- * also starts the keeper, so every machine of a cluster has it, whichever version has set the machine up.
+ * also starts the keeper, so every machine of a cluster has it, whichever version has set the machine up. With
+ * --settings they have their EnvironmentFile= checked, also on machines that are in no cluster.
  */
+#include <errno.h>
+
+#include "base/encode.h"
 #include "cli/cluster/cluster.h"
 #include "cluster/clients.h"
 #include "cluster/rules/keeper.h"
@@ -9,6 +13,35 @@
 #include "cluster/system.h"
 #include "net/client.h"
 #include "net/worker.h"
+#include "os/file.h"
+#include "unitfile/environment-file.h"
+
+#define SETTINGS_COPIES "/run/faering/settings"
+
+/*
+ * systemd drops the first line of a file with a byte order mark, and ignores a file in UTF-16, both in silence. It reads
+ * the files again before each command, so a unit names a copy without the mark right after the file itself.
+ */
+static int check_settings(const char *path, Error *error) {
+        _cleanup_free_ char *copy = str_printf(SETTINGS_COPIES "/%s", basename(path));
+        _cleanup_buffer_ Buffer file = BUFFER_INIT;
+        Slice text;
+        int r = copy ? file_remove_tree(copy, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        r = file_read(path, ENVIRONMENT_FILE_MAX, &file, error);
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        text = text_skip_mark(buffer_slice(&file));
+        if (text.length < buffer_length(&file)) {
+                r = file_make_folder(SETTINGS_COPIES, 0755, error) ?: file_replace(copy, 0600, text, false, error);
+                if (r < 0)
+                        return r;
+        }
+        r = environment_file_check(text, error);
+        return r < 0 ? error_prefix(error, r, "%s", path) : 0;
+}
 
 /* An exit code of 1 makes systemd skip the unit, without trying again. */
 static int check_before(const ClusterGroup *group, const char *unit) {
@@ -50,9 +83,10 @@ static int keep(System *system, Error *error) {
 int cluster_verb_keep(void *userdata, int argc, char **argv) {
         const ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_free_ char *unit = NULL;
+        _cleanup_free_ char *unit = NULL, *settings = NULL;
         const Option options[] = {
                 {"before", 0, OPTION_STRING, "UNIT", NULL, NULL, &unit, NULL}, /* what the units do */
+                {"settings", 0, OPTION_STRING, "FILE", NULL, NULL, &settings, NULL},
                 {0},
         };
         Error error = ERROR_NONE;
@@ -60,7 +94,9 @@ int cluster_verb_keep(void *userdata, int argc, char **argv) {
 
         if (cluster_parse(group, "keep", options, argc, argv, &arguments, 0, &code) < 0)
                 return code;
-        if (unit)
-                return check_before(group, unit);
+        if (settings && check_settings(settings, &error) < 0)
+                cli_complain(group->program, "warning: %s", error.text);
+        if (unit || settings)
+                return unit ? check_before(group, unit) : CLI_OK;
         return cluster_conclude(group, "keep", system_check_root(&error) ?: keep(group->system, &error), &error);
 }

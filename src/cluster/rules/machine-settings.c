@@ -1,6 +1,7 @@
 /* The daemons' files of settings, which systemd reads as EnvironmentFile=. Of two lines for one variable the later one counts. */
 #include <errno.h>
 
+#include "base/encode.h"
 #include "cluster/rules/machine.h"
 #include "net/url.h"
 
@@ -28,7 +29,10 @@ static int read_text(System *system, const char *path, Buffer *ret, Error *error
 
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
-        return buffer_printf(ret, "%s%s", text, !*text || str_ends_with(text, "\n") ? "" : "\n");
+        r = text_normalize(slice_from(text), ret, error);
+        if (r < 0)
+                return error_prefix(error, r, "%s", path);
+        return buffer_length(ret) == 0 || buffer_data(ret)[buffer_length(ret) - 1] == '\n' ? 0 : buffer_append_byte(ret, '\n');
 }
 
 /* ---- of a new machine ---- */

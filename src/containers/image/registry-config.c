@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/encode.h"
 #include "os/file.h"
 
 #define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
@@ -25,14 +26,17 @@ void registry_config_deinit(RegistryConfig *config) {
         proxies_deinit(&config->proxies);
 }
 
-static int load_daemon_file(json_t **ret, Error *error) {
-        const char *path = daemon_file ?: REGISTRY_CONFIG_DIRECTORY "/daemon.json";
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+int registry_config_load_file(const char *path, json_t **ret, Error *error) {
+        _cleanup_buffer_ Buffer file = BUFFER_INIT, text = BUFFER_INIT;
         json_error_t where;
-        int r = file_read(path, FILE_SMALL_MAX, &text, error);
+        int r = file_read(path, FILE_SMALL_MAX, &file, error);
 
-        if (r < 0 || slice_trim(buffer_slice(&text)).length == 0)
-                return r == -ENOENT ? 0 : r;
+        if (r < 0)
+                return r;
+        if (text_normalize(buffer_slice(&file), &text, error) < 0)
+                return error_prefix(error, -EBADMSG, "%s", path);
+        if (slice_trim(buffer_slice(&text)).length == 0)
+                return (*ret = json_object()) ? 0 : -ENOMEM;
         *ret = json_loadb(buffer_data(&text), buffer_length(&text), 0, &where);
         return *ret ? 0 : error_set(error, -EBADMSG, "%s is not JSON: line %d: %s", path, where.line, where.text);
 }
@@ -81,13 +85,13 @@ static int read_proxies(const json_t *file, Proxies *proxies) {
 
 int registry_config_read(RegistryConfig *config, Error *error) {
         json_auto_t *file = NULL;
-        int r = load_daemon_file(&file, error);
+        int r = registry_config_load_file(daemon_file ?: REGISTRY_CONFIG_DIRECTORY "/daemon.json", &file, error);
 
         if (read_list(&given->insecure, json_object_get(file, "insecure-registries"), &config->insecure) < 0 ||
             read_list(&given->mirrors, json_object_get(file, "registry-mirrors"), &config->mirrors) < 0 ||
             read_proxies(json_object_get(file, "proxies"), &config->proxies) < 0)
                 return error_set_errno(error, -ENOMEM, "cannot read the settings for registries");
-        return r;
+        return r == -ENOENT ? 0 : r;
 }
 
 int registry_config_check(const RegistryConfig *config, Error *error) {

@@ -5,6 +5,8 @@
  * environment add to them. /etc/docker/certs.d/HOST[:PORT]/ has authorities in *.crt, and NAME.cert with NAME.key.
  * The files are read again for each transfer.
  */
+#include <jansson.h>
+
 #include "base/error.h"
 #include "containers/image/host-rules.h"
 
@@ -22,6 +24,9 @@ void registry_config_deinit(RegistryConfig *config);
 /* The engine's flags, and another file in place of daemon.json. Both may be NULL, and are borrowed for good. Call it
  * before any thread starts. */
 void registry_config_use(const RegistryConfig *flags, const char *file);
+
+/* Reads a daemon.json; an empty one is "{}". The caller releases *ret. -EBADMSG: it is damaged. */
+int registry_config_load_file(const char *path, json_t **ret, Error *error);
 
 /* Fills a zeroed `config`. An absent file says nothing. -EBADMSG: it is damaged; `config` then has the other settings. */
 int registry_config_read(RegistryConfig *config, Error *error);
