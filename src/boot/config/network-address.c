@@ -88,6 +88,21 @@ int ip_add_cidr(StringList *list, Slice cidr, bool network, Error *error) {
         return add_prefixed(list, &ip, (unsigned)prefix, network);
 }
 
+bool ip_is_in(Slice address, Slice cidr) {
+        uint64_t prefix;
+        Slice base;
+        Ip ip, subnet;
+
+        if (!slice_split(&cidr, '/', &base) || !cidr.data || ip_parse(address, &ip, NULL) < 0 ||
+            ip_parse(base, &subnet, NULL) < 0 || ip.family != subnet.family ||
+            str_parse_u64(cidr, ip.length * 8, &prefix) < 0)
+                return false;
+        for (unsigned i = 0; i < prefix; i++)
+                if ((ip.bytes[i / 8] ^ subnet.bytes[i / 8]) & 0x80U >> i % 8)
+                        return false;
+        return true;
+}
+
 int mac_parse(Slice text, char **ret, Error *error) {
         char *copy;
         bool good = text.length == 17;

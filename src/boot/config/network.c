@@ -153,7 +153,7 @@ static void format_above(const Network *network, const Interface *interface, Buf
 
 int network_format_network(const Network *network, const Interface *interface, Buffer *to) {
         (void)buffer_append_string(to, "[Match]\n");
-        if (interface->name && !interface->by_mac)
+        if (interface->name)
                 (void)buffer_printf(to, "Name=%s\n", interface->name);
         if (interface->mac)
                 (void)buffer_printf(to, "MACAddress=%s\n", interface->mac);

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * The network's configuration in a meta-data, and the units of systemd-networkd it becomes: a parser for each format
- * fills a Network, one writer makes the texts, in coreos-cloudinit's form.
+ * fills a Network, one writer makes the texts, in coreos-cloudinit's form. cloud-init's formats are in network-devices.h.
  */
 #include "base/buffer.h"
 #include "base/error.h"
@@ -34,7 +34,6 @@ typedef struct Interface {
         InterfaceKind kind;
         char *name; /* NULL: found by its mac */
         char *mac;  /* of the interface, or NULL */
-        bool by_mac; /* the kernel may give it another name */
         bool dhcp;
         StringList addresses; /* "10.0.0.5/24" */
         StringList nameservers, domains;
@@ -75,8 +74,6 @@ int network_format_network(const Network *network, const Interface *interface, B
 int network_parse_debian(Slice text, Network *network, Error *error);
 int network_parse_packet(Slice text, Network *network, Error *error);
 int network_parse_vmware(Slice text, Network *network, Error *error);
-int network_parse_openstack(Slice text, Network *network, Error *error);
-int network_parse_cloud_init(Slice text, Network *network, Error *error);
 
 /* ---- addresses ---- */
 
@@ -88,6 +85,9 @@ int ip_add_with_mask(StringList *list, Slice address, Slice netmask, bool networ
 
 /* The same of "ADDRESS/PREFIX". */
 int ip_add_cidr(StringList *list, Slice cidr, bool network, Error *error);
+
+/* Whether the address is in "ADDRESS/PREFIX". False if either cannot be read. */
+bool ip_is_in(Slice address, Slice cidr);
 
 /* "aa:bb:cc:dd:ee:ff", small letters; the caller frees. -EINVAL. */
 int mac_parse(Slice text, char **ret, Error *error);
