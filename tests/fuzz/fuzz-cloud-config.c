@@ -36,6 +36,33 @@ static void check_plan(const BootFacts *facts, Slice text) {
         assert(boot_plan_format_json(&plan, NULL, &shown) == 0);
 }
 
+/* Whatever the first boot has done once, the second does not do. */
+static void check_second_boot(BootFacts facts, Slice text) {
+        _cleanup_boot_plan_ BootPlan first = {0}, second = {0};
+        _cleanup_record_ StepRecord record = {0};
+        _cleanup_buffer_ Buffer written = BUFFER_INIT;
+
+        if (boot_plan_make(&facts, text, &first, NULL) < 0)
+                return;
+        assert(record_format(&first.record, &written) == 0);
+        for (size_t i = 0; i < first.length; i++)
+                if (first.steps[i].record)
+                        assert(record_format_done(first.steps[i].record, &written) == 0);
+        assert(record_parse(buffer_slice(&written), &record, NULL) == 0);
+        facts.record = &record;
+        assert(boot_plan_make(&facts, text, &second, NULL) == 0);
+        for (size_t i = 0; i < second.length; i++)
+                assert(!second.steps[i].record);
+}
+
+static void check_as_vendor_data(BootFacts facts, Slice text) {
+        _cleanup_metadata_ Metadata metadata = {0};
+
+        assert(buffer_append(&metadata.vendor_data, text.data, text.length) == 0);
+        facts.metadata = &metadata;
+        check_plan(&facts, slice_from("#cloud-config\nruncmd: [a]\napt: {proxy: p}\n"));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         char address[] = "10.0.0.1";
         BootFacts facts = {.hostname = "h",
@@ -55,6 +82,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         for (facts.rule = RULE_BY_CONTENT; facts.rule <= RULE_OWN_KEYS; facts.rule++)
                 check_plan(&facts, text);
         facts.rule = RULE_BY_CONTENT;
+        check_second_boot(facts, text);
+        check_as_vendor_data(facts, text);
         facts.done_before = facts.once_before = true;
         check_plan(&facts, text);
         return 0;

@@ -79,7 +79,7 @@ boot_config_sources = files(
 libboot_config = static_library('boot-config', boot_config_sources, dependencies: [unitfile_dep, invitation_dep, jansson, yaml, zlib, expat])
 boot_config_dep = declare_dependency(link_with: libboot_config, dependencies: [unitfile_dep, invitation_dep, jansson, yaml, zlib, expat])
 
-unit_tests += [{'folder': 'boot/config', 'dependencies': [boot_config_dep], 'names': ['cloud-init', 'identify', 'metadata', 'multipart', 'network', 'network-cloud-init', 'plan', 'report', 'user-data', 'yaml']}]
+unit_tests += [{'folder': 'boot/config', 'dependencies': [boot_config_dep], 'names': ['cloud-init', 'identify', 'metadata', 'multipart', 'network', 'network-cloud-init', 'once', 'parts', 'plan', 'report', 'user-data', 'values', 'yaml']}]
 unit_tests += [{'folder': 'boot/config', 'dependencies': [boot_config_dep], 'names': ['users']}]
 fuzzers += [{'name': 'cloud-config', 'dependencies': [boot_config_dep]},
             {'name': 'metadata', 'dependencies': [boot_config_dep]},
