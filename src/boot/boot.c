@@ -116,7 +116,7 @@ static int carry_out(BootSession *session) {
 /* Without them nobody could log in to a new machine to read why its user-data was refused. Later the user-data's own keys are in the
  * same file, and have to stay. */
 static void apply_cloud_keys(BootSession *session) {
-        if (session->metadata.keys.length == 0 || session->rule == RULE_OWN_KEYS || session->strict || session->copied ||
+        if (session->metadata.keys.length + session->metadata.owned_keys.length == 0 || session->rule == RULE_OWN_KEYS || session->strict || session->copied ||
             !session->source_key || string_list_contains(&session->instance.begun, session->source_key) ||
             boot_session_plan_keys(session) < 0)
                 return;

@@ -439,7 +439,8 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
 
 int boot_session_plan_keys(BootSession *session) {
         const BootFacts facts = {.key_name = session->key_name, .default_user = session->default_user,
-                                 .default_user_missing = session->default_user_missing, .metadata = &session->metadata};
+                                 .default_user_missing = session->default_user_missing, .metadata = &session->metadata,
+                                 .logins = &session->logins};
 
         free(session->source_key);
         session->source_key = strdup("keys");

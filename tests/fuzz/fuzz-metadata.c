@@ -53,6 +53,10 @@ static int check_vendor_data(Slice text, Metadata *metadata, Error *error) {
         return metadata_parse_vendor_data(text, text, metadata);
 }
 
+static int check_google(Slice text, Metadata *metadata, Error *error) {
+        return metadata_parse_google_keys(text, 0, NULL, metadata, error);
+}
+
 static int check_network(Slice text, Metadata *metadata, Error *error) {
         (void)error;
         return metadata_offer_network(metadata, text, NETWORK_CLOUD_INIT);
@@ -67,7 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                                                                      metadata_parse_private_networks, check_arguments,
                                                                      check_goal_state, check_vendor_data, check_network,
                                                                      metadata_parse_drive_addresses,
-                                                                     metadata_parse_oracle_cards};
+                                                                     metadata_parse_oracle_cards, check_google};
         _cleanup_metadata_ Metadata metadata = {0};
         Error error = ERROR_NONE;
         Slice text;

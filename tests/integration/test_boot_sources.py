@@ -156,6 +156,29 @@ def test_gce(cloud: Cloud, root: Path) -> None:
     assert text(root, "etc/a") == "10.240.0.2 35.1.1.1"
 
 
+def serve_google(cloud: Cloud, keys: str, user_data: str) -> None:
+    base = "/computeMetadata/v1/"
+    cloud.pages = {base: "instance/\n", base + "project/attributes/ssh-keys": keys, base + "instance/attributes/user-data": user_data}
+
+
+def test_key_of_one_google_user_does_not_open_another_account(cloud: Cloud, root: Path) -> None:
+    serve_google(cloud, "ana:ssh-rsa A\ncore:ssh-rsa B\ncloudinit:ssh-rsa C\ncorex:ssh-rsa D", "")
+    done = boot(root, "-from-gce-metadata", cloud.url)
+    assert done.returncode == 0 and "the SSH keys of the user ana in the meta-data are left out" in done.stderr
+    assert sorted(text(root, "home/core/.ssh/authorized_keys").splitlines()) == ["ssh-rsa B", "ssh-rsa C"]
+
+
+@pytest.mark.skipif(os.getuid() != 0, reason="needs root: makes users")
+@pytest.mark.parametrize("user_data, made", [("", True), ("#!/bin/sh\n", True), ("#cloud-config\nhostname: [", True),
+                                             ("#cloud-config\nssh_authorized_keys: [ssh-rsa K]", False)])
+def test_google_users_get_accounts_if_nobody_else_has_a_key(cloud: Cloud, root: Path, user_data: str, made: bool) -> None:
+    write_files(root, {"etc/group": "core:x:0:\n", "etc/shadow": "core:*:1::::::\n"})
+    serve_google(cloud, "ana:ssh-rsa A\n../x:ssh-rsa X\nben:ssh-rsa B", user_data)
+    done = boot(root, "-from-gce-metadata", cloud.url)
+    keys = {path.parts[-3]: path.read_text() for path in root.glob("home/*/.ssh/authorized_keys")}
+    assert keys == ({"ana": "ssh-rsa A\n", "ben": "ssh-rsa B\n"} if made else {"core": "ssh-rsa K\n"}), done.stderr
+
+
 def test_packet_with_its_network(cloud: Cloud, root: Path) -> None:
     cloud.pages = {"/": "", "/userdata": ADDRESSES, "/metadata": json.dumps({"hostname": "metal", "ssh_keys": ["k"], "network": {
         "interfaces": [{"name": "enp1s0f0", "mac": "0c:c4:7a:00:00:01"}],

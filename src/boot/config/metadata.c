@@ -9,6 +9,7 @@ void metadata_deinit(Metadata *metadata) {
         free(metadata->hostname);
         free(metadata->instance_id);
         string_list_deinit(&metadata->keys);
+        string_list_deinit(&metadata->owned_keys);
         addresses_deinit(&metadata->addresses);
         buffer_deinit(&metadata->network);
         addresses_deinit(&metadata->inferred);

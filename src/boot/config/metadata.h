@@ -12,7 +12,8 @@
 typedef struct Metadata {
         char *hostname; /* NULL: not known */
         char *instance_id; /* NULL: not known */
-        StringList keys;
+        StringList keys;       /* of the default user */
+        StringList owned_keys; /* "USER:KEY": each opens only that user's account */
         Addresses addresses;
         Addresses inferred; /* from a drive or a network configuration: these count only where nothing else gives one */
         NetworkFormat wanted_format; /* of -convert-netconf, set beforehand: chooses where a source has several */
@@ -59,6 +60,12 @@ bool metadata_only_infers(const Metadata *metadata, Address address, const char 
 
 /* A config drive's ec2/latest/meta-data.json. */
 int metadata_parse_drive_addresses(Slice text, Metadata *metadata, Error *error);
+
+/* A Boolean attribute of Google's: 1, 0, or -EINVAL when it is neither, or is not set. */
+int google_parse_switch(Slice text);
+
+/* An attribute with keys. `barred` is why none of them counts, or NULL. Each key that is left out is a warning. */
+int metadata_parse_google_keys(Slice lines, time_t now, const char *barred, Metadata *metadata, Error *error);
 
 /* Oracle's list of network cards. */
 int metadata_parse_oracle_cards(Slice text, Metadata *metadata, Error *error);

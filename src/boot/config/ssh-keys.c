@@ -275,7 +275,10 @@ static int read_cloud_keys(Planner *planner, StringList *keys) {
 
         planner->has_cloud_keys = true;
         r = planner_tolerate(planner, r, NULL);
-        return r < 0 || !allowed || known || !metadata ? r : string_list_add_all(keys, &metadata->keys);
+        if (r < 0 || !allowed || known || !metadata)
+                return r;
+        r = string_list_add_all(keys, &metadata->keys);
+        return r < 0 ? r : planner_take_owned_keys(planner, keys);
 }
 
 int plan_core_keys(Planner *planner) {

@@ -52,6 +52,9 @@ int planner_add_user(Planner *planner, const UserList *list, const ListedUser *u
 /* Those for its SSH keys. */
 int planner_add_user_keys(Planner *planner, const UserList *list, const ListedUser *user);
 
+/* Plans the keys that the meta-data has for named users. Those of the default user are added to `default_keys`. */
+int planner_take_owned_keys(Planner *planner, StringList *default_keys);
+
 /* Makes the groups of the key `groups`, without their members. */
 int planner_add_top_groups(Planner *planner);
 

@@ -1,6 +1,5 @@
 /* Datasources behind HTTP: an URL, one from the kernel's command line, and the metadata services of clouds. */
 #include <errno.h>
-#include <strings.h>
 #include <time.h>
 
 #include "boot/config/content.h"
@@ -9,6 +8,7 @@
 
 #define GCE_HEADER "Metadata-Flavor: Google"
 #define GCE_ATTRIBUTES "computeMetadata/v1/instance/attributes/"
+#define GCE_PROJECT "computeMetadata/v1/project/attributes/"
 #define EC2_CARDS "latest/meta-data/network/interfaces/macs/"
 #define TOKEN_MAX ((size_t)4096)
 
@@ -400,42 +400,44 @@ static int gce_user_data(const Datasource *source, Fetch *fetch, Buffer *to, Err
                        : content_decode(buffer_slice(&text), slice_trim(buffer_slice(&encoding)), to, error);
 }
 
-/* {"userName": …, "expireOn": "2026-12-04T20:12:00+0000"} behind the key. What is no such time does not end. */
-static bool has_expired(Slice key, time_t now) {
-        static const char name[] = "\"expireOn\":\"";
-        const char *at = memmem(key.data, key.length, name, strlen(name));
-        _cleanup_free_ char *text = at ? slice_dup((Slice){at, key.length - (size_t)(at - key.data)}) : NULL;
-        struct tm parts = {0};
-
-        return text && strptime(text + strlen(name), "%Y-%m-%dT%H:%M:%S", &parts) && timegm(&parts) < now;
-}
-
-/* "user:ssh-ed25519 …", one a line. All of them may do everything on the machine, so all are for its default user. */
-static int gce_keys(const Datasource *source, Fetch *fetch, const char *rest, Metadata *metadata, Error *error) {
+/* *value stays as it is unless the attribute says true or false. */
+static int gce_switch(const Datasource *source, Fetch *fetch, const char *rest, bool *value, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         int r = get_below(source, fetch, rest, GCE_HEADER, &text, error);
-        Slice lines = buffer_slice(&text), line;
+        int said = google_parse_switch(buffer_slice(&text));
 
-        while (r >= 0 && lines.data && slice_split(&lines, '\n', &line)) {
-                const char *colon = line.length ? memchr(line.data, ':', line.length) : NULL;
-                Slice key = {colon ? colon + 1 : "", colon ? line.length - (size_t)(colon + 1 - line.data) : 0};
-
-                key = slice_trim(key);
-                if (key.length > 0 && !has_expired(key, time(NULL)))
-                        r = metadata_add_key(metadata, key, error);
-        }
+        if (said >= 0)
+                *value = said;
         return r;
 }
 
 static int gce_all_keys(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
-        _cleanup_buffer_ Buffer blocks = BUFFER_INIT;
-        int r = gce_keys(source, fetch, GCE_ATTRIBUTES "ssh-keys", metadata, error);
+        enum { OLD_OF_INSTANCE = 1 };
+        static const char *const attributes[] = {GCE_ATTRIBUTES "ssh-keys", [OLD_OF_INSTANCE] = GCE_ATTRIBUTES "sshKeys",
+                                                 GCE_PROJECT "ssh-keys", GCE_PROJECT "sshKeys"};
+        bool os_login = false, blocks = false;
+        /* The instance's value is read last, as it overrides the project's. */
+        int r = gce_switch(source, fetch, GCE_PROJECT "enable-oslogin", &os_login, error)
+                        ?: gce_switch(source, fetch, GCE_ATTRIBUTES "enable-oslogin", &os_login, error)
+                        ?: gce_switch(source, fetch, GCE_ATTRIBUTES "block-project-ssh-keys", &blocks, error);
 
-        if (r >= 0)
-                r = get_below(source, fetch, GCE_ATTRIBUTES "block-project-ssh-keys", GCE_HEADER, &blocks, error);
-        if (r < 0 || (buffer_length(&blocks) > 0 && strcasecmp(buffer_string(&blocks), "true") == 0))
+        if (r < 0)
                 return r;
-        return gce_keys(source, fetch, "computeMetadata/v1/project/attributes/ssh-keys", metadata, error);
+        if (os_login)
+                return metadata_warn(metadata, "OS Login is on (enable-oslogin), so the SSH keys in the meta-data open "
+                                               "nothing. OS Login needs Google's guest environment; without it, set "
+                                               "enable-oslogin=FALSE or give keys in the user-data");
+        for (size_t i = 0; i < ARRAY_SIZE(attributes); i++) {
+                const char *barred = blocks && i > OLD_OF_INSTANCE ? "this instance blocks the keys of the project" : NULL;
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+                r = get_below(source, fetch, attributes[i], GCE_HEADER, &text, error)
+                            ?: metadata_parse_google_keys(buffer_slice(&text), time(NULL), barred, metadata, error);
+                if (r < 0)
+                        return r;
+                blocks = blocks || (i == OLD_OF_INSTANCE && buffer_length(&text) > 0);
+        }
+        return 0;
 }
 
 static int gce_address(const Datasource *source, Fetch *fetch, const char *rest, Address address, Metadata *metadata,

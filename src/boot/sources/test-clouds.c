@@ -88,10 +88,6 @@ static void test_google(void **state) {
         FakePage pages[] = {{ROOT "computeMetadata/v1/", 200, "", 0},
                             {ROOT "computeMetadata/v1/instance/attributes/user-data", 200, ENCODED, 0},
                             {ROOT "computeMetadata/v1/instance/attributes/user-data-encoding", 200, "base64", 0},
-                            {ROOT "computeMetadata/v1/instance/attributes/ssh-keys", 200,
-                             "ana:ssh-rsa OLD google-ssh "
-                             "{\"userName\":\"a\",\"expireOn\":\"2018-12-04T20:12:00+0000\"}\nana:ssh-rsa A",
-                             0},
                             {ROOT "computeMetadata/v1/instance/hostname", 200, "web", 0},
                             {ROOT "computeMetadata/v1/instance/id", 200, "7", 0},
                             {ROOT "computeMetadata/v1/instance/network-interfaces/0/ip", 200, "10.0.0.5", 0},
@@ -101,7 +97,7 @@ static void test_google(void **state) {
         (void)state;
         fake_fetch_init(&fetch, pages);
         fetch.header = "Metadata-Flavor: Google";
-        gives(&datasource_gce, &fetch, &usual);
+        gives(&datasource_gce, &fetch, &(Answer){"#!/bin/a", "web", "7", "", "10.0.0.5"});
 }
 
 static void test_azure(void **state) {
@@ -414,6 +410,39 @@ static void test_scaleway_has_keys_in_tags_and_may_have_only_ipv6(void **state) 
         assert_string_equal(metadata.addresses.values[ADDRESS_PUBLIC_IPV6], "2001:db8::1");
 }
 
+#define INSTANCE ROOT "computeMetadata/v1/instance/attributes/"
+#define PROJECT ROOT "computeMetadata/v1/project/attributes/"
+
+static void test_which_of_googles_keys_count(void **state) {
+        struct {
+                size_t count;
+                const char *warning;
+                FakePage pages[5];
+        } cases[] = {
+#define KEYS {INSTANCE "ssh-keys", 200, "ana:ssh-rsa A\r\n", 0}, {PROJECT "ssh-keys", 200, "ben:ssh-rsa B", 0}
+                {2, NULL, {KEYS}},
+                {0, "OS Login", {KEYS, {PROJECT "enable-oslogin", 200, "TRUE", 0}}},
+                {0, "OS Login", {KEYS, {PROJECT "enable-oslogin", 200, "false", 0}, {INSTANCE "enable-oslogin", 200, "Yes\n", 0}}},
+                {2, NULL, {KEYS, {PROJECT "enable-oslogin", 200, "1", 0}, {INSTANCE "enable-oslogin", 200, "N", 0}}},
+                {1, "ben", {KEYS, {INSTANCE "block-project-ssh-keys", 200, "y", 0}}},
+                {2, "ben", {KEYS, {INSTANCE "sshKeys", 200, "cid:ssh-rsa C", 0}}},
+                {0, "USER:", {{PROJECT "sshKeys", 200, "ssh-rsa A made 12:00", 0}}},
+                {1, "ana in the meta-data is left out: it has expired",
+                 {{INSTANCE "ssh-keys", 200, "ana:ssh-rsa A google-ssh {\"expireOn\": \"2018-12-04T20:12:00+0000\"}\n"
+                                             "ben:ssh-rsa B google-ssh {\"expireOn\":\"2999-12-04T20:12:00Z\"}", 0}}},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_metadata_ Metadata metadata = {0};
+
+                read_metadata(&datasource_gce, cases[i].pages, &metadata);
+                assert_int_equal(metadata.owned_keys.length, cases[i].count);
+                assert_int_equal(metadata.keys.length, 0);
+                warns(&metadata, cases[i].warning);
+        }
+}
+
 /* ---- which one ---- */
 
 static int make_folder(void **state) {
@@ -478,6 +507,7 @@ int main(void) {
                 cmocka_unit_test(test_nocloud_keys_in_all_forms),
                 cmocka_unit_test(test_nocloud_follows_seedfrom),
                 cmocka_unit_test(test_scaleway_has_keys_in_tags_and_may_have_only_ipv6),
+                cmocka_unit_test(test_which_of_googles_keys_count),
                 cmocka_unit_test_setup_teardown(test_machine_finds_its_own, make_folder, remove_folder),
         };
 
