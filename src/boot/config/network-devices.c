@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "boot/config/network-settings.h"
-#include "boot/config/unused.h"
 #include "boot/config/values.h"
 
 #define DEVICE_ID_MAX ((size_t)100)
@@ -377,18 +376,18 @@ static const Device *find_loss(const Devices *devices, const Device *device) {
 }
 
 /* A unit without addresses takes the place of the machine's default, so a mistyped key would cut the machine off. */
-static int check_purpose(Devices *devices, Device *device) {
-        _cleanup_unused_keys_ UnusedKeys unused = {0};
-        int r;
-
+static int check_purpose(Devices *devices, const Device *device) {
         if (device_is_addressed(device) || device->depth > 0)
                 return 0;
-        r = config_find_unused(device->node, &unused);
-        if (r < 0 || unused.length == 0)
-                return r;
-        return error_set(devices->error, -EINVAL,
-                         "line %u: \"%s\" is not carried out, and the interface would have no address",
-                         unused.items[0].entry->line, unused.items[0].path);
+        for (size_t i = 0; i < device->node->length; i++) {
+                const ConfigEntry *entry = &device->node->entries[i];
+
+                if (!entry->used && !entry->hidden)
+                        return error_set(devices->error, -EINVAL,
+                                         "line %u: without \"%.64s\" the interface would have no address", entry->line,
+                                         entry->written);
+        }
+        return 0;
 }
 
 static int check_device(Devices *devices, Device *device) {
@@ -398,9 +397,14 @@ static int check_device(Devices *devices, Device *device) {
                                  NETWORK_DEPTH_MAX);
         if (device->kind == DEVICE_CARD && !device->match_name && !device->match_mac && !device->has_match) {
                 device->match_name = device->id;
-                return check_name(devices, device, device->id) ?: check_purpose(devices, device);
+                if (check_name(devices, device, device->id) < 0)
+                        return -EINVAL;
         }
-        return check_purpose(devices, device);
+        if (device->node)
+                return check_purpose(devices, device);
+        return planner_warn(devices->planner,
+                            NETWORK_DOCUMENT "line %u: %s is not defined, and is taken for the card of that name",
+                            device->line, device->id);
 }
 
 static int leave_out_useless(Devices *devices) {

@@ -108,28 +108,36 @@ static int refuse_type(Devices *devices, const ConfigNode *item, Slice type) {
                          type.data);
 }
 
-/*
- * The machine's name servers go to each device that has a static address and none of its own. If there is no such device,
- * cloud-init loses them; here they go to the devices with DHCP.
- */
-static int share_dns(Devices *devices, const Device *shared) {
-        bool taken = false;
+/* The machine's name servers go to each device that has a static address and none of its own. Returns whether any has one. */
+static bool share_dns(Devices *devices, const Device *shared, bool also_dhcp) {
+        bool any = false;
 
-        for (int pass = 0; pass < 2 && !taken; pass++)
-                for (size_t i = 0; i < devices->length; i++) {
-                        Device *device = &devices->items[i];
+        for (size_t i = 0; i < devices->length; i++) {
+                Device *device = &devices->items[i];
 
-                        if (device->left_out || !(pass == 0 ? device->has_address : device_is_addressed(device)))
-                                continue;
-                        taken = true;
-                        if (!device->has_dns)
-                                (void)buffer_append(&device->network, buffer_data(&shared->network),
-                                                    buffer_length(&shared->network));
-                }
-        return buffer_failed(&shared->network);
+                if (device->left_out || !(also_dhcp ? device_is_addressed(device) : device->has_address))
+                        continue;
+                any = true;
+                if (!device->has_dns)
+                        (void)buffer_append(&device->network, buffer_data(&shared->network),
+                                            buffer_length(&shared->network));
+        }
+        return any;
 }
 
 /* ---- version 1 ---- */
+
+/* cloud-init documents these keys, and loses them on the way to netplan. Somebody who compares the two may wonder. */
+static int warn_of_extra(Devices *devices, const ConfigNode *map, const char *key) {
+        const ConfigEntry *entry = config_peek(map, key);
+
+        if (!entry || (entry->value->kind == CONFIG_SCALAR ? config_is_null(entry->value) : entry->value->length == 0))
+                return 0;
+        return planner_warn(devices->planner,
+                            NETWORK_DOCUMENT "line %u: \"%s\" is carried out here, although cloud-init with netplan "
+                                             "would drop it",
+                            entry->line, entry->written);
+}
 
 static int read_subnet(Devices *devices, Device *device, const ConfigNode *subnet) {
         Slice type = text_of(subnet, "type");
@@ -143,7 +151,10 @@ static int read_subnet(Devices *devices, Device *device, const ConfigNode *subne
                 config_use(control);
         if (is_one_of(type, "static static6"))
                 r = read_static(devices, device, subnet, "address");
-        else if (!take_dynamic(device, type) && !is_one_of(type, "manual"))
+        else if (take_dynamic(device, type) || is_one_of(type, "manual"))
+                r = warn_of_extra(devices, subnet, "routes") ?: warn_of_extra(devices, subnet, "dns_nameservers")
+                                                             ?: warn_of_extra(devices, subnet, "dns_search");
+        else
                 r = refuse_type(devices, subnet, type);
         return r ?: device_read_sections(devices, device, subnet, "routes", format_route)
                  ?: device_read_dns(devices, device, subnet, "dns_nameservers", "dns_search");
@@ -199,7 +210,9 @@ static int read_nameserver(Devices *devices, const ConfigNode *node, Device *sha
         if (!device)
                 return error_set(devices->error, -EINVAL, "line %u: there is no interface \"%.64s\"", node->line,
                                  id.data);
-        return device_read_dns(devices, device, node, "address", "search");
+        if (device == shared)
+                shared->node = node;
+        return warn_of_extra(devices, node, "interface") ?: device_read_dns(devices, device, node, "address", "search");
 }
 
 static void forget_dns(Device *shared) {
@@ -228,7 +241,10 @@ int devices_read_version_1(Devices *devices, const ConfigNode *config) {
                                               : read_device(devices, node, &device);
                         r = devices_tolerate_device(devices, r, node, device);
                 }
-        return r ?: share_dns(devices, &shared);
+        if (r < 0 || share_dns(devices, &shared, false) || !share_dns(devices, &shared, true))
+                return r ?: buffer_failed(&shared.network);
+        return warn_of_extra(devices, shared.node, config_peek(shared.node, "address") ? "address" : "search")
+                       ?: buffer_failed(&shared.network);
 }
 
 /* ---- OpenStack ---- */
@@ -355,5 +371,7 @@ int devices_read_openstack(Devices *devices, const ConfigNode *root) {
                                        id.data);
                 r = devices_tolerate_device(devices, r, network, device);
         }
-        return r ?: read_services(devices, &shared, root) ?: share_dns(devices, &shared);
+        r = r ?: read_services(devices, &shared, root);
+        (void)share_dns(devices, &shared, false); /* OpenStack's DHCP server names the same servers. */
+        return r ?: buffer_failed(&shared.network);
 }

@@ -316,7 +316,7 @@ static bool is_replaced(const ConfigNode *map, const ConfigEntry *entry) {
 typedef struct Group {
         const char *key;
         DeviceKind kind;
-        bool refused;
+        const char *refused; /* what its devices are called, if they are not supported */
 } Group;
 
 static int read_entry(Devices *devices, const Group *group, const ConfigEntry *entry, Device **ret) {
@@ -332,7 +332,7 @@ static int read_entry(Devices *devices, const Group *group, const ConfigEntry *e
         return r == -ENOMEM ? r
                             : error_set(devices->error, -EINVAL,
                                         "line %u: %s are not supported; write their networkd units with write_files",
-                                        entry->line, group->key);
+                                        entry->line, group->refused);
 }
 
 static int read_group(Devices *devices, const ConfigNode *config, const Group *group) {
@@ -359,12 +359,17 @@ static int read_group(Devices *devices, const ConfigNode *config, const Group *g
 
 int devices_read_version_2(Devices *devices, const ConfigNode *config) {
         static const Group groups[] = {
-                {"ethernets", .kind = DEVICE_CARD}, {"bonds", .kind = DEVICE_BOND},
-                {"bridges", .kind = DEVICE_BRIDGE}, {"vlans", .kind = DEVICE_VLAN},
-                {"wifis", .refused = true},         {"modems", .refused = true},
-                {"tunnels", .refused = true},       {"vrfs", .refused = true},
-                {"dummy_devices", .refused = true}, {"virtual_ethernets", .refused = true},
-                {"nm_devices", .refused = true},
+                {"ethernets", .kind = DEVICE_CARD},
+                {"bonds", .kind = DEVICE_BOND},
+                {"bridges", .kind = DEVICE_BRIDGE},
+                {"vlans", .kind = DEVICE_VLAN},
+                {"wifis", .refused = "wifis"},
+                {"modems", .refused = "modems"},
+                {"tunnels", .refused = "tunnels"},
+                {"vrfs", .refused = "vrfs"},
+                {"dummy_devices", .refused = "dummy-devices"},
+                {"virtual_ethernets", .refused = "virtual-ethernets"},
+                {"nm_devices", .refused = "nm-devices"},
         };
 
         accept_default(config, "renderer", "networkd");

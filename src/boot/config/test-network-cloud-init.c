@@ -136,6 +136,7 @@ static void test_a_bad_route_or_name_server_is_left_out_alone(void **state) {
 
 static void test_no_unit_cuts_the_machine_off(void **state) {
         (void)state;
+        gives(V1("{type: bridge, name: b, bridge_interfaces: [], params: {bridge_maxwait: 0}}"), "!problem");
         gives(ETH0("adresses: [10.0.0.5/24]"), "units:\n", "the interface would have no address");
         gives(ETH0("") "bridge: {br0: {interfaces: [eth0], dhcp4: true}}", "units:\n", "no card would have an address");
         gives(ETH0("") "bridges: {br0: {interfaces: [eth0], dhcp4: true, openvswitch: {}}}", "units:\n",
@@ -159,16 +160,18 @@ static void test_text_stays_text(void **state) {
 static void test_what_cloud_init_loses_beside_dhcp_is_kept(void **state) {
         (void)state;
         gives(V1("{type: physical, name: e, subnets: [{type: dhcp}]}, {type: nameserver, address: 10.0.0.1}"),
-              "DNS=10.0.0.1\n");
+              "DNS=10.0.0.1\n", "\"address\" is carried out here");
         gives(V1("{type: nameserver, interface: e, address: 10.0.0.2}, {type: physical, name: e, subnets: [{type: "
                  "dhcp, "
                  "dns_search: lan, routes: [{network: 10.1.0.0/16, gateway: 10.0.0.1}]}]}"),
-              "Domains=lan\nDNS=10.0.0.2\n", "Destination=10.1.0.0/16\n");
+              "Domains=lan\nDNS=10.0.0.2\n", "Destination=10.1.0.0/16\n", "\"interface\" is carried",
+              "\"routes\" is carried");
 }
 
 static void test_more_is_accepted_than_by_netplan(void **state) {
         (void)state;
-        gives(V1("{type: bond, name: b, bond_interfaces: [e], params: {bond-mode: 4}}"), "Mode=802.3ad\n");
+        gives(V1("{type: bond, name: b, bond_interfaces: [e], params: {bond-mode: 4}}"), "Mode=802.3ad\n",
+              "e is not defined");
         gives(ETH0("dhcp4: true, dhcp6: true, dhcp4-overrides: {route-metric: 5}"), "RouteMetric=5\n",
               "!RouteMetric=100", "dhcp4-overrides is used for both");
         gives("{links: [{id: l, ethernet_mac_address: " MAC "}, {id: v, type: vlan, vlan_link: l, vlan_id: 7}]}",
