@@ -114,13 +114,18 @@ static int carry_out(BootSession *session) {
 }
 
 /* Without them nobody could log in to a new machine to read why its user-data was refused. Later the user-data's own keys are in the
- * same file, and have to stay. */
+ * same file, and have to stay. The network is needed at every boot. */
 static void apply_cloud_keys(BootSession *session) {
-        if (session->metadata.keys.length + session->metadata.owned_keys.length == 0 || session->rule == RULE_OWN_KEYS || session->strict || session->copied ||
-            !session->source_key || string_list_contains(&session->instance.begun, session->source_key) ||
-            boot_session_plan_keys(session) < 0)
+        bool keys;
+
+        if (session->rule == RULE_OWN_KEYS || session->strict || session->copied || !session->source_key)
                 return;
-        log_info("the user-data cannot be applied; authorizing only the SSH keys that were chosen in the cloud");
+        keys = session->metadata.keys.length + session->metadata.owned_keys.length > 0 &&
+               !string_list_contains(&session->instance.begun, session->source_key);
+        if (boot_session_plan_keys(session, keys) < 0 || session->plan.length == 0)
+                return;
+        if (keys)
+                log_info("the user-data cannot be applied; authorizing only the SSH keys that were chosen in the cloud");
         (void)carry_out(session);
 }
 

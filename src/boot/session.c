@@ -437,16 +437,17 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
         return r;
 }
 
-int boot_session_plan_keys(BootSession *session) {
+int boot_session_plan_keys(BootSession *session, bool keys) {
         const BootFacts facts = {.key_name = session->key_name, .default_user = session->default_user,
                                  .default_user_missing = session->default_user_missing, .metadata = &session->metadata,
-                                 .logins = &session->logins};
+                                 .logins = &session->logins, .networkd = has_networkd(&session->files), .rule = session->rule,
+                                 .network = session->as_coreos ? NETWORK_NONE : session->network};
 
         free(session->source_key);
         session->source_key = strdup("keys");
         boot_plan_deinit(&session->plan);
         steps_file_deinit(&session->steps);
-        return session->source_key ? boot_plan_keys(&facts, &session->plan) : -ENOMEM;
+        return session->source_key ? boot_plan_keys(&facts, keys, &session->plan) : -ENOMEM;
 }
 
 int boot_session_fetch_keys(BootSession *session, Fetch *fetch, bool retry, Error *error) {

@@ -92,8 +92,8 @@ int boot_session_plan_identity(BootSession *session, const char *uuid, Error *er
 /* Makes session->plan. See boot_plan_make(). */
 int boot_session_plan(BootSession *session, const char *workspace, Error *error);
 
-/* Replaces the plan by one that only authorizes the SSH keys of the meta-data. */
-int boot_session_plan_keys(BootSession *session);
+/* Replaces the plan by one that only sets up the network of the meta-data, and with `keys` authorizes its SSH keys. */
+int boot_session_plan_keys(BootSession *session, bool keys);
 
 /* Gets the SSH keys that the plan only has an URL of. Those that cannot be had are told in the plan's problems, and left out. */
 int boot_session_fetch_keys(BootSession *session, Fetch *fetch, bool retry, Error *error);

@@ -19,7 +19,7 @@ WRITTEN = Path(__file__).resolve().parents[1] / "network"
 class Case:
     name: str
     text: str
-    reported: list[str] = field(default_factory=list)  # keys that are not carried out; the output must name each
+    reported: list[str] = field(default_factory=list)  # keys that the output must name
 
     @property
     def is_openstack(self) -> bool:

@@ -204,8 +204,10 @@ int boot_plan_identity(const BootFacts *facts, BootPlan *plan) {
         return plan_alone(plan_identity, facts, plan);
 }
 
-int boot_plan_keys(const BootFacts *facts, BootPlan *plan) {
-        return plan_alone(plan_core_keys, facts, plan);
+int boot_plan_keys(const BootFacts *facts, bool keys, BootPlan *plan) {
+        int r = keys ? plan_alone(plan_core_keys, facts, plan) : 0;
+
+        return r < 0 ? r : plan_alone(plan_network_alone, facts, plan);
 }
 
 int boot_plan_format_json(const BootPlan *plan, const bool *same, Buffer *to) {

@@ -90,8 +90,8 @@ void boot_plan_deinit(BootPlan *plan);
  */
 int boot_plan_make(const BootFacts *facts, Slice user_data, BootPlan *plan, Error *error);
 
-/* Only the SSH keys of the meta-data. */
-int boot_plan_keys(const BootFacts *facts, BootPlan *plan);
+/* Only the network of the meta-data, and with `keys` its SSH keys. */
+int boot_plan_keys(const BootFacts *facts, bool keys, BootPlan *plan);
 
 /* Only what a copied disk needs: no steps where facts->copied is false. -ENOMEM. */
 int boot_plan_identity(const BootFacts *facts, BootPlan *plan);
