@@ -141,6 +141,49 @@ def test_users() -> None:
     assert machine.output.rstrip().endswith("nothing to change: the machine already matches")
 
 
+def run_script(script: str, show: list[str]) -> Machine:
+    """In `script`, `boot FILE KEYS` writes a cloud-config that is applied at every boot, and applies it."""
+    boot = f"""boot() {{ printf '#cloud-config\\ncoreos: {{}}\\n%s\\n' "$2" >/run/$1; {BOOT} -from-file /run/$1; }}"""
+    machine = run_inside("", command=["/bin/sh", "-ec", f"{boot}\n{script}"], show=show)
+    assert machine.code == 0, machine.output
+    return machine
+
+
+def test_later_boots_remove_only_the_keys_that_their_source_has_lost() -> None:
+    keys = "/home/elroy/.ssh/authorized_keys"
+    machine = run_script(f"""
+        boot one 'users: [{{name: elroy, ssh_authorized_keys: [ssh-rsa STAYS, ssh-rsa GOES]}}]'
+        boot two 'users: [{{name: elroy, ssh_authorized_keys: [ssh-rsa SECOND]}}]'
+        boot three 'users: [{{name: elroy, ssh_authorized_keys: [ssh-rsa LAST]}}]'
+        echo ssh-rsa BY-HAND >>{keys}
+        boot one 'users: [{{name: elroy, ssh_authorized_keys: [ssh-rsa STAYS]}}]'
+        boot three 'users: [{{name: elroy, ssh_authorized_keys: []}}]'""", [keys])
+    assert machine.files[keys] == "ssh-rsa STAYS\nssh-rsa SECOND\nssh-rsa BY-HAND\n"
+
+
+def test_locked_password_can_be_unlocked() -> None:
+    machine = run_script("""
+        boot one 'users: [{name: elroy, passwd: $6$a$b}, {name: judy}]'
+        boot one 'users: [{name: elroy, lock_passwd: true}]'
+        cp /etc/shadow /run/locked
+        boot one 'users: [{name: elroy, lock_passwd: false}, {name: judy, lock_passwd: false}]'""", ["/run/locked", "/etc/shadow"])
+    assert "elroy:!$6$a$b:" in machine.files["/run/locked"]
+    assert "elroy:$6$a$b:" in machine.files["/etc/shadow"] and "judy:*:" in machine.files["/etc/shadow"]
+
+
+@pytest.mark.parametrize("file, text, warns", [
+    ("etc/shadow", "root:!$6$a$b:1::::::", True), ("etc/shadow", "root:$6$a$b:1::::::", False),
+    ("root/.ssh/authorized_keys", "ssh-rsa A", False), ("bin/.ssh/authorized_keys", "ssh-rsa A", True),
+    ("etc/ssh/sshd_config.d/a.conf", "AuthorizedKeysCommand /bin/keys", False)])
+def test_plan_knows_who_can_log_in_already(tmp_path: Path, file: str, text: str, warns: bool) -> None:
+    files = {"etc/passwd": "root:x:0:0::/root:/bin/sh\nbin:x:2:2::/bin:/usr/sbin/nologin", "user-data": "#cloud-config", file: text}
+    for name, content in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(content + "\n")
+    done = subprocess.run([CLI, "boot", "plan", "--root", tmp_path, tmp_path / "user-data"], capture_output=True, text=True, check=True)
+    assert ("warning: nobody can log in" in done.stderr) == warns
+
+
 def test_plan_with_users_changes_nothing() -> None:
     machine = run_inside(USERS, show=["/etc/passwd"], command=[str(CLI), "boot", "plan", "/var/lib/faering/boot/user-data"])
     assert machine.code == 0, machine.output

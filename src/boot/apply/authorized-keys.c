@@ -143,13 +143,33 @@ static int look_at_keys(Keys *keys, Slice text) {
         return r;
 }
 
+/* As cloud-init does for a user without a home: it belongs to root, and holds only the keys. Returns it opened. */
+static int make_home(const Keys *keys) {
+        _cleanup_free_ char *path = str_printf("%s/.ssh", keys->user->home);
+        RootFiles files = *keys->files;
+        int r;
+
+        if (!path)
+                return -ENOMEM;
+        if (path[0] != '/')
+                return -ENOENT;
+        r = files.base.ops->make_folders(&files.base, path, (FileOwner){BOOT_FILE_KEEP, (gid_t)BOOT_FILE_KEEP}, NULL);
+        return r < 0 ? r : root_files_open_below(&files, keys->user->home, O_RDONLY | O_DIRECTORY);
+}
+
 static int write_all(Keys *keys, const char *key_name, Slice text) {
         _cleanup_close_ int home = root_files_open_below(keys->files, keys->user->home, O_RDONLY | O_DIRECTORY);
         _cleanup_buffer_ Buffer all = BUFFER_INIT;
         int r;
 
+        if (home == -ENOENT && (text.length == 0 || keys->files->dry)) {
+                keys->changed = text.length > 0;
+                return 0;
+        }
+        if (home == -ENOENT && !str_equals(keys->user->home, "/nonexistent"))
+                home = make_home(keys);
         if (home < 0)
-                return home == -ENOENT && text.length == 0 ? 0 : home;
+                return home;
         r = open_folder(keys, home, ".ssh", 0700, &keys->ssh);
         if (r < 0 || keys->ssh < 0)
                 return r;

@@ -5,9 +5,7 @@
 #include <strings.h>
 
 #include "base/array.h"
-#include "boot/config/planner.h"
-
-#define KEYS_FILE "/.ssh/authorized_keys"
+#include "boot/config/user-list.h"
 
 enum { DES_HASH_LENGTH = 13 };
 
@@ -131,30 +129,13 @@ static void follow_keys(Logins *logins, const Step *step) {
                 logins->other_ways = true;
 }
 
-/* cloud-init adds keys to an authorized_keys of write_files, so the keys are written after such a file. */
-static void move_keys_behind_files(BootPlan *plan) {
-        size_t last = 0;
-
-        for (size_t i = 0; i < plan->length; i++)
-                if (plan->steps[i].kind == STEP_FILE && str_ends_with(plan->steps[i].path, KEYS_FILE))
-                        last = i;
-        for (size_t i = last; i-- > 0;) {
-                const Step step = plan->steps[i];
-
-                if (step.kind != STEP_KEYS)
-                        continue;
-                memmove(&plan->steps[i], &plan->steps[i + 1], (last - i) * sizeof(step));
-                plan->steps[last--] = step;
-        }
-}
-
 int plan_login_check(Planner *planner) {
         const Logins *before = planner->facts->logins;
         _cleanup_logins_ Logins logins = {0};
-        BootPlan *plan = planner->plan;
+        const BootPlan *plan = planner->plan;
 
         if (!planner->coreos)
-                move_keys_behind_files(plan);
+                plan_order_files(planner->plan);
         if (!before || before->length == 0 || before->other_ways || plan->kind == USER_DATA_IGNITION)
                 return 0;
         for (size_t i = 0; i < before->length; i++) {

@@ -73,6 +73,7 @@ boot_config_sources = files(
   'update.c',
   'user-data.c',
   'user-list.c',
+  'user-order.c',
   'users.c',
   'values.c',
   'write-files.c',

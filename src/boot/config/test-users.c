@@ -145,8 +145,10 @@ static void test_keys_of_root_and_of_the_cloud(void **state) {
               true);
 }
 
-static void test_keys_are_added_to_a_written_file(void **state) {
+static void test_files_come_first_where_users_and_keys_build_on_them(void **state) {
         (void)state;
+        gives("users: [a]\nwrite_files: [{path: /b}, {path: /etc/skel/c}]",
+              "file /etc/skel/c\nuser a --create-home\nfile /b\n");
         gives("ssh_authorized_keys: [K]\nwrite_files: [{path: /home/debian/.ssh/authorized_keys}]",
               "file /home/debian/.ssh/authorized_keys\nkeys debian: K\n");
 }
@@ -182,7 +184,7 @@ int main(void) {
                 cmocka_unit_test(test_odd_value_costs_no_key),
                 cmocka_unit_test(test_passwords),
                 cmocka_unit_test(test_keys_of_root_and_of_the_cloud),
-                cmocka_unit_test(test_keys_are_added_to_a_written_file),
+                cmocka_unit_test(test_files_come_first_where_users_and_keys_build_on_them),
                 cmocka_unit_test(test_plan_says_that_nobody_can_log_in),
         };
 

@@ -7,6 +7,7 @@
 #include "boot/config/planner.h"
 
 #define USER_MAPS_MAX 8
+#define KEYS_FILE "/.ssh/authorized_keys"
 
 typedef struct ListedUser {
         char *name;
@@ -69,6 +70,9 @@ bool planner_wants_default_user(const Planner *planner, const UserList *list);
 
 /* Adds the users who get the keys and the password that name no user: one or two. Makes one if there is nobody. */
 int planner_choose_key_users(Planner *planner, StringList *names);
+
+/* Moves the files that cloud-init would write before it makes users and keys, where that changes the result. */
+void plan_order_files(BootPlan *plan);
 
 /* Makes `password` the text of a STEP_USER whose `user`, `line` and `plain` are set. -EINVAL: chpasswd cannot take it. */
 int planner_take_password(Planner *planner, Step *step, Slice password);

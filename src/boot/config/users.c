@@ -293,10 +293,10 @@ static int add_account(Planner *planner, const ListedUser *user) {
 }
 
 int planner_add_user(Planner *planner, const UserList *list, const ListedUser *user) {
-        /* An account that the image has made keeps its rights, unless the cloud-config asks for the default user. */
+        /* An account that exists keeps its rights, unless cloud-init would take it for the default user, too. */
         bool sudo = planner_is_new_default(planner, user) ||
                     (user->is_default && (list->default_by_user || list->default_by_cloud ||
-                                          (list->default_listed && planner->cloud_init)));
+                                          (list->default_listed && planner->cloud_init && str_equals(user->name, "debian"))));
         int r = add_account(planner, user);
 
         if (r < 0) {
