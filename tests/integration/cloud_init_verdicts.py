@@ -22,15 +22,61 @@ class Difference:
         return bool(re.fullmatch(pattern, self.subject[2:]))
 
     def has(self, pattern: str) -> bool:
-        return bool(re.search(pattern, self.text))
+        return bool(re.search(pattern, self.text, re.M))
+
+    def adds(self) -> bool:
+        """Whether we let in with every key or password that cloud-init lets in with."""
+        if self.about("password .*"):
+            return self.theirs in ("", "none")
+        if self.about(r"file .*/\.ssh(/authorized_keys)?"):
+            return not self.theirs
+        return self.about("keys .*") and set(self.theirs.splitlines()) < set(self.ours.splitlines())
+
+    def only_we_make(self) -> bool:
+        """Whether the subject belongs to a user whom cloud-init has not made."""
+        names = [key[7:] for key in self.our_changes if key.startswith("1 user ") and key not in self.their_changes]
+        return not self.theirs and any(self.about(rf"\w+ {name}|file /home/{name}(/.*)?") for name in names)
+
+    def names_default(self) -> bool:
+        return self.has(r'^ ?"?user"?:|\bdefault\b') or not self.has(r'^ ?"?users"?:')
 
 
 # A message of faering-boot, and the subjects that it explains. \1 is what the message names.
 REPORTS: dict[str, str] = {
+    r"doas\" is not": r"file /etc/doas\.conf",
+    r"using the whole hostname": r"file /etc/hostname|hosts",
 }
 
 # docs/boot-users.md and docs/boot.md give the reasons.
 PURPOSES: dict[str, Callable[[Difference], bool]] = {
+    "without a default user, another user gets the keys and the password":
+        lambda d: not d.names_default() and (d.adds() or d.only_we_make()),
+    "the image's default user keeps the keys when the cloud renames the default user":
+        lambda d: d.has("default_user") and d.about("keys debian") and d.adds(),
+    "root as the default user needs no disable_root: false":
+        lambda d: d.has(r'(user|name)"?: "?root') and d.about("keys root") and d.adds(),
+    "the image's default user keeps its rights unless it is listed":
+        lambda d: d.about("sudo debian") and not d.ours and "1 user debian" not in d.their_changes and not d.has(r"\bdefault\b"),
+    "an entry with the default user's name counts more than the defaults":
+        lambda d: d.has(r'name"?: "?debian|debian"?:') and d.names_default() and (d.about("(user|sudo) debian") or d.about(r"\w+ debian") and d.adds()),
+    "passwd is also set for a user who exists":
+        lambda d: d.has(r'\bpasswd"?:') and d.about("password .*") and d.adds() and f"1 user {d.subject[11:]}" not in d.their_changes,
+    "lock_passwd: \"false\" is false":
+        lambda d: d.has(r'lock.passwd"?: ["\']') and d.about("password .*") and d.adds(),
+    "members of a group may be new users, and may stand in one text":
+        lambda d: d.has(r'^ ?"?groups"?:') and d.about("groups .*") and set(d.theirs.split(",")) - {""} < set(d.ours.split(",")),
+    "a default user without keys and without a home gets no folder for keys":
+        lambda d: d.has("no_create_home") and d.about(r"file /(home|srv)/(admin|debian)(/\.ssh.*)?") and not d.ours
+        and not any(key in d.their_changes for key in ("1 keys admin", "1 keys debian")),
+    "a default user who is a system user has a home":
+        lambda d: d.has(r'system"?: true') and d.about(r"file /(home|srv)/(admin|debian)(/\.profile)?") and bool(d.ours),
+    "keys under user may be written with dashes":
+        lambda d: d.has(r'^ ?"?user"?:') and d.has("ssh-authorized-keys") and d.about("keys admin") and d.adds(),
+    "files are written after the users are made, where cloud-init stops at the first unknown owner":
+        lambda d: d.about("file .*") and bool(d.ours) and (not d.theirs or "root:root" in d.theirs) and d.has(re.escape(d.subject[7:]))
+        and any(d.has(rf"owner\W+{key[7:]}\b") for key in d.their_changes if key.startswith("1 user ")) and not d.has("defer"),
+    "a key keeps its own options for root":
+        lambda d: d.about("keys root") and sorted(re.sub(",?no-pty", "", line).strip() for line in d.ours.splitlines()) == d.theirs.splitlines(),
 }
 
 
@@ -42,8 +88,9 @@ def is_reported(difference: Difference, output: str) -> bool:
 def judge(case: Case, ours: Outcome, theirs: dict[str, str]) -> tuple[str, list[str]]:
     """The worst verdict, and the reasons or the differences that have led to it."""
     found: dict[str, list[str]] = {SILENT: [], ON_PURPOSE: [], REPORTED: []}
+    text = "\n".join(case.drive.values()).replace("\\n", "\n").replace('\\"', '"')  # the parts of an archive are in quotes
     for subject in sorted(ours.changes.keys() | theirs.keys()):
-        difference = Difference(subject, ours.changes.get(subject, ""), theirs.get(subject, ""), "\n".join(case.drive.values()), ours.changes, theirs)
+        difference = Difference(subject, ours.changes.get(subject, ""), theirs.get(subject, ""), text, ours.changes, theirs)
         if difference.ours == difference.theirs:
             continue
         if is_reported(difference, ours.output):

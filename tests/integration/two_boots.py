@@ -24,7 +24,7 @@ from socketserver import UnixStreamServer
 
 from boot_machine import Handler
 
-BOOT_SECONDS = 120
+BOOT_SECONDS = 60
 CERTIFICATES = "ssl/certs/ca-certificates.crt"  # cloud-init does not start without them
 DRIVE = "/media/drive"
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -49,13 +49,17 @@ ETC = {
     "ssh/sshd_config": "Include /etc/ssh/sshd_config.d/*.conf\nPasswordAuthentication no\n",
     "ssh/sshd_config.d/README": "",
     "cloud/cloud.cfg.d/99-test.cfg": "datasource_list: [%s]\nnetwork: {config: disabled}\nssh_genkeytypes: [ed25519]\nresize_rootfs: false\n"
-                                     "growpart: {mode: 'off'}\n",
+                                     "growpart: {mode: 'off'}\nno_ssh_fingerprints: true\nssh: {emit_keys_to_console: false}\n",
 }
-STAND_INS = ("systemctl apt-get apt eatmydata locale-gen update-locale debconf-set-selections curl wget shutdown reboot "
+STAND_INS = ("systemctl apt-get apt-cache apt eatmydata locale-gen update-locale debconf-set-selections curl wget shutdown reboot "
              "service sleep systemd-detect-virt hostnamectl").split()
 STAND_IN = """#!/bin/sh
 echo "${0##*/} $*" >>/var/log/commands
-case ${0##*/} in eatmydata) exec "$@";; curl|wget|systemd-detect-virt) exit 1;; esac
+case ${0##*/} in
+eatmydata) exec "$@";;
+apt-cache) grep -rohE '[a-z0-9][a-z0-9.+-]+' /media/drive;;
+curl|wget|systemd-detect-virt) exit 1;;
+esac
 """
 # Files of the two programs themselves, and those whose meaning is described instead of their text.
 NOT_COMPARED = re.compile(r"/(proc|dev|run|media|var/log|var/tmp|var/cache|var/lib/(cloud|faering|coreos-cloudinit)|etc/(cloud|pam\.d|alternatives))$"
@@ -65,6 +69,7 @@ NOT_COMPARED = re.compile(r"/(proc|dev|run|media|var/log|var/tmp|var/cache|var/l
 # All stages in one process, as loading cloud-init takes most of the time.
 CLOUD_INIT = """
 import os, sys
+import jsonschema
 from cloudinit.cmd import main
 for stage in ("init --local", "init", "modules --mode config", "modules --mode final"):
     if os.fork() == 0:
@@ -242,7 +247,7 @@ class Machine:
             elif name.endswith("/.ssh/authorized_keys"):
                 text = "keys"
             elif path.is_file():
-                content = path.read_bytes()
+                content = re.sub(rb"(?m)^# Created by cloud-init .*\n", b"", path.read_bytes())
                 text = repr(content)[1:] if len(content) < 200 else f"{len(content)} bytes, sum {zlib.crc32(content):08x}"
             state[f"file {name}"] = f"{stat.S_IMODE(status.st_mode):04o} {users.get(status.st_uid)}:{groups.get(status.st_gid)} {text}"
         settings = "".join(read(path) for path in [*sorted(self.root.glob("etc/ssh/sshd_config.d/*.conf")), self.root / "etc/ssh/sshd_config"])

@@ -17,6 +17,7 @@ META_DATA = "instance-id: one\nlocal-hostname: cloud\n"
 # An image whose default user exists, with a key.
 IMAGE = ("useradd -m -s /bin/bash -G sudo debian; cd /home/debian; mkdir -m 700 .ssh; echo ssh-ed25519 AAAAimage builder >.ssh/authorized_keys;"
          "chmod 600 .ssh/*; chown -R debian: .ssh")
+GZIP_HEADER = b"\x1f\x8b\x08\0\0\0\0\0\0\3"  # Python's own differs between versions
 FEATURES = ("accounts", "files", "commands", "parts", "problems")
 
 
@@ -78,7 +79,7 @@ class Generator:
                           expiredate="2099-01-01", inactive="5", no_log_init=True, doas=[f"permit nopass {name.replace('-', '_')}"])
         if self.chance(45):
             user |= self.pick({"passwd": HASH}, {"hashed_passwd": HASH}, {"plain_text_passwd": self.pick("plain", "one:two", 123456)})
-            user |= self.some(80, lock_passwd=self.pick(False, False, False, True, 0, "true"))
+            user |= self.some(80, lock_passwd=self.pick(False, False, False, False, True, 0, "true", "false"))
         if self.chance(70):
             keys = self.keys()
             user[self.pick("ssh_authorized_keys", "ssh-authorized-keys")] = self.pick(keys, keys, keys[0], {"laptop": keys[0]})
@@ -115,7 +116,7 @@ class Generator:
 
     def file(self) -> dict[str, Any]:
         text = self.pick("one line", "two\nlines\n", "a: $b 'c' \"d\" %e\n", "")
-        packed = base64.b64encode(gzip.compress(text.encode(), compresslevel=0, mtime=0)[:9] + b"\3" + gzip.compress(text.encode(), 0, mtime=0)[10:])
+        packed = base64.b64encode(GZIP_HEADER + gzip.compress(text.encode(), 0)[len(GZIP_HEADER):])
         file = {"path": self.pick("/etc/app{}.conf", "/srv/app{}/conf/file", "/opt/shared/file{}", "/usr/local/bin/tool{}").format(self.number())}
         file |= self.pick({"content": text}, {"content": text}, {"content": base64.b64encode(text.encode()).decode(), "encoding": self.pick("b64", "base64")},
                           {"content": packed.decode(), "encoding": self.pick("gz+b64", "gzip+base64")})
@@ -144,7 +145,7 @@ class Generator:
         return config
 
     def text(self, config: dict[str, Any]) -> str:
-        return "#cloud-config\n" + self.pick(block(config, False), block(config, False), block(config, True), json.dumps(config)) + "\n"
+        return "#cloud-config\n" + self.pick(block(config, False), block(config, False), block(config, True), json.dumps(config, indent=1)) + "\n"
 
     def script(self, name: str) -> str:
         return f"#!/bin/sh\necho {name} {self.number()} >>/srv/order\n"

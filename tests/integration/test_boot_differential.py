@@ -1,0 +1,44 @@
+"""Two boots with faering-boot give the machine that two boots with Debian 13's cloud-init gave.
+
+This compares with recorded answers. tests/full/test_cloud_init.py compares with cloud-init itself, and records them.
+"""
+import hashlib
+import json
+import os
+from pathlib import Path
+
+import pytest
+from cloud_init_verdicts import SILENT, explain, judge
+from stores import BUILD, ROOT
+from two_boots import Case, boot_twice
+from user_datas import generate, read_case
+
+BOOT = BUILD / "src/boot/faering-boot"
+WRITTEN = ROOT / "tests/user-data/written"
+ANSWERS = ROOT / "tests/user-data/answers.jsonl"
+RECORDED_SEEDS = 30
+
+pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="needs root: makes namespaces")
+
+
+def case_of(name: str) -> Case:
+    return generate(int(name)) if name.isdigit() else read_case(WRITTEN / name)
+
+
+def sum_of(case: Case) -> str:
+    return hashlib.sha256(repr(case).encode()).hexdigest()[:16]
+
+
+def recorded_names() -> list[str]:
+    return [*sorted(path.name for path in WRITTEN.iterdir()), *map(str, range(1, RECORDED_SEEDS + 1))]
+
+
+@pytest.mark.parametrize("name", recorded_names())
+def test_machine_is_the_one_that_cloud_init_has_made(name: str):
+    answers = {answer["name"]: answer for answer in map(json.loads, ANSWERS.read_text().splitlines())}
+    case = case_of(name)
+    assert answers.get(name, {}).get("sum") == sum_of(case), "the input has changed: record the answers again"
+    ours = boot_twice(case, Path("/"), BOOT)
+    verdict, reasons = judge(case, ours, answers[name]["changes"])
+    if verdict == SILENT:
+        pytest.fail(explain(name, case, ours, reasons), pytrace=False)
