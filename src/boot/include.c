@@ -20,9 +20,9 @@ typedef struct Include {
 static int add_part(Include *include, const Part *part) {
         Slice text = part_text(part);
 
-        if (++include->parts > INCLUDE_PARTS_MAX)
-                return error_set(include->error, -EMSGSIZE, "the user-data includes more than %d texts",
-                                 INCLUDE_PARTS_MAX);
+        if (++include->parts > PARTS_MAX)
+                return error_set(include->error, -EMSGSIZE, "the user-data includes more than %zu texts",
+                                 PARTS_MAX);
         (void)buffer_append_string(include->to, "--" BOUNDARY "\nContent-Transfer-Encoding: base64\n");
         (void)buffer_printf(include->to, "Content-Type: %.*s\n", (int)strcspn(part->type, "\r\n"), part->type);
         (void)buffer_printf(include->to, "Content-Disposition: attachment; filename=\"%.*s\"\n",
@@ -48,13 +48,17 @@ static int fetch_one(Include *include, Slice line, int depth) {
         return expand(include, buffer_slice(&text), depth + 1);
 }
 
-static int fetch_all(Include *include, Slice text, int depth) {
-        Slice line;
+static int fetch_all(Include *include, const Part *part, int depth) {
+        static const char once[] = "#include-once";
+        Slice text = user_data_body(part_text(part)), line;
         int r = 0;
 
         if (depth == INCLUDE_DEPTH_MAX)
                 return error_set(include->error, -EMSGSIZE, "texts of the user-data include each other %d times",
                                  INCLUDE_DEPTH_MAX);
+        if ((memmem(text.data, text.length, once, strlen(once)) || str_equals(part->type, "text/x-include-once-url")) &&
+            string_list_add(include->warnings, "#include-once is carried out as #include: it is fetched at every boot") < 0)
+                return -ENOMEM;
         while (r >= 0 && text.data && slice_split(&text, '\n', &line)) {
                 Slice rest = slice_trim(line), word;
 
@@ -73,7 +77,7 @@ static int expand(Include *include, Slice text, int depth) {
         for (size_t i = 0; i < parts.length && r >= 0; i++) {
                 const Part *part = &parts.items[i];
 
-                r = part->kind == USER_DATA_INCLUDE ? fetch_all(include, user_data_body(part_text(part)), depth)
+                r = part->kind == USER_DATA_INCLUDE ? fetch_all(include, part, depth)
                                                     : add_part(include, part);
         }
         return r < 0 ? r : string_list_add_all(include->warnings, &parts.warnings);

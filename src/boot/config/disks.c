@@ -15,7 +15,7 @@
 
 #define FSTAB "/etc/fstab"
 
-enum { FSTAB_FIELDS = 6 };
+enum { FSTAB_FIELDS = 6, MOUNTS_MAX = 2000 };
 
 static int add_fstab(Planner *planner, unsigned line, char *text) {
         const Step step = {.kind = STEP_APPEND,
@@ -153,8 +153,8 @@ int plan_mounts(Planner *planner) {
         if (!entry || config_is_null(entry->value))
                 return 0;
         config_use_all(entry->value); /* a mapping in it is reported as an error */
-        if (entry->value->kind != CONFIG_SEQUENCE)
-                return value_refuse(entry, "a list of lists, as [[/dev/sdb1, /srv, ext4]]", planner->error);
+        if (entry->value->kind != CONFIG_SEQUENCE || entry->value->length > MOUNTS_MAX)
+                return value_refuse(entry, "a list of up to 2000 lists, as [[/dev/sdb1, /srv, ext4]]", planner->error);
         if (defaults && !config_is_null(defaults->value) && !is_list_of_fields(defaults->value))
                 return value_refuse(defaults, "a list of the six fields of /etc/fstab", planner->error);
         for (size_t i = 0; i < entry->value->length; i++) {

@@ -215,7 +215,7 @@ static char *make_script(const Planner *planner) {
                             "result=" LATE_RESULT " record=" RECORD_FOLDER "/%s\n%s%s%s",
                             planner->facts->source_id ?: "none", bookkeeping, package_functions, other_functions);
         (void)buffer_append_string(&script, beside ? "grep -svx -e done -e running \"$result\" >\"$result.$$\"\n"
-                                                   : ": >\"$result.$$\"\ntrap 'rm -f " LATE_BUSY "' EXIT\n");
+                                                   : "rm -f \"$result\".*\ntrap 'rm -f " LATE_BUSY "' EXIT\n");
         (void)buffer_append_string(&script, "echo running >\"$result\"\n");
         for (; at < late->length && late->steps[at].stage < LATE_END; at++)
                 add_step(&late->steps[at], &script);

@@ -10,13 +10,15 @@ const ConfigKey oem_keys[] = {
         {"home_url", .type = KEY_STRING}, {"bug_report_url", .type = KEY_STRING}, {0},
 };
 
+#define HOSTNAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
+
 enum { HOSTNAME_MAX = 64 };
 
 static bool hostname_is_valid(Slice name) {
         if (name.length > HOSTNAME_MAX || name.data[0] == '-' || name.data[0] == '.')
                 return false;
         for (size_t i = 0; i < name.length; i++)
-                if (!strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._", name.data[i]) ||
+                if (!strchr(HOSTNAME_CHARACTERS, name.data[i]) ||
                     !name.data[i])
                         return false;
         return true;
@@ -120,7 +122,7 @@ static int merge_hosts(Planner *planner, unsigned line) {
         if (!memchr(whole.data, '.', whole.length) && planner->facts->metadata && planner->facts->metadata->hostname &&
             slice_equals(short_name(slice_from(planner->facts->metadata->hostname)), slice_from(name)))
                 whole = slice_from(planner->facts->metadata->hostname);
-        if (strpbrk(whole.data, " \t\r\n#"))
+        if (whole.data[strspn(whole.data, HOSTNAME_CHARACTERS)])
                 return error_set(planner->error, -EINVAL, "line %u: /etc/hosts cannot have the name \"%.128s\"", line, whole.data);
         (void)buffer_append_string(&text, "127.0.1.1 ");
         if (whole.length > 0 && !slice_equals(whole, slice_from(name)))

@@ -444,6 +444,21 @@ static int yaml_failed(const yaml_parser_t *parser, Slice input, YamlProblem *re
                          parser->problem_mark.column + 1, text);
 }
 
+/* Two files that were joined have one. A line "---" at the end has nothing in it. */
+static void note_second_document(ConfigTree *tree, yaml_parser_t *parser) {
+        for (int i = 0; i < 2 && tree->n_oddities < CONFIG_ODDITIES_MAX; i++) {
+                yaml_event_t event;
+
+                if (!yaml_parser_parse(parser, &event))
+                        return;
+                if (event.type == YAML_MAPPING_START_EVENT || event.type == YAML_SEQUENCE_START_EVENT)
+                        tree->oddities[tree->n_oddities++] = (ConfigOddity){
+                                (unsigned)event.start_mark.line + 1,
+                                "a second YAML document begins here, which is not carried out: remove the line \"---\""};
+                yaml_event_delete(&event);
+        }
+}
+
 /* All events of the first document; further documents are no part of a cloud-config. */
 static int read_document(Reader *reader, yaml_parser_t *parser, Slice text, YamlProblem *ret_problem) {
         for (;;) {
@@ -460,6 +475,8 @@ static int read_document(Reader *reader, yaml_parser_t *parser, Slice text, Yaml
                 yaml_event_delete(&event);
                 if (r < 0)
                         return r;
+                if (type == YAML_DOCUMENT_END_EVENT)
+                        note_second_document(reader->tree, parser);
                 if (type == YAML_DOCUMENT_END_EVENT || type == YAML_STREAM_END_EVENT || type == YAML_NO_EVENT)
                         return 0;
         }
