@@ -21,8 +21,7 @@ static int add_part(Include *include, const Part *part) {
         Slice text = part_text(part);
 
         if (++include->parts > PARTS_MAX)
-                return error_set(include->error, -EMSGSIZE, "the user-data includes more than %zu texts",
-                                 PARTS_MAX);
+                return error_set(include->error, -EMSGSIZE, "the user-data includes more than %zu texts", PARTS_MAX);
         (void)buffer_append_string(include->to, "--" BOUNDARY "\nContent-Transfer-Encoding: base64\n");
         (void)buffer_printf(include->to, "Content-Type: %.*s\n", (int)strcspn(part->type, "\r\n"), part->type);
         (void)buffer_printf(include->to, "Content-Disposition: attachment; filename=\"%.*s\"\n",
@@ -57,7 +56,8 @@ static int fetch_all(Include *include, const Part *part, int depth) {
                 return error_set(include->error, -EMSGSIZE, "texts of the user-data include each other %d times",
                                  INCLUDE_DEPTH_MAX);
         if ((memmem(text.data, text.length, once, strlen(once)) || str_equals(part->type, "text/x-include-once-url")) &&
-            string_list_add(include->warnings, "#include-once is carried out as #include: it is fetched at every boot") < 0)
+            string_list_add(include->warnings,
+                            "#include-once is carried out as #include: it is fetched at every boot") < 0)
                 return -ENOMEM;
         while (r >= 0 && text.data && slice_split(&text, '\n', &line)) {
                 Slice rest = slice_trim(line), word;
@@ -77,8 +77,7 @@ static int expand(Include *include, Slice text, int depth) {
         for (size_t i = 0; i < parts.length && r >= 0; i++) {
                 const Part *part = &parts.items[i];
 
-                r = part->kind == USER_DATA_INCLUDE ? fetch_all(include, part, depth)
-                                                    : add_part(include, part);
+                r = part->kind == USER_DATA_INCLUDE ? fetch_all(include, part, depth) : add_part(include, part);
         }
         return r < 0 ? r : string_list_add_all(include->warnings, &parts.warnings);
 }

@@ -9,5 +9,4 @@
  * parts, in order; nothing when there is no #include. One URL that does not answer is told in `problems`, and the rest counts.
  * `warnings` gets what is not carried out.
  */
-int include_expand(Slice user_data, Fetch *fetch, Buffer *to, StringList *problems, StringList *warnings,
-                   Error *error);
+int include_expand(Slice user_data, Fetch *fetch, Buffer *to, StringList *problems, StringList *warnings, Error *error);

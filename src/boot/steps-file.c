@@ -31,7 +31,8 @@ void steps_file_deinit(StepsFile *steps) {
         *steps = (StepsFile){0};
 }
 
-int steps_file_load(const RootFiles *files, const Instance *instance, const char *source, StepsFile *steps, Error *error) {
+int steps_file_load(const RootFiles *files, const Instance *instance, const char *source, StepsFile *steps,
+                    Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         RecordPath path;
         int r;
@@ -48,7 +49,8 @@ int steps_file_load(const RootFiles *files, const Instance *instance, const char
         if (r < 0)
                 return r == -ENOMEM ? r : error_prefix(error, r, "cannot read %s", path);
         /* If a version that keeps no record has ended what this one began, the record is out of date. */
-        steps->found = names_contain(&steps->before.done, RECORD_ENDED) || !string_list_contains(&instance->once, source);
+        steps->found =
+                names_contain(&steps->before.done, RECORD_ENDED) || !string_list_contains(&instance->once, source);
         return 0;
 }
 
@@ -56,7 +58,7 @@ bool steps_file_is_late_busy(const RootFiles *files, const StepsFile *steps) {
         _cleanup_buffer_ Buffer id = BUFFER_INIT;
 
         return root_files_read(files, LATE_BUSY, FILE_SMALL_MAX, &id, NULL) >= 0 &&
-               !slice_equals(buffer_slice(&id), slice_from(steps->id));
+               !str_equals(buffer_string(&id) ?: "", steps->id);
 }
 
 /* Appends the lines, and has the whole file on the disk before it returns. */

@@ -7,18 +7,19 @@
 #include "boot/instance.h"
 
 typedef struct StepsFile {
-        char id[17];       /* of the source: the file's name; "": no file is kept */
-        bool found;        /* `before` is the record of earlier boots of this instance */
+        char id[17]; /* of the source: the file's name; "": no file is kept */
+        bool found;  /* `before` is the record of earlier boots of this instance */
         StepRecord before;
-        bool in_use;       /* this run has a file */
-        bool late_beside;  /* this run's late script has a unit of its own */
-        Buffer unwritten;  /* lines of steps that are done */
+        bool in_use;      /* this run has a file */
+        bool late_beside; /* this run's late script has a unit of its own */
+        Buffer unwritten; /* lines of steps that are done */
 } StepsFile;
 
 void steps_file_deinit(StepsFile *steps);
 
 /* A file that `instance` does not vouch for is not read: it is of another instance, or the user wants everything done again. */
-int steps_file_load(const RootFiles *files, const Instance *instance, const char *source, StepsFile *steps, Error *error);
+int steps_file_load(const RootFiles *files, const Instance *instance, const char *source, StepsFile *steps,
+                    Error *error);
 
 /* Whether the late script of another source waits or runs. */
 bool steps_file_is_late_busy(const RootFiles *files, const StepsFile *steps);

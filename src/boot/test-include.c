@@ -60,8 +60,10 @@ static void test_texts_that_include_each_other_are_refused(void **state) {
 
         (void)state;
         fake_fetch_init(&fetch, pages);
-        assert_int_equal(include_expand(slice_from(pages[0].body), &fetch.base, &whole, &problems, &problems, NULL), -EMSGSIZE);
-        assert_int_equal(include_expand(slice_from("#cloud-config\n"), &fetch.base, &whole, &problems, &problems, NULL), 0);
+        assert_int_equal(include_expand(slice_from(pages[0].body), &fetch.base, &whole, &problems, &problems, NULL),
+                         -EMSGSIZE);
+        assert_int_equal(include_expand(slice_from("#cloud-config\n"), &fetch.base, &whole, &problems, &problems, NULL),
+                         0);
 }
 
 int main(void) {

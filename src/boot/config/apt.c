@@ -35,7 +35,9 @@ static size_t variable_length(const char *text, const char *name) {
 
         if (str_starts_with(text, name))
                 return length;
-        return str_starts_with(text, "${") && str_starts_with(text + 2, name + 1) && text[length + 1] == '}' ? length + 2 : 0;
+        return str_starts_with(text, "${") && str_starts_with(text + 2, name + 1) && text[length + 1] == '}'
+                       ? length + 2
+                       : 0;
 }
 
 static int replace_names(Planner *planner, unsigned line, Slice text, const char *keyring, Buffer *to) {
@@ -134,7 +136,8 @@ static int plan_key(Planner *planner, const Source *source, const char *keyring)
                 return planner_add_file(planner, source->line, keyring, str_printf("%s\n", source->key.data));
         (void)shell_add_call("add_key", words, ARRAY_SIZE(words), &commands);
         what = str_printf("fetch the key %s from %s", source->key_id.data, source->key_server.data);
-        return what ? planner_add_late_text(planner, LATE_SOURCES, source->line, what, buffer_steal_string(&commands, NULL))
+        return what ? planner_add_late_text(planner, LATE_SOURCES, source->line, what,
+                                            buffer_steal_string(&commands, NULL))
                     : -ENOMEM;
 }
 
@@ -143,7 +146,9 @@ static int read_source(Planner *planner, const ConfigEntry *entry, Source *sourc
         const ConfigNode *map = entry->value;
         Error *error = planner->error;
 
-        *source = (Source){.line = entry->line, .text = {"", 0}, .key_server = slice_from(KEY_SERVER),
+        *source = (Source){.line = entry->line,
+                           .text = {"", 0},
+                           .key_server = slice_from(KEY_SERVER),
                            .filename = slice_from(entry->written ?: "cloud_config_sources.list"),
                            .appends = !entry->name || config_peek(map, "filename")};
         if (map->kind != CONFIG_MAP)
@@ -300,10 +305,10 @@ static int plan_conf(Planner *planner) {
         }
         if (conf.length > 0)
                 (void)buffer_printf(&text, "%s\n", conf.data);
-        return buffer_length(&text) == 0 ? buffer_failed(&text)
-                                         : planner_add_file(planner, apt ? apt->line : 0,
-                                                            "/etc/apt/apt.conf.d/90faering-boot",
-                                                            buffer_steal_string(&text, NULL));
+        return buffer_length(&text) == 0
+                       ? buffer_failed(&text)
+                       : planner_add_file(planner, apt ? apt->line : 0, "/etc/apt/apt.conf.d/90faering-boot",
+                                          buffer_steal_string(&text, NULL));
 }
 
 /* Only a list that is written here has the mirrors in it. Without one they are reported, as is a list that may not be written. */

@@ -107,7 +107,8 @@ static bool is_list_of_fields(const ConfigNode *list) {
 }
 
 /* Appends the command that mounts it to `script`. */
-static int plan_mount(Planner *planner, const ConfigNode *mounts, size_t at, const ConfigNode *defaults, Buffer *script) {
+static int plan_mount(Planner *planner, const ConfigNode *mounts, size_t at, const ConfigNode *defaults,
+                      Buffer *script) {
         static const char *const usual[FSTAB_FIELDS] = {"", "", "auto", "defaults,nofail", "0", "2"};
         const ConfigNode *mount = mounts->entries[at].value;
         _cleanup_free_ char *device = device_of(planner, text_of(mount, 0).data);
@@ -117,15 +118,16 @@ static int plan_mount(Planner *planner, const ConfigNode *mounts, size_t at, con
         if (!device)
                 return -ENOMEM;
         if (!is_list_of_fields(mount) || !*device)
-                return error_set(planner->error, -EINVAL,
-                                 "line %u: an entry of mounts must be a list of up to six fields without line breaks, as "
-                                 "[/dev/sdb1, /srv, ext4]",
-                                 mount->line);
+                return error_set(
+                        planner->error, -EINVAL,
+                        "line %u: an entry of mounts must be a list of up to six fields without line breaks, as "
+                        "[/dev/sdb1, /srv, ext4]",
+                        mount->line);
         if (is_taken_back(mounts, at))
                 return folder.length > 0 || is_cloud_name(device)
                                ? 0
-                               : planner_warn(planner, "line %u: %s has no mount point, and is not mounted", mount->line,
-                                              device);
+                               : planner_warn(planner, "line %u: %s has no mount point, and is not mounted",
+                                              mount->line, device);
         if (is_cloud_name(device))
                 return error_set(planner->error, -EINVAL,
                                  "line %u: write the device itself instead of %s, as /dev/disk/by-id/NAME", mount->line,
@@ -280,7 +282,8 @@ static int read_growpart(Planner *planner, const ConfigEntry *entry, StringList 
                                ? on
                                : value_refuse(entry, "keys and values, as {mode: auto}", planner->error);
         if (!config_is_null(mode) && !value_is_bool(mode, &on) &&
-            !(mode->kind == CONFIG_SCALAR && (str_equals(mode->text.data, "auto") || str_equals(mode->text.data, "growpart"))))
+            !(mode->kind == CONFIG_SCALAR &&
+              (str_equals(mode->text.data, "auto") || str_equals(mode->text.data, "growpart"))))
                 return value_refuse(config_peek(entry->value, "mode"), "auto, growpart or off", planner->error);
         if (value_bool(entry->value, "ignore_growroot_disabled", ret_always, planner->error) < 0 ||
             value_texts(entry->value, "devices", devices, planner->error) < 0)

@@ -1,6 +1,7 @@
 /* Reads the parts of a user-data and a vendor-data, and merges their cloud-configs. */
 #include "boot/config/documents.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -19,7 +20,9 @@ void documents_deinit(Documents *documents) {
 }
 
 Slice document_text(const Document *document) {
-        return buffer_length(&document->text) > 0 ? buffer_slice(&document->text) : (Slice){"", 0};
+        Slice text = buffer_slice(&document->text);
+
+        return text.data ? text : (Slice){"", 0};
 }
 
 bool document_has_keys(const Document *document) {
@@ -78,8 +81,8 @@ static int parse(Planner *planner, Document *document) {
                 return r == -ENOMEM ? r : error_prefix(planner->error, r, "the cloud-config is not YAML");
         root = document->tree.root;
         if (!config_is_null(root) && root->kind != CONFIG_MAP)
-                return error_set(planner->error, -EINVAL, "line %u: the cloud-config is not a mapping of keys to values",
-                                 root->line);
+                return error_set(planner->error, -EINVAL,
+                                 "line %u: the cloud-config is not a mapping of keys to values", root->line);
         config_tree_shift(&document->tree, document->line - document->line % DOCUMENT_LINES);
         document->root = config_is_null(root) ? NULL : root;
         document->coreos = config_peek(root, "coreos");
@@ -158,7 +161,8 @@ static int warn_of_sums(Planner *planner, const ConfigNode *earlier, const Confi
         for (size_t i = 0; later && i < later->length; i++) {
                 const ConfigEntry *entry = &later->entries[i], *same = config_peek(earlier, entry->name);
 
-                if (entry->hidden || !same || same->value->kind == CONFIG_SCALAR || same->value->kind != entry->value->kind)
+                if (entry->hidden || !same || same->value->kind == CONFIG_SCALAR ||
+                    same->value->kind != entry->value->kind)
                         continue;
                 if (planner_warn(planner,
                                  "line %u: %s is added to that of an earlier part, where cloud-init would replace it; "
@@ -216,7 +220,8 @@ static int wants_vendor_data(Planner *planner, const Documents *documents) {
 
         for (size_t i = 0; i < documents->length; i++) {
                 const Document *document = &documents->items[i];
-                const ConfigEntry *entry = document_has_keys(document) ? config_entry(document->root, "vendor_data") : NULL;
+                const ConfigEntry *entry =
+                        document_has_keys(document) ? config_entry(document->root, "vendor_data") : NULL;
                 int r = entry ? value_bool(entry->value, "enabled", &enabled, planner->error) : 0;
 
                 if (entry && entry->value->kind != CONFIG_MAP && !config_is_null(entry->value))
@@ -263,6 +268,7 @@ int documents_read(Planner *planner, Slice user_data, Documents *documents) {
 
         if (r < 0)
                 return r;
+        assert(documents->length == 0);
         documents->items = calloc(documents->user.length + PARTS_MAX, sizeof(*documents->items));
         r = documents->items ? add_documents(planner, documents, &documents->user) : -ENOMEM;
         if (r < 0)
@@ -296,7 +302,8 @@ static int name_line(const Documents *documents, char **text) {
                 return 0;
         if (document->part->line == 0)
                 (void)snprintf(part, sizeof(part), "part %zu, ", document->number);
-        named = str_printf("%s%sline %lu%s", document->of_vendor ? "vendor-data, " : "", part, line % DOCUMENT_LINES, rest);
+        named = str_printf("%s%sline %lu%s", document->of_vendor ? "vendor-data, " : "", part, line % DOCUMENT_LINES,
+                           rest);
         if (!named)
                 return -ENOMEM;
         free(*text);

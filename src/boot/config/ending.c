@@ -58,7 +58,8 @@ static int plan_power_state(Planner *planner, const ConfigEntry *entry) {
         /* It limits cloud-init's wait for its own end. Here everything has ended before. */
         config_use(config_peek(entry->value, "timeout"));
         if (value_text(entry->value, "mode", &mode, planner->error) < 0 ||
-            value_text(entry->value, "message", &message, planner->error) < 0 || read_delay(planner, entry, &minutes) < 0)
+            value_text(entry->value, "message", &message, planner->error) < 0 ||
+            read_delay(planner, entry, &minutes) < 0)
                 return -EINVAL;
         for (size_t i = 0; i < ARRAY_SIZE(modes); i++)
                 if (str_equals(mode.data, modes[i][0]))

@@ -23,7 +23,8 @@ static bool is_sensible(mode_t mode) {
 
 /* The others can also do no more than the group, and only programs and folders have the set-ID and sticky bits. */
 static bool is_usual(mode_t mode) {
-        return is_sensible(mode) && (mode & ALL & ~(mode >> 3U)) == 0 && (mode <= PLAIN_MODE_MAX || (mode >> 6U & EXECUTE));
+        return is_sensible(mode) && (mode & ALL & ~(mode >> 3U)) == 0 &&
+               (mode <= PLAIN_MODE_MAX || (mode >> 6U & EXECUTE));
 }
 
 static int read_number(Planner *planner, const ConfigNode *node, const char *path, mode_t *ret) {
@@ -66,7 +67,7 @@ int planner_read_mode(Planner *planner, const ConfigNode *file, const char *path
                 text = (Slice){text.data + 2, text.length - 2};
         if (permissions_parse(text, ret) < 0)
                 return error_set(planner->error, -EINVAL,
-                                 "line %u: permissions \"%s\" of %s are not an octal number such as \"0644\"", file->line,
-                                 text.data, path);
+                                 "line %u: permissions \"%s\" of %s are not an octal number such as \"0644\"",
+                                 file->line, text.data, path);
         return 0;
 }

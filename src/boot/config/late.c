@@ -161,7 +161,9 @@ int planner_add_deferred(Planner *planner, Step step) {
                 return -ENOMEM;
         (void)shell_add_call(appends ? "add" : "put",
                              (const Slice[]){slice_from(staged), slice_from(file.path), slice_from(mode),
-                                             slice_from(file.owner ?: appends ? "" : "root:root")},
+                                             slice_from(file.owner
+                                                                ?: appends ? ""
+                                                                           : "root:root")},
                              4, &commands);
         r = planner_add_late_text(planner, LATE_FILES, file.line, what, buffer_steal_string(&commands, NULL));
         if (r < 0 || (r == 0 && (appends || planner->once)))
@@ -169,8 +171,12 @@ int planner_add_deferred(Planner *planner, Step step) {
         if (r > 0) { /* otherwise the packages are there, and a file for every boot is written at once */
                 free(file.path);
                 free(file.owner);
-                file = (Step){.kind = STEP_FILE, .line = file.line, .path = take_ptr(staged), .text = file.text,
-                              .text_length = file.text_length, .mode = 0600};
+                file = (Step){.kind = STEP_FILE,
+                              .line = file.line,
+                              .path = take_ptr(staged),
+                              .text = file.text,
+                              .text_length = file.text_length,
+                              .mode = 0600};
         }
         step = file;
         file = (Step){0};

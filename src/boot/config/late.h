@@ -38,7 +38,7 @@ typedef struct LateStep {
 typedef struct Late {
         LateStep *steps;
         size_t length, capacity;
-        Buffer runcmd;    /* of all parts together */
+        Buffer runcmd;      /* of all parts together */
         Buffer runcmd_done; /* lines for the shell that record them */
         size_t runcmd_length;
         unsigned runcmd_line;

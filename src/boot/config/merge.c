@@ -30,9 +30,10 @@ static bool take_dict_option(Slice option, MergeRule *rule) {
 }
 
 static bool take_list_option(Slice option, MergeRule *rule) {
-        static const char *const names[] = {
-                [LIST_REPLACE] = "replace", [LIST_KEEP] = "no_replace", [LIST_APPEND] = "append",
-                [LIST_PREPEND] = "prepend"};
+        static const char *const names[] = {[LIST_REPLACE] = "replace",
+                                            [LIST_KEEP] = "no_replace",
+                                            [LIST_APPEND] = "append",
+                                            [LIST_PREPEND] = "prepend"};
 
         for (size_t i = 0; i < ARRAY_SIZE(names); i++)
                 if (is_word(option, names[i])) {
@@ -102,10 +103,11 @@ int merge_rule_read(const ConfigNode *root, const char *header, MergeRule *ret, 
                 return -ENOMEM;
         *ret = (MergeRule){.lists = LIST_KEEP};
         if (!parse_rule(slice_from(buffer_string(&text)), ret))
-                return error_set(error, -EINVAL,
-                                 "the merge rule \"%.200s\" is not supported, so the part is added to the others; write "
-                                 "one such as \"list(append)+dict(no_replace,recurse_list)+str()\"",
-                                 buffer_string(&text));
+                return error_set(
+                        error, -EINVAL,
+                        "the merge rule \"%.200s\" is not supported, so the part is added to the others; write "
+                        "one such as \"list(append)+dict(no_replace,recurse_list)+str()\"",
+                        buffer_string(&text));
         return 1;
 }
 

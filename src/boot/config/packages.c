@@ -38,7 +38,9 @@ static int add_package(Planner *planner, const ConfigNode *one, StringList *pack
 /* One name, or a list of them. */
 static int add_names(Planner *planner, const ConfigNode *list, StringList *packages) {
         if (list->kind != CONFIG_SEQUENCE)
-                return config_is_null(list) ? 0 : planner_tolerate_item(planner, add_package(planner, list, packages), list, NULL);
+                return config_is_null(list)
+                               ? 0
+                               : planner_tolerate_item(planner, add_package(planner, list, packages), list, NULL);
         for (size_t i = 0; i < list->length; i++) {
                 const ConfigNode *one = list->entries[i].value;
                 int r = config_is_null(one) ? 0 : add_package(planner, one, packages);
@@ -57,9 +59,10 @@ static int add_by_manager(Planner *planner, const ConfigNode *managers, StringLi
                 const ConfigEntry *entry = &managers->entries[i];
                 int r = str_equals(entry->name, "apt")
                                 ? add_names(planner, entry->value, packages)
-                                : planner_warn(planner,
-                                               "line %u: packages of %s are not installed; run its own command in runcmd",
-                                               entry->line, entry->written);
+                                : planner_warn(
+                                          planner,
+                                          "line %u: packages of %s are not installed; run its own command in runcmd",
+                                          entry->line, entry->written);
 
                 if (r < 0)
                         return r;
@@ -113,8 +116,11 @@ static int plan_install(Planner *planner, unsigned line, const StringList *packa
                 int r;
 
                 (void)shell_add_call("[ $together = yes ] || add_package", &name, 1, &commands);
-                r = planner_add_late(planner, (LateStep){.stage = LATE_PACKAGES, .line = line, .order = strdup("2"),
-                                                         .commands = buffer_steal_string(&commands, NULL)},
+                r = planner_add_late(planner,
+                                     (LateStep){.stage = LATE_PACKAGES,
+                                                .line = line,
+                                                .order = strdup("2"),
+                                                .commands = buffer_steal_string(&commands, NULL)},
                                      name.data);
                 if (r < 0)
                         return r;
@@ -128,7 +134,9 @@ static int plan_install(Planner *planner, unsigned line, const StringList *packa
                 return buffer_failed(&names);
         (void)buffer_append_string(&together, " && together=yes\n");
         return planner_add_late(planner,
-                                (LateStep){.stage = LATE_PACKAGES, .line = line, .order = strdup("1"),
+                                (LateStep){.stage = LATE_PACKAGES,
+                                           .line = line,
+                                           .order = strdup("1"),
                                            .what = str_printf("install the packages%s", buffer_string(&names)),
                                            .commands = buffer_steal_string(&together, NULL)},
                                 NULL);

@@ -106,8 +106,8 @@ static int add_entry(Parts *parts, const ConfigNode *entry, int depth, Error *er
         Slice text = entry->kind == CONFIG_SCALAR ? entry->text : config_string(entry, "content");
 
         if (entry->kind == CONFIG_SEQUENCE)
-                return error_set(error, -EINVAL, "line %u: an entry of the archive must be a text, or have content:",
-                                 entry->line);
+                return error_set(error, -EINVAL,
+                                 "line %u: an entry of the archive must be a text, or have content:", entry->line);
         if (value_text(entry, "type", &headers.type, error) < 0 ||
             value_text(entry, "filename", &headers.filename, error) < 0 ||
             value_text(entry, "X_Merge_Type", &headers.merge, error) < 0 ||

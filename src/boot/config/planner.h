@@ -8,20 +8,20 @@ typedef struct Planner {
         const BootFacts *facts;
         const ConfigNode *root; /* the cloud-config's mapping; NULL: there is nothing in it */
         BootPlan *plan;
-        unsigned line;               /* of the user-data, that the part begins on; 0: not known */
-        unsigned scripts;            /* so far */
-        bool has_network;            /* the meta-data's network is in the plan */
-        bool has_cloud_keys;         /* those of the meta-data are in the plan */
-        bool reload;                 /* something was written that the unit manager has to read */
-        bool network;                /* a unit of the network is among the units: its daemon reads it when it starts */
-        bool cloud_init;             /* the part follows cloud-init's rules, and not those of coreos-cloudinit */
-        bool coreos;                 /* the part was written for CoreOS: coreos-cloudinit's recorded behaviour counts */
-        Late late;                   /* of all parts together */
-        char *script_unit;           /* of a user-data that is one script: it is started last */
-        char *script_record;         /* that script's name in the record */
-        const char *section;         /* that is being planned, as the record names it */
-        bool once;                   /* its steps are done once for each instance */
-        Names named;                 /* steps in the record, so far */
+        unsigned line;       /* of the user-data, that the part begins on; 0: not known */
+        unsigned scripts;    /* so far */
+        bool has_network;    /* the meta-data's network is in the plan */
+        bool has_cloud_keys; /* those of the meta-data are in the plan */
+        bool reload;         /* something was written that the unit manager has to read */
+        bool network;        /* a unit of the network is among the units: its daemon reads it when it starts */
+        bool cloud_init;     /* the part follows cloud-init's rules, and not those of coreos-cloudinit */
+        bool coreos;         /* the part was written for CoreOS: coreos-cloudinit's recorded behaviour counts */
+        Late late;           /* of all parts together */
+        char *script_unit;   /* of a user-data that is one script: it is started last */
+        char *script_record; /* that script's name in the record */
+        const char *section; /* that is being planned, as the record names it */
+        bool once;           /* its steps are done once for each instance */
+        Names named;         /* steps in the record, so far */
         Error *error;
 } Planner;
 

@@ -2,6 +2,7 @@
  * The scripts of a user-data, and runcmd. A script that is the whole user-data runs in a unit of its own. All others run in the
  * late script, one after the other, ordered by their file names as in cloud-init, where runcmd is the script "runcmd".
  */
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 
@@ -65,15 +66,17 @@ int plan_runcmd_script(Planner *planner) {
                 return 0;
         if (!path)
                 return -ENOMEM;
-        (void)buffer_printf(&late->runcmd_done, "\n%s || problem \"the last command of runcmd ended with status $?\"\nfi\n",
-                            path);
+        (void)buffer_printf(&late->runcmd_done,
+                            "\n%s || problem \"the last command of runcmd ended with status $?\"\nfi\n", path);
         step.path = take_ptr(path);
         step.text = buffer_steal_string(&late->runcmd, &step.text_length);
         r = planner_add(planner, step, step.text);
         if (r < 0)
                 return r;
         return planner_add_late(planner,
-                                (LateStep){.stage = LATE_SCRIPTS, .line = late->runcmd_line, .order = strdup("runcmd"),
+                                (LateStep){.stage = LATE_SCRIPTS,
+                                           .line = late->runcmd_line,
+                                           .order = strdup("runcmd"),
                                            .what = str_printf("run the commands of runcmd (%zu)", late->runcmd_length),
                                            .commands = buffer_steal_string(&late->runcmd_done, NULL)},
                                 NULL);
@@ -88,6 +91,7 @@ static char *without_carriage_returns(Slice script, size_t *ret_length) {
         Slice rest = script, line;
         bool all = script.length > 0;
 
+        assert(script.data);
         while (all && rest.data && slice_split(&rest, '\n', &line))
                 all = (line.length > 0 && line.data[line.length - 1] == '\r') || !rest.data;
         for (size_t i = 0; i < script.length; i++)
@@ -139,7 +143,8 @@ int plan_only_script(Planner *planner, const Part *part, Slice script) {
         _cleanup_free_ char *path = script_path(planner, planner->facts->script_name);
         int r;
 
-        if (!path || (runs_once(planner, part) && once_claim_text(planner, part_text(part), &planner->script_record) < 0))
+        if (!path ||
+            (runs_once(planner, part) && once_claim_text(planner, part_text(part), &planner->script_record) < 0))
                 return -ENOMEM;
         if (runs_once(planner, part) && !planner->script_record)
                 return 0;
@@ -181,7 +186,8 @@ static char *make_commands(const Part *part, const char *path, const char *name)
         _cleanup_buffer_ Buffer commands = BUFFER_INIT;
 
         if (part->script == SCRIPT_PER_ONCE)
-                (void)buffer_printf(&commands, "mark='" LATE_FOLDER "/once-%s'\n[ -e \"$mark\" ] || { : >\"$mark\"; ", name);
+                (void)buffer_printf(&commands, "mark='" LATE_FOLDER "/once-%s'\n[ -e \"$mark\" ] || { : >\"$mark\"; ",
+                                    name);
         (void)shell_quote(slice_from(path), &commands);
         (void)buffer_printf(&commands, " || problem \"the script %s ended with status $?\"%s\n", name,
                             part->script == SCRIPT_PER_ONCE ? "; }" : "");

@@ -59,10 +59,11 @@ static int warn_of_done(Planner *planner, const Section *section) {
 
         if (!entry || planner->facts->rule != RULE_NOW)
                 return 0;
-        return planner_warn(planner,
-                            "line %u: %s was carried out already; remove /var/lib/faering/boot/instance.json to have it "
-                            "done again",
-                            entry->line, entry->name);
+        return planner_warn(
+                planner,
+                "line %u: %s was carried out already; remove /var/lib/faering/boot/instance.json to have it "
+                "done again",
+                entry->line, entry->name);
 }
 
 /* A section that is done is still read, so that its keys count as used. Its steps and messages are dropped. */
@@ -72,8 +73,8 @@ static int plan_section(Planner *planner, const Section *section) {
         int r;
 
         planner->section = section->name;
-        planner->once = section->frequency == ONCE ||
-                        (section->frequency == EACH_INSTANCE && planner->cloud_init && planner->facts->rule != RULE_NOW);
+        planner->once = section->frequency == ONCE || (section->frequency == EACH_INSTANCE && planner->cloud_init &&
+                                                       planner->facts->rule != RULE_NOW);
         r = planner_tolerate(planner, section->plan(planner), NULL);
         if (r < 0)
                 return r;

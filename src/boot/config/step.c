@@ -34,9 +34,11 @@ int boot_plan_format_step(const Step *step, Buffer *to) {
                 return buffer_printf(to, "set the host name to %s", step->text);
         case STEP_USER:
                 if (step->existing)
-                        return buffer_printf(to, "set the password of the user %s%s", step->user,
-                                             step->password_change == PASSWORD_EXPIRE ? ", to be changed at the first login" : "");
-                return buffer_printf(to, "create or update the user %s%s", step->user, step->text ? ", with a password" : "");
+                        return buffer_printf(
+                                to, "set the password of the user %s%s", step->user,
+                                step->password_change == PASSWORD_EXPIRE ? ", to be changed at the first login" : "");
+                return buffer_printf(to, "create or update the user %s%s", step->user,
+                                     step->text ? ", with a password" : "");
         case STEP_KEYS:
                 return format_keys(step, to);
         case STEP_FILE:

@@ -6,7 +6,7 @@
 #include "base/json-write.h"
 #include "base/str.h"
 
-#define PLAN_MODE_KEEP ((mode_t)-1)
+#define PLAN_MODE_KEEP ((mode_t) - 1)
 
 typedef enum StepKind {
         STEP_HOSTNAME, /* text: the name */
@@ -20,8 +20,8 @@ typedef enum StepKind {
         STEP_UNMASK,   /* path: goes if it is empty or a link to /dev/null */
         STEP_ENABLE,   /* unit, runtime */
         STEP_MODULE,   /* unit: a module of the kernel, options. One that cannot be loaded is no error */
-        STEP_RUN, /* text: a script, which is waited for; action: what it does, for people */
-        STEP_LATER, /* action: what is done by the unit that comes last, for people */
+        STEP_RUN,      /* text: a script, which is waited for; action: what it does, for people */
+        STEP_LATER,    /* action: what is done by the unit that comes last, for people */
         STEP_RELOAD,
         STEP_COMMAND, /* unit, action, wait */
 } StepKind;
@@ -48,15 +48,15 @@ typedef struct Step {
         char *key_name;
         char *url;
         StringList options;
-        bool runtime; /* until the next boot: in /run */
-        bool wait;    /* for the end of the command */
-        bool secret;  /* text is not shown */
-        bool existing; /* STEP_USER: who has to be there already */
-        bool plain;   /* STEP_USER: text is a password, and no hash */
+        bool runtime;                   /* until the next boot: in /run */
+        bool wait;                      /* for the end of the command */
+        bool secret;                    /* text is not shown */
+        bool existing;                  /* STEP_USER: who has to be there already */
+        bool plain;                     /* STEP_USER: text is a password, and no hash */
         PasswordChange password_change; /* STEP_USER */
-        bool unless_there; /* STEP_APPEND: an earlier run may have done it */
+        bool unless_there;              /* STEP_APPEND: an earlier run may have done it */
         bool owns_folders; /* STEP_FILE, STEP_APPEND: folders that are made for it belong to `owner`, too */
-        char *record; /* its name in the record of steps (record.h); NULL: it is done at every boot */
+        char *record;      /* its name in the record of steps (record.h); NULL: it is done at every boot */
 } Step;
 
 void boot_step_deinit(Step *step);

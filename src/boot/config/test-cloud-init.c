@@ -83,7 +83,8 @@ static void test_order_is_cloud_inits(void **state) {
                 assert_int_equal(plan.steps[at++].kind, order[i]);
         script = find(&plan, STEP_FILE, "/var/lib/faering/boot/late/script");
         assert_non_null(strstr(script->text, "apt install -- 'nginx' 'git=1:2.3'"));
-        assert_true(strstr(script->text, "'git=1:2.3'") < strstr(script->text, "/late/0' '/b' '0600' 'www-data:www-data'\n"));
+        assert_true(strstr(script->text, "'git=1:2.3'") <
+                    strstr(script->text, "/late/0' '/b' '0600' 'www-data:www-data'\n"));
         assert_true(strstr(script->text, "/late/0'") < strstr(script->text, "/var/lib/faering/boot/late/runcmd ||"));
         assert_string_equal(find(&plan, STEP_FILE, "/var/lib/faering/boot/late/runcmd")->text,
                             "#!/bin/sh\necho a\n'echo' 'it'\\''s'\n");

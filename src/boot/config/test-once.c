@@ -3,13 +3,14 @@
 
 #include "boot/config/test-plans.h"
 
-static const char user_data[] = "#cloud-config\n"
-                                "timezone: Europe/Berlin\n"
-                                "users: [anna]\n"
-                                "bootcmd: [date]\n"
-                                "write_files: [{path: /a}, {path: /b}, {path: /b, append: true}, {path: /c, defer: true}]\n"
-                                "packages: [one, two]\n"
-                                "runcmd: [first, first]\n";
+static const char user_data[] =
+        "#cloud-config\n"
+        "timezone: Europe/Berlin\n"
+        "users: [anna]\n"
+        "bootcmd: [date]\n"
+        "write_files: [{path: /a}, {path: /b}, {path: /b, append: true}, {path: /c, defer: true}]\n"
+        "packages: [one, two]\n"
+        "runcmd: [first, first]\n";
 
 /* Boots with `facts`, where all steps succeed but those whose name has `failing`. Later boots get the record. */
 static void boot(BootFacts *facts, const char *text, const char *failing, StepRecord *record) {
@@ -34,8 +35,10 @@ static void plan_is(BootFacts facts, const char *text, const char *expected) {
 }
 
 static void test_only_the_failed_step_comes_again(void **state) {
-        static const char *const cases[][2] = {{"/etc/localtime", "make /etc/localtime"}, {"user anna", "user anna"},
-                                               {"/b #2", "append to /b"},                 {"write /c", "later: write /c"},
+        static const char *const cases[][2] = {{"/etc/localtime", "make /etc/localtime"},
+                                               {"user anna", "user anna"},
+                                               {"/b #2", "append to /b"},
+                                               {"write /c", "later: write /c"},
                                                {"two", "install the packages two\n"}};
 
         (void)state;
@@ -59,7 +62,8 @@ static void test_edit_counts_only_where_there_was_a_problem(void **state) {
         (void)state;
         boot(&facts, "#cloud-config\ntimezone: ../x\npackages: [ngnix, git]\n", "problem", &record);
         plan_has(facts, "#cloud-config\ntimezone: ../x\n", "problem: line 2: timezone");
-        plan_has(facts, "#cloud-config\ntimezone: UTC\nruncmd: [a]\nswap: 1\n", "/etc/localtime", "!runcmd", "!problem");
+        plan_has(facts, "#cloud-config\ntimezone: UTC\nruncmd: [a]\nswap: 1\n", "/etc/localtime", "!runcmd",
+                 "!problem");
 }
 
 static void test_file_for_every_boot_keeps_its_rule(void **state) {
@@ -69,11 +73,13 @@ static void test_file_for_every_boot_keeps_its_rule(void **state) {
         (void)state;
         facts.rule = RULE_EVERY_BOOT;
         boot(&facts, user_data, "two", &record);
-        plan_has(facts, user_data, "user anna", "write /a", "\nwrite /c (", "packages two\n", "!append to /b", "!runcmd");
+        plan_has(facts, user_data, "user anna", "write /a", "\nwrite /c (", "packages two\n", "!append to /b",
+                 "!runcmd");
 }
 
 static void test_scripts_run_once_unless_they_are_for_every_boot(void **state) {
-        static const char parts[] = "#cloud-config-archive\n- '#!/a'\n- {type: text/x-shellscript-per-boot, content: '#!/b'}\n";
+        static const char parts[] =
+                "#cloud-config-archive\n- '#!/a'\n- {type: text/x-shellscript-per-boot, content: '#!/b'}\n";
         _cleanup_record_ StepRecord record = {0};
         BootFacts facts = FIRST_BOOT;
 
@@ -96,7 +102,8 @@ static void test_record_is_read_as_far_as_it_is_whole(void **state) {
         Error error = ERROR_NONE;
 
         (void)state;
-        assert_int_equal(record_parse(slice_from("version 1\ntodo a 1\ntodo b 1\nto\ndone a 1\ndone b 1"), &record, NULL), 0);
+        assert_int_equal(
+                record_parse(slice_from("version 1\ntodo a 1\ntodo b 1\nto\ndone a 1\ndone b 1"), &record, NULL), 0);
         assert_true(!record_is_open(&record, "a") && record_is_open(&record, "b"));
         assert_int_equal(record_parse(slice_from("version 2\n"), &record, &error), -EPROTONOSUPPORT);
         assert_non_null(strstr(error.text, "format 2"));

@@ -14,18 +14,19 @@ static void test_declared_type_counts(void **state) {
         plan_has(FIRST_BOOT, MESSAGE(PART(TYPE("cloud-config"), "\"hostname\": \"a\"")), "host name to a");
         plan_has(FIRST_BOOT, MESSAGE(PART(TYPE("x-shellscript"), "#cloud-config\nhostname: a")), "host name to a");
         plan_has(FIRST_BOOT, MESSAGE(PART(TYPE("cloud-boothook"), "#!/bin/sh\r\ndate")), "boothook\n#!/bin/sh\ndate");
-        plan_has(FIRST_BOOT, MESSAGE(PART(TYPE("part-handler"), "#!/bin/python") CONFIG("hostname: a")), "host name to a",
-                 "problem: part 1: the type text/part-handler is not supported");
+        plan_has(FIRST_BOOT, MESSAGE(PART(TYPE("part-handler"), "#!/bin/python") CONFIG("hostname: a")),
+                 "host name to a", "problem: part 1: the type text/part-handler is not supported");
         plan_has(FIRST_BOOT, MESSAGE(PART("Launch-Index: 1\n", "#!/bin/sh")), "Launch-Index of part 1 is not");
 }
 
 static void test_parts_within_parts(void **state) {
         (void)state;
         plan_has(FIRST_BOOT,
-                 "From nobody\n" MESSAGE(PART("Content-Type: multipart/mixed; boundary=y\n",
-                                              "--y\n\n#cloud-config\nswap: 1\n--y--")),
+                 "From nobody\n" MESSAGE(
+                         PART("Content-Type: multipart/mixed; boundary=y\n", "--y\n\n#cloud-config\nswap: 1\n--y--")),
                  "problem: line 10: swap must be");
-        plan_has(FIRST_BOOT, MESSAGE(PART("Content-Transfer-Encoding: quoted-printable\n", "#cloud-config=0Ahost=\nname: a")),
+        plan_has(FIRST_BOOT,
+                 MESSAGE(PART("Content-Transfer-Encoding: quoted-printable\n", "#cloud-config=0Ahost=\nname: a")),
                  "host name to a");
         plan_has(FIRST_BOOT,
                  MESSAGE(PART("Content-Type: application/x-gzip\nContent-Transfer-Encoding: base64\n",
@@ -37,13 +38,13 @@ static void test_parts_within_parts(void **state) {
 
 static void test_merge_rules(void **state) {
         (void)state;
-#define TWO(headers, rule) \
+#define TWO(headers, rule)                                                                                             \
         MESSAGE(CONFIG("runcmd: [a]\nhostname: a") PART(headers, "#cloud-config\nruncmd: [b]\nhostname: b\n" rule))
         plan_has(FIRST_BOOT, TWO("", ""), "name to b", "sh\na\nb\n", "where cloud-init would replace it");
-        plan_has(FIRST_BOOT, TWO("X-Merge-Type: list(append)+dict(recurse_array)+str()\n", ""), "name to a", "sh\na\nb\n",
-                 "!warning");
-        plan_has(FIRST_BOOT, TWO("", "merge_how: [{name: list, settings: [prepend]}, [dict, recurse_list]]"), "sh\nb\na\n",
-                 "!warning");
+        plan_has(FIRST_BOOT, TWO("X-Merge-Type: list(append)+dict(recurse_array)+str()\n", ""), "name to a",
+                 "sh\na\nb\n", "!warning");
+        plan_has(FIRST_BOOT, TWO("", "merge_how: [{name: list, settings: [prepend]}, [dict, recurse_list]]"),
+                 "sh\nb\na\n", "!warning");
         plan_has(FIRST_BOOT, TWO("", "merge_type: dict(replace)+list()+str()"), "name to b", "sh\nb\n", "runcmd (1)");
         plan_has(FIRST_BOOT, TWO("", "merge_how: list(append)+dict()"), "sh\na\n", "runcmd (1)");
         plan_has(FIRST_BOOT, TWO("", "merge_how: mine()"), "sh\na\nb\n", "the merge rule \"mine()\" is not supported");
@@ -53,7 +54,8 @@ static void test_scripts_run_in_the_order_of_their_names(void **state) {
         (void)state;
         plan_has(FIRST_BOOT,
                  MESSAGE(CONFIG("runcmd: [a]\npackages: [b]\npower_state: {mode: halt}") PART(NAMED("z.sh"), "#!/z")
-                                 PART("", "#!/p") PART(NAMED("10 a$.sh"), "#!/a") PART(TYPE("x-shellscript-per-boot"), "#!/b")),
+                                 PART("", "#!/p") PART(NAMED("10 a$.sh"), "#!/a")
+                                         PART(TYPE("x-shellscript-per-boot"), "#!/b")),
                  "later: install", "script part-005", "script 10a.sh", "script part-003", "commands of runcmd",
                  "script z.sh", "later: halt");
 }
@@ -83,12 +85,14 @@ static BootFacts with_vendor_data(Metadata *metadata, const char *text) {
 static void test_vendor_data_is_below_the_user_data(void **state) {
         _cleanup_metadata_ Metadata metadata = {0};
         BootFacts facts = with_vendor_data(
-                &metadata, MESSAGE(CONFIG("hostname: v\nruncmd: [v]\napt: {proxy: v, conf: V}\nswap: 1\nseed: 1") PART("", "#!/v")));
+                &metadata, MESSAGE(CONFIG("hostname: v\nruncmd: [v]\napt: {proxy: v, conf: V}\nswap: 1\nseed: 1")
+                                           PART("", "#!/v")));
 
         (void)state;
         plan_has(facts, "#cloud-config\nruncmd: [u]\napt: {proxy: u}\n", "name to v", "Proxy \"u\";\nV\n", "sh\nu\n",
-                 "script part-002 of the vendor-data", "runcmd (1)", "vendor-data, line 10: \"seed\" is not carried out",
-                 "warning: vendor-data, line 9: swap must be", "!problem:");
+                 "script part-002 of the vendor-data", "runcmd (1)",
+                 "vendor-data, line 10: \"seed\" is not carried out", "warning: vendor-data, line 9: swap must be",
+                 "!problem:");
         plan_has(facts, "#!/u\n", "name to v", "start faering-boot-late", "start coreos-cloudinit-7");
         plan_has(facts, "#cloud-config\nvendor_data: {enabled: 'false'}\n", "!name to v", "!warning");
         plan_has(facts, "#cloud-config\ncoreos: {}\n", "!name to v", "the vendor-data is not applied");

@@ -99,7 +99,8 @@ static void test_devices_by_their_short_names(void **state) {
 
         (void)state;
         keys_give("mounts: [[xvdb, /a], [sr0, /b], [sdb.2, /c], [nvme1n1.1, /d], [sdhost:/x, /e], [LABEL=a b, /f]]",
-                  "/dev/xvdb /a", "/dev/sr0 /b", "/dev/sdb2 /c", "/dev/nvme1n1p1 /d", "\nsdhost:/x /e", "LABEL=a\\040b /f");
+                  "/dev/xvdb /a", "/dev/sr0 /b", "/dev/sdb2 /c", "/dev/nvme1n1p1 /d", "\nsdhost:/x /e",
+                  "LABEL=a\\040b /f");
         keys_give("mounts: [[sdb, /a], [sdb, null], [ephemeral0, null], [swap]]", "!fstab", "!problem");
         keys_give("mounts: [[swap, none, swap]]", "write the device itself");
         keys_give("mounts: [[sdc, none, swap, sw, 0, 0]]", "/dev/sdc none swap sw 0 0\n", "swapon -a");
@@ -115,7 +116,8 @@ static void test_both_forms_of_apt_sources(void **state) {
         keys_give("apt: {sources_list: 'Types: deb'}", "write /etc/apt/sources.list.d/debian.sources");
         keys_give("apt_sources: [{source: deb a}, {source: deb b, key: K}, {source: deb c, filename: c.list}]",
                   "append to /etc/apt/sources.list.d/cloud_config_sources.list", "deb a\n",
-                  "deb [signed-by=/etc/apt/keyrings/cloud_config_sources-2.asc] b\n", "sources.list.d/c.list", "!warning");
+                  "deb [signed-by=/etc/apt/keyrings/cloud_config_sources-2.asc] b\n", "sources.list.d/c.list",
+                  "!warning");
         keys_give("apt: {sources: [{source: deb a, filename: /etc/apt/x, append: false}]}", "write /etc/apt/x.list");
         keys_give("apt_proxy: http://p", "Acquire::http::Proxy \"http://p\";");
         keys_give("apt: {sources: {a: {source: 'http://a b c'}}}", "is not a source", "!sources.list.d");

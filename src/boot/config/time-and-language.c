@@ -10,7 +10,8 @@
 
 /* A machine without any zones may get them with its packages. */
 static bool is_unknown_zone(const BootFacts *facts, const char *path) {
-        return facts->has_file && facts->has_file(facts->machine, ZONES "/UTC") && !facts->has_file(facts->machine, path);
+        return facts->has_file && facts->has_file(facts->machine, ZONES "/UTC") &&
+               !facts->has_file(facts->machine, path);
 }
 
 int plan_timezone(Planner *planner) {
@@ -135,11 +136,12 @@ int plan_locale(Planner *planner) {
         if (!what)
                 return -ENOMEM;
         /* behind the packages: locales may be one of them */
-        return planner_add_late_text(planner, LATE_FILES, entry->line, what,
-                                     str_printf("if need /usr/sbin/locale-gen locales; then\n"
-                                                "        grep -qx '%s %s' /etc/locale.gen || echo '%s %s' >>/etc/locale.gen\n"
-                                                "        locale-gen || problem 'cannot make the locale %s'\n"
-                                                "fi\n",
-                                                name.data, dot ? dot + 1 : "ISO-8859-1", name.data,
-                                                dot ? dot + 1 : "ISO-8859-1", name.data));
+        return planner_add_late_text(
+                planner, LATE_FILES, entry->line, what,
+                str_printf("if need /usr/sbin/locale-gen locales; then\n"
+                           "        grep -qx '%s %s' /etc/locale.gen || echo '%s %s' >>/etc/locale.gen\n"
+                           "        locale-gen || problem 'cannot make the locale %s'\n"
+                           "fi\n",
+                           name.data, dot ? dot + 1 : "ISO-8859-1", name.data, dot ? dot + 1 : "ISO-8859-1",
+                           name.data));
 }
