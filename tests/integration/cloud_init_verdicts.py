@@ -45,6 +45,7 @@ class Difference:
 REPORTS: dict[str, str] = {
     r"doas\" is not": r"file /etc/doas\.conf",
     r"using the whole hostname": r"file /etc/hostname|hosts",
+    r"using hostname \S+ instead of": "hosts",
 }
 
 # docs/boot-users.md and docs/boot.md give the reasons.

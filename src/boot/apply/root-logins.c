@@ -59,6 +59,7 @@ int root_files_read_logins(const RootFiles *files, Logins *logins) {
 
         if (!stream)
                 return 0;
+        logins->running = files->is_machine;
         while ((one = fgetpwent(stream))) {
                 Login *login = logins_add(logins, one->pw_name, one->pw_dir ?: "/", one->pw_shell ?: "");
 

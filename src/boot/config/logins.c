@@ -129,6 +129,16 @@ static void follow_keys(Logins *logins, const Step *step) {
                 logins->other_ways = true;
 }
 
+static bool concerns_logins(const BootPlan *plan) {
+        for (size_t i = 0; i < plan->length; i++) {
+                const Step *step = &plan->steps[i];
+
+                if (step->kind == STEP_USER || step->kind == STEP_KEYS || str_ends_with(step->path ?: "", KEYS_FILE))
+                        return true;
+        }
+        return false;
+}
+
 int plan_login_check(Planner *planner) {
         const Logins *before = planner->facts->logins;
         _cleanup_logins_ Logins logins = {0};
@@ -137,6 +147,9 @@ int plan_login_check(Planner *planner) {
         if (!planner->coreos)
                 plan_order_files(planner->plan);
         if (!before || before->length == 0 || before->other_ways || plan->kind == USER_DATA_IGNITION)
+                return 0;
+        /* Whoever applies a file by hand has got in somehow, and that way stays as it is. */
+        if (planner->facts->rule == RULE_NOW && before->running && !concerns_logins(plan))
                 return 0;
         for (size_t i = 0; i < before->length; i++) {
                 const Login *one = &before->items[i];

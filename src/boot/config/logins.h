@@ -13,6 +13,7 @@ typedef struct Login {
 typedef struct Logins {
         Login *items;
         size_t length, capacity;
+        bool running;    /* they are those of the machine that this program runs on */
         bool other_ways; /* somebody may get in otherwise: sshd has other sources of keys, or a file could not be read */
 } Logins;
 

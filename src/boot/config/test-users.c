@@ -166,6 +166,11 @@ static void test_plan_says_that_nobody_can_log_in(void **state) {
         check(&facts, "ssh_authorized_keys: [<your key>, '# ssh-rsa A', 'command=\"x\" ssh-rsa A']", NOBODY, true);
         check(&facts, "ssh_authorized_keys: [no-pty ssh-rsa A]", NOBODY, false);
         check(&facts, "write_files: [{path: /home/debian/.ssh/authorized_keys, content: ssh-rsa A}]", NOBODY, false);
+        facts.rule = RULE_NOW;
+        check(&facts, "hostname: a", NOBODY, true);
+        logins.running = true;
+        check(&facts, "hostname: a", NOBODY, false);
+        facts.rule = RULE_BY_CONTENT;
         debian->has_password = true;
         check(&facts, "hostname: a", NOBODY, false);
         check(&facts, "users: [{name: debian, lock_passwd: true}]", NOBODY, true);
