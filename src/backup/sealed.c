@@ -185,7 +185,7 @@ int sealed_writer_finish(SealedWriter *writer, Error *error) {
 
 struct SealedReader {
         Slice passphrase;
-        Slice other; /* empty: there is none */
+        Slice other;   /* empty: there is none */
         Cipher cipher; /* without a context until the head is read */
         SealedTake take;
         void *userdata;

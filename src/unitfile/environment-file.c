@@ -103,6 +103,8 @@ static int read_value(Reader *reader, Buffer *value) {
                         keep = buffer_length(value);
                         continue;
                 }
+                if (c == '#' && keep < buffer_length(value))
+                        note_doubt(reader, reader->line, "has a comment that is part of its value: put it on a line of its own");
                 r = buffer_append_byte(value, c);
                 if (!is_blank(c))
                         keep = buffer_length(value);

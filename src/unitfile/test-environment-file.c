@@ -70,7 +70,7 @@ static void test_files_from_windows(void **state) {
 }
 
 static void test_check_names_the_first_doubtful_line(void **state) {
-        static const char *const texts[] = {"A=1\nexport B=2\nC\n", "\r\nB 2\r\n", "A=1\nB", "# \"\nB=\"2\nC=3\n"};
+        static const char *const texts[] = {"A=1\nexport B=2\nC\n", "\r\nB 2\r\n", "A=1\nB", "A=a#b\nB=2 # c", "# \"\nB=\"2\nC=3\n"};
         Error error = ERROR_NONE;
 
         (void)state;

@@ -179,6 +179,36 @@ def test_google_users_get_accounts_if_nobody_else_has_a_key(cloud: Cloud, root: 
     assert keys == ({"ana": "ssh-rsa A\n", "ben": "ssh-rsa B\n"} if made else {"core": "ssh-rsa K\n"}), done.stderr
 
 
+HETZNER = """hostname: web
+instance-id: 7
+local-ipv4: ''
+network-config:
+  config:
+  - mac_address: 96:00:00:00:00:01
+    name: eth0
+    subnets:
+    - {ipv4: true, type: dhcp}
+    - address: 2001:db8::1/64
+      dns_nameservers: ['2001:db8::53']
+      gateway: fe80::1
+      ipv6: true
+      type: static
+    type: physical
+  version: 1
+vendor_data: "#cloud-config\\nwrite_files: [{path: /etc/vendor, content: $public_ipv6}]"
+"""
+
+
+def test_hetzner_with_its_network_and_vendor_data(cloud: Cloud, root: Path) -> None:
+    cloud.pages["/hetzner/v1/metadata"] = HETZNER
+    write_files(root, {"etc/systemd/system/dbus-org.freedesktop.network1.service": ""})
+    done = boot(root, "-from-hetzner-metadata", cloud.url)
+    assert done.returncode == 0 and "network" not in "".join(line for line in done.stderr.splitlines() if "warning" in line), done.stderr
+    units = "".join(path.read_text() for path in root.rglob("*.network"))
+    assert [line for line in ["96:00:00:00:00:01", "DHCP=ipv4", "Address=2001:db8::1/64", "Gateway=fe80::1"] if line not in units] == []
+    assert text(root, "etc/vendor") == "2001:db8::1"
+
+
 def test_packet_with_its_network(cloud: Cloud, root: Path) -> None:
     cloud.pages = {"/": "", "/userdata": ADDRESSES, "/metadata": json.dumps({"hostname": "metal", "ssh_keys": ["k"], "network": {
         "interfaces": [{"name": "enp1s0f0", "mac": "0c:c4:7a:00:00:01"}],
@@ -475,6 +505,17 @@ def test_azure_hears_nothing_when_another_program_reports(cloud: Cloud, root: Pa
     (root / file).touch()
     assert boot(root, "-from-azure-metadata", cloud.url, *flags).returncode == 0
     assert not [path for path in cloud.requests if path.startswith("/machine")]
+
+
+@needs_root
+def test_administrator_of_azure_gets_the_keys(cloud: Cloud, root: Path) -> None:
+    serve_azure(cloud, "")
+    write_files(root, {"etc/group": "core:x:0:\n", "etc/shadow": "core:*:1::::::\n"})
+    cloud.pages["/metadata/instance?api-version=2021-08-01"] = json.dumps(
+        {"compute": {"osProfile": {"adminUsername": "azureuser"}, "publicKeys": [{"keyData": "ssh-rsa A\r\n"}]}})
+    done = boot(root, "-from-azure-metadata", cloud.url)
+    assert done.returncode == 0 and "if this machine was given custom data" in done.stderr, done.stderr
+    assert text(root, "home/azureuser/.ssh/authorized_keys") == "ssh-rsa A\n"
 
 
 def test_report_to_azure_that_fails_is_a_warning(cloud: Cloud, root: Path) -> None:

@@ -66,13 +66,16 @@ static int take_vultr(const json_t *json, Metadata *metadata, Buffer *user_data,
                 if (r >= 0)
                         r = take_address(metadata, !is_private, member(json_object_get(interface, "ipv6"), "address"));
                 if (r >= 0 && i > 0)
-                        r = metadata_warn_of_address(metadata, "interfaces", member(json_object_get(interface, "ipv4"), "address"));
+                        r = metadata_warn_of_address(metadata, "interfaces",
+                                                     member(json_object_get(interface, "ipv4"), "address"));
                 if (r >= 0)
-                        r = metadata_warn_of_addresses(metadata, "ipv4.additional",
-                                                       json_object_get(json_object_get(interface, "ipv4"), "additional"), 0, "address");
+                        r = metadata_warn_of_addresses(
+                                metadata, "ipv4.additional",
+                                json_object_get(json_object_get(interface, "ipv4"), "additional"), 0, "address");
                 if (r >= 0)
-                        r = metadata_warn_of_addresses(metadata, "ipv6.additional",
-                                                       json_object_get(json_object_get(interface, "ipv6"), "additional"), 0, "network");
+                        r = metadata_warn_of_addresses(
+                                metadata, "ipv6.additional",
+                                json_object_get(json_object_get(interface, "ipv6"), "additional"), 0, "network");
         }
         return r;
 }
@@ -92,7 +95,8 @@ static int take_upcloud(const json_t *json, Metadata *metadata, Buffer *user_dat
                 bool is_public = slice_equals(member(interface, "type"), slice_from("public"));
 
                 json_array_foreach (json_object_get(interface, "ip_addresses"), j, one) {
-                        if (r >= 0 && !json_is_true(json_object_get(one, "floating"))) /* that may move to another machine */
+                        if (r >= 0 &&
+                            !json_is_true(json_object_get(one, "floating"))) /* that may move to another machine */
                                 r = take_address(metadata, is_public, member(one, "address"));
                         if (r >= 0 && json_is_false(json_object_get(one, "dhcp")))
                                 r = metadata_warn_of_address(metadata, "network.interfaces", member(one, "address"));
@@ -188,9 +192,11 @@ static int take_akamai(const json_t *json, Metadata *metadata, Buffer *user_data
         if (r >= 0)
                 r = take_address(metadata, false, text_of(json_array_get(json_object_get(ipv4, "private"), 0)));
         if (r >= 0)
-                r = metadata_warn_of_address(metadata, "ipv4.private", text_of(json_array_get(json_object_get(ipv4, "private"), 0)));
+                r = metadata_warn_of_address(metadata, "ipv4.private",
+                                             text_of(json_array_get(json_object_get(ipv4, "private"), 0)));
         if (r >= 0)
-                r = metadata_warn_of_addresses(metadata, "interfaces", json_object_get(json, "interfaces"), 0, "ipam_address");
+                r = metadata_warn_of_addresses(metadata, "interfaces", json_object_get(json, "interfaces"), 0,
+                                               "ipam_address");
         return r < 0 ? r : take_address(metadata, true, member(ipv6, "slaac"));
 }
 

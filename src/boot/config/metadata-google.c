@@ -34,7 +34,8 @@ static int take_line(Metadata *metadata, const char *line, time_t now, const cha
         int owner = (int)strcspn(line, ": \t");
 
         if (owner == 0 || line[owner] != ':')
-                return metadata_warn(metadata, "an SSH key of the meta-data is left out: it does not begin with \"USER:\"");
+                return metadata_warn(metadata,
+                                     "an SSH key of the meta-data is left out: it does not begin with \"USER:\"");
         if (barred || has_expired(line, now))
                 return metadata_warn(metadata, "an SSH key of the user %.*s in the meta-data is left out: %s",
                                      min_of(owner, 64), line, barred ?: "it has expired");

@@ -25,7 +25,8 @@ json_t *metadata_load_object(Slice text, const char *what, Error *error);
 int metadata_take_id(Metadata *metadata, const json_t *value);
 
 /* metadata_warn_of_address() for the member `name` of each object in `list`, from the index `first` on. */
-int metadata_warn_of_addresses(Metadata *metadata, const char *field, const json_t *list, size_t first, const char *name);
+int metadata_warn_of_addresses(Metadata *metadata, const char *field, const json_t *list, size_t first,
+                               const char *name);
 
 /* Takes a vendor-data that is a text, a list of texts, or an object with one of these under "cloud-init". NULL is none.
  * Anything else becomes a warning. -ENOMEM. */

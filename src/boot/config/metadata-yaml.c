@@ -67,7 +67,8 @@ static int take_network(const ConfigNode *map, Metadata *metadata) {
                 if (r < 0)
                         return metadata_tolerate(metadata, r, "\"network\" in the meta-data is not applied", &why);
         }
-        return buffer_failed(&text) < 0 ? -ENOMEM : metadata_offer_network(metadata, buffer_slice(&text), NETWORK_CLOUD_INIT);
+        return buffer_failed(&text) < 0 ? -ENOMEM
+                                        : metadata_offer_network(metadata, buffer_slice(&text), NETWORK_CLOUD_INIT);
 }
 
 static int take_seed(const ConfigNode *map, Metadata *metadata, Error *error) {
@@ -98,7 +99,8 @@ static int take_all(const ConfigNode *map, Metadata *metadata, Error *error) {
             buffer_append(&metadata->vendor_data, vendor.data, vendor.length) < 0 || take_network(map, metadata) < 0)
                 return -ENOMEM;
         if (config_child(map, "redact") &&
-            metadata_warn(metadata, "\"redact\" in the meta-data is not carried out: the guest information stays readable") < 0)
+            metadata_warn(metadata,
+                          "\"redact\" in the meta-data is not carried out: the guest information stays readable") < 0)
                 return -ENOMEM;
         r = take_keys(config_child(map, "public_keys"), metadata, error);
         if (r < 0)
@@ -116,7 +118,8 @@ int metadata_parse_yaml(Slice text, Metadata *metadata, Error *error) {
         if (config_is_null(tree.root))
                 return 0;
         if (tree.root->kind != CONFIG_MAP)
-                return metadata_warn(metadata, "the meta-data is not applied: it must have lines such as \"instance-id: web1\"");
+                return metadata_warn(metadata,
+                                     "the meta-data is not applied: it must have lines such as \"instance-id: web1\"");
         return take_all(tree.root, metadata, error);
 }
 
@@ -146,7 +149,8 @@ int nocloud_check_seed(const char *seed, Error *error) {
         if (strpbrk(seed, "\r\n"))
                 return error_set(error, -EINVAL, "the place has several lines");
         if (strstr(seed, "__dmi."))
-                return error_set(error, -EINVAL, "variables such as __dmi.system-uuid__ are not supported: write the value");
+                return error_set(error, -EINVAL,
+                                 "variables such as __dmi.system-uuid__ are not supported: write the value");
         return 0;
 }
 

@@ -81,7 +81,8 @@ int planner_take_owned_keys(Planner *planner, StringList *default_keys) {
                                          "%s and cloudinit count; list others under \"users\"",
                                          name, default_name);
                 else if ((r = add_account(planner, &none, name, &keys)) >= 0)
-                        r = planner_warn(planner, "no SSH key is for %s, so those of %s in the meta-data open the account %s",
+                        r = planner_warn(planner,
+                                         "no SSH key is for %s, so those of %s in the meta-data open the account %s",
                                          default_name, name, name);
                 else if (r == -EINVAL)
                         r = planner_warn(planner, "SSH keys of the meta-data are left out: %s", planner->error->text);

@@ -34,12 +34,14 @@ static int azure_user_data(const Datasource *source, Fetch *fetch, Buffer *to, E
 static int azure_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
         _cleanup_buffer_ Buffer user_data = BUFFER_INIT;
         bool has_custom_data = access(WAAGENT_CUSTOM_DATA, F_OK) == 0;
-        int r = read_document(source, fetch, INSTANCE, SERVICE_HEADER, metadata_parse_azure, metadata, &user_data, error);
+        int r = read_document(source, fetch, INSTANCE, SERVICE_HEADER, metadata_parse_azure, metadata, &user_data,
+                              error);
 
         if (r < 0)
                 return r;
         if (has_custom_data && buffer_length(&user_data) > 0)
-                return metadata_warn(metadata, "Azure's custom data is not applied, because the machine also has user data");
+                return metadata_warn(metadata,
+                                     "Azure's custom data is not applied, because the machine also has user data");
         if (!has_custom_data && buffer_length(&user_data) == 0)
                 return metadata_warn(metadata, "if this machine was given custom data, it is not applied: only Azure's "
                                                "agent reads it. Give it as user data (az vm create --user-data)");
@@ -51,7 +53,8 @@ static bool has_agent(const char *root) {
         static const char *const units[] = {"walinuxagent.service", "waagent.service"};
 
         for (size_t i = 0; i < ARRAY_SIZE(units); i++) {
-                _cleanup_free_ char *path = str_printf("%s/etc/systemd/system/multi-user.target.wants/%s", root, units[i]);
+                _cleanup_free_ char *path =
+                        str_printf("%s/etc/systemd/system/multi-user.target.wants/%s", root, units[i]);
                 struct stat status;
 
                 if (path && lstat(path, &status) == 0)
@@ -78,7 +81,8 @@ static int report_once(const char *server, Fetch *fetch, Error *error) {
                 return r;
         if (!buffer_string(&request))
                 return -ENOMEM;
-        return fetch_once_as(fetch, FETCH_POST, health_url, buffer_string(&request), METADATA_DOCUMENT_MAX, &answer, error);
+        return fetch_once_as(fetch, FETCH_POST, health_url, buffer_string(&request), METADATA_DOCUMENT_MAX, &answer,
+                             error);
 }
 
 static int azure_report_ready(const Datasource *source, Fetch *fetch, const char *root, Error *error) {
@@ -97,8 +101,9 @@ static int azure_report_ready(const Datasource *source, Fetch *fetch, const char
                         return 1;
                 if (r == -ENOENT || r == -ENOMEM || tries == REPORT_TRIES ||
                     fetch->ops->pause(fetch, (Usec)tries * REPORT_PAUSE_SECONDS * USEC_PER_SEC) < 0)
-                        return error_prefix(error, r, "cannot report to Azure that the machine is ready, so Azure may "
-                                                      "mark it as failed; the next boot tries again");
+                        return error_prefix(error, r,
+                                            "cannot report to Azure that the machine is ready, so Azure may "
+                                            "mark it as failed; the next boot tries again");
         }
 }
 

@@ -135,7 +135,8 @@ static int add_service(const Service *service, const char *url, DatasourceList *
         if (r < 0)
                 return r;
         second = &list->items[list->length - 1];
-        second->address = link_local ? str_printf("http://[%s%%25%u]/", service->ipv6, card) : str_printf("http://[%s]/", service->ipv6);
+        second->address = link_local ? str_printf("http://[%s%%25%u]/", service->ipv6, card)
+                                     : str_printf("http://[%s]/", service->ipv6);
         return second->address ? 0 : -ENOMEM;
 }
 

@@ -54,8 +54,9 @@ static int nocloud_metadata(const Datasource *source, Fetch *fetch, Metadata *me
                 buffer_clear(&metadata->network);
                 addresses_deinit(&metadata->inferred);
                 metadata->has_network = false;
-                if (metadata_warn(metadata, "the network configuration in meta-data is not applied: move it to the file "
-                                            "network-config") < 0)
+                if (metadata_warn(metadata,
+                                  "the network configuration in meta-data is not applied: move it to the file "
+                                  "network-config") < 0)
                         return -ENOMEM;
         }
         r = read_below(&seed, fetch, "network-config", &network, error);

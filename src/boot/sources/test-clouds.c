@@ -242,14 +242,19 @@ static void test_vendor_data(void **state) {
                 {&datasource_openstack, "#!a", NULL, {{VENDOR_JSON, 200, "\"#!a\"", 0}}},
                 {&datasource_openstack, "", NULL, {{VENDOR_JSON, 200, "{\"other\": 1}", 0}}},
                 {&datasource_openstack, ARCHIVE, NULL, {{VENDOR_JSON, 200, "{\"cloud-init\": [\"#!a\", \"#!b\"]}", 0}}},
-                {&datasource_openstack, ARCHIVE, NULL,
+                {&datasource_openstack,
+                 ARCHIVE,
+                 NULL,
                  {{VENDOR_JSON, 200, "[\"#!a\"]", 0},
                   {ROOT "openstack/latest/vendor_data2.json", 200, "{\"cloud-init\": \"#!b\"}", 0}}},
                 {&datasource_openstack, "", "vendor_data.json is not applied", {{VENDOR_JSON, 200, "{", 0}}},
                 {&datasource_openstack, "", "not a text", {{VENDOR_JSON, 200, "{\"cloud-init\": {\"a\": 1}}", 0}}},
                 {&datasource_hetzner, "#!a", NULL, {{ROOT "hetzner/v1/metadata", 200, "vendor_data: '#!a'", 0}}},
                 {&datasource_hetzner, "", NULL, {{ROOT "hetzner/v1/metadata", 200, "vendor_data: null", 0}}},
-                {&datasource_digitalocean, "#!a", NULL, {{ROOT "metadata/v1.json", 200, "{\"vendor_data\": \"#!a\"}", 0}}},
+                {&datasource_digitalocean,
+                 "#!a",
+                 NULL,
+                 {{ROOT "metadata/v1.json", 200, "{\"vendor_data\": \"#!a\"}", 0}}},
                 {&datasource_upcloud, "#!a", NULL, {{ROOT "metadata/v1.json", 200, "{\"vendor_data\": \"#!a\"}", 0}}},
                 {&datasource_vultr, ARCHIVE, NULL, {{ROOT "v1.json", 200, "{\"vendor-data\": [\"#!a\", \"#!b\"]}", 0}}},
                 {&datasource_scaleway, "#!a", NULL, {{ROOT "vendor_data/cloud-init", 200, "#!a", 0}}},
@@ -274,10 +279,14 @@ static void test_vendor_data(void **state) {
 static void test_addresses_follow_from_a_static_network(void **state) {
         static const char *const cases[][4] = {
                 /* the configuration, $private_ipv4, $public_ipv4, $public_ipv6 */
-                {"{version: 1, config: [{type: nameserver, address: [10.0.0.1]}, {type: physical, subnets: [{type: static, "
-                 "gateway: 10.0.0.2, address: 10.0.0.5/24}]}]}", "10.0.0.5", "", ""},
-                {"network: {ethernets: {a: {nameservers: {addresses: [10.0.0.1]}, addresses: ['fe80::1/64', 192.0.2.7/24, "
-                 "'2001:db8::7/64']}, b: {addresses: [{172.16.0.5/16: {label: b}}]}}}", "172.16.0.5", "192.0.2.7", "2001:db8::7"},
+                {"{version: 1, config: [{type: nameserver, address: [10.0.0.1]}, {type: physical, subnets: [{type: "
+                 "static, "
+                 "gateway: 10.0.0.2, address: 10.0.0.5/24}]}]}",
+                 "10.0.0.5", "", ""},
+                {"network: {ethernets: {a: {nameservers: {addresses: [10.0.0.1]}, addresses: ['fe80::1/64', "
+                 "192.0.2.7/24, "
+                 "'2001:db8::7/64']}, b: {addresses: [{172.16.0.5/16: {label: b}}]}}}",
+                 "172.16.0.5", "192.0.2.7", "2001:db8::7"},
                 {"{\"services\": [{\"address\": \"10.0.0.1\"}], \"networks\": [{\"ip_address\": \"192.0.2.7\"}]}",
                  "192.0.2.7", "192.0.2.7", ""},
                 {"ethernets: {a: {dhcp4: true}}", "", "", ""},
@@ -303,14 +312,26 @@ static void test_network_that_a_source_hands_over(void **state) {
                 const char *text;
                 FakePage pages[4];
         } cases[] = {
-#define BOTH {{ROOT "openstack/latest/meta_data.json", 200, "{\"network_config\": {\"content_path\": \"/content/0\"}}", 0}, \
-              {ROOT "openstack/content/0", 200, "auto eth0", 0}, {ROOT "openstack/latest/network_data.json", 200, "{}", 0}}
+#define BOTH                                                                                                           \
+        {{ROOT "openstack/latest/meta_data.json", 200, "{\"network_config\": {\"content_path\": \"/content/0\"}}", 0}, \
+         {ROOT "openstack/content/0", 200, "auto eth0", 0},                                                            \
+         {ROOT "openstack/latest/network_data.json", 200, "{}", 0}}
                 {&datasource_openstack, NETWORK_NONE, NETWORK_OPENSTACK, "{}", BOTH},
                 {&datasource_openstack, NETWORK_DEBIAN, NETWORK_DEBIAN, "auto eth0", BOTH},
-                {&datasource_nocloud, NETWORK_NONE, NETWORK_DEBIAN, "auto eth0", {{META, 200, "network-interfaces: auto eth0", 0}}},
-                {&datasource_nocloud, NETWORK_NONE, NETWORK_CLOUD_INIT, "version: 2",
+                {&datasource_nocloud,
+                 NETWORK_NONE,
+                 NETWORK_DEBIAN,
+                 "auto eth0",
+                 {{META, 200, "network-interfaces: auto eth0", 0}}},
+                {&datasource_nocloud,
+                 NETWORK_NONE,
+                 NETWORK_CLOUD_INIT,
+                 "version: 2",
                  {{META, 200, "network-interfaces: auto eth0", 0}, {NETWORK, 200, "version: 2", 0}}},
-                {&datasource_hetzner, NETWORK_NONE, NETWORK_CLOUD_INIT, "{\"version\": 1,\n \"config\": [\"a: b\",\n true,\n ],\n }",
+                {&datasource_hetzner,
+                 NETWORK_NONE,
+                 NETWORK_CLOUD_INIT,
+                 "{\"version\": 1,\n \"config\": [\"a: b\",\n true,\n ],\n }",
                  {{ROOT "hetzner/v1/metadata", 200, "network-config:\n  version: 1\n  config: ['a: b', true]", 0}}},
         };
 
@@ -333,20 +354,48 @@ static void test_what_is_not_carried_out_is_named(void **state) {
         } cases[] = {
 #define AZURE ROOT "metadata/instance?api-version=2021-08-01"
 #define CARDS ROOT "latest/meta-data/network/interfaces/macs/"
-                {&datasource_azure, "password", {{AZURE, 200, "{\"compute\": {\"osProfile\": {\"disablePasswordAuthentication\": \"false\"}}}", 0}}},
+                {&datasource_azure,
+                 "password",
+                 {{AZURE, 200, "{\"compute\": {\"osProfile\": {\"disablePasswordAuthentication\": \"false\"}}}", 0}}},
                 {&datasource_azure, "custom data", {{AZURE, 200, "{}", 0}}},
-                {&datasource_azure, "10.0.0.6", {{AZURE, 200, "{\"network\": {\"interface\": [{\"ipv4\": {\"ipAddress\": [{}, {\"privateIpAddress\": \"10.0.0.6\"}]}}]}}", 0}}},
-                {&datasource_ec2, "10.0.0.6", {{CARDS, 200, "a/\nb/", 0}, {CARDS "b/local-ipv4s", 200, "10.0.0.5\n10.0.0.6", 0}}},
+                {&datasource_azure,
+                 "10.0.0.6",
+                 {{AZURE, 200,
+                   "{\"network\": {\"interface\": [{\"ipv4\": {\"ipAddress\": [{}, {\"privateIpAddress\": "
+                   "\"10.0.0.6\"}]}}]}}",
+                   0}}},
+                {&datasource_ec2,
+                 "10.0.0.6",
+                 {{CARDS, 200, "a/\nb/", 0}, {CARDS "b/local-ipv4s", 200, "10.0.0.5\n10.0.0.6", 0}}},
                 {&datasource_ec2, NULL, {{CARDS, 200, "a/\n", 0}, {CARDS "a/local-ipv4s", 200, "10.0.0.5\n", 0}}},
-                {&datasource_hetzner, "10.0.0.6", {{ROOT "hetzner/v1/metadata/private-networks", 200, "- {ip: 10.0.0.5, alias_ips: [10.0.0.6]}", 0}}},
-                {&datasource_digitalocean, "10.0.0.6", {{ROOT "metadata/v1.json", 200, "{\"interfaces\": {\"private\": [{\"ipv4\": {\"ip_address\": \"10.0.0.6\"}}]}}", 0}}},
-                {&datasource_vultr, "10.0.0.6", {{ROOT "v1.json", 200, "{\"interfaces\": [{}, {\"ipv4\": {\"address\": \"10.0.0.6\"}}]}", 0}}},
-                {&datasource_upcloud, "10.0.0.6", {{ROOT "metadata/v1.json", 200, "{\"network\": {\"interfaces\": [{\"ip_addresses\": [{\"dhcp\": false, \"address\": \"10.0.0.6\"}]}]}}", 0}}},
-                {&datasource_scaleway, "192.0.2.6", {{ROOT "conf?format=json", 200, "{\"public_ips\": [{\"provisioning_mode\": \"manual\", \"address\": \"192.0.2.6\"}]}", 0}}},
-                {&datasource_oracle, "10.0.0.6", {{ROOT "opc/v2/vnics/", 200, "[{}, {\"privateIp\": \"10.0.0.6\"}]", 0}}},
+                {&datasource_hetzner,
+                 "10.0.0.6",
+                 {{ROOT "hetzner/v1/metadata/private-networks", 200, "- {ip: 10.0.0.5, alias_ips: [10.0.0.6]}", 0}}},
+                {&datasource_digitalocean,
+                 "10.0.0.6",
+                 {{ROOT "metadata/v1.json", 200,
+                   "{\"interfaces\": {\"private\": [{\"ipv4\": {\"ip_address\": \"10.0.0.6\"}}]}}", 0}}},
+                {&datasource_vultr,
+                 "10.0.0.6",
+                 {{ROOT "v1.json", 200, "{\"interfaces\": [{}, {\"ipv4\": {\"address\": \"10.0.0.6\"}}]}", 0}}},
+                {&datasource_upcloud,
+                 "10.0.0.6",
+                 {{ROOT "metadata/v1.json", 200,
+                   "{\"network\": {\"interfaces\": [{\"ip_addresses\": [{\"dhcp\": false, \"address\": "
+                   "\"10.0.0.6\"}]}]}}",
+                   0}}},
+                {&datasource_scaleway,
+                 "192.0.2.6",
+                 {{ROOT "conf?format=json", 200,
+                   "{\"public_ips\": [{\"provisioning_mode\": \"manual\", \"address\": \"192.0.2.6\"}]}", 0}}},
+                {&datasource_oracle,
+                 "10.0.0.6",
+                 {{ROOT "opc/v2/vnics/", 200, "[{}, {\"privateIp\": \"10.0.0.6\"}]", 0}}},
                 {&datasource_oracle, "addresses are not known", {{ROOT "opc/v2/vnics/", 200, "<html>", 0}}},
                 {&datasource_packet, "-convert-netconf packet", {{ROOT "metadata", 200, "{\"network\": {}}", 0}}},
-                {&datasource_openstack, "/etc/a", {{ROOT "openstack/latest/meta_data.json", 200, "{\"files\": [{\"path\": \"/etc/a\"}]}", 0}}},
+                {&datasource_openstack,
+                 "/etc/a",
+                 {{ROOT "openstack/latest/meta_data.json", 200, "{\"files\": [{\"path\": \"/etc/a\"}]}", 0}}},
                 {&datasource_nocloud, "dsmode: disabled", {{META, 200, "dsmode: disabled", 0}}},
                 {&datasource_nocloud, NULL, {{META, 200, "dsmode: local", 0}}},
                 {&datasource_nocloud, "move it to the file network-config", {{META, 200, "network: {version: 2}", 0}}},
@@ -385,7 +434,8 @@ static void test_nocloud_keys_in_all_forms(void **state) {
 
 static void test_nocloud_follows_seedfrom(void **state) {
         FakePage pages[] = {{META, 200, "{instance-id: 7, seedfrom: 'http://n/?file=%s&vm=7'}", 0},
-                            {"http://n/?file=meta-data&vm=7", 200, "{instance-id: 8, local-hostname: web, public-keys: ssh-rsa A}", 0},
+                            {"http://n/?file=meta-data&vm=7", 200,
+                             "{instance-id: 8, local-hostname: web, public-keys: ssh-rsa A}", 0},
                             {"http://n/?file=user-data&vm=7", 200, "#!/bin/a", 0},
                             {0}};
         const Answer expected = {"#!/bin/a", "web", "7", "ssh-rsa A", NULL};
@@ -397,9 +447,11 @@ static void test_nocloud_follows_seedfrom(void **state) {
 }
 
 static void test_scaleway_has_keys_in_tags_and_may_have_only_ipv6(void **state) {
-        FakePage pages[] = {{ROOT "conf?format=json", 200,
-                             "{\"tags\": [\"web\", \"AUTHORIZED_KEY=ssh-rsa_A\"], \"public_ip\": {\"address\": \"2001:db8::1\"}}", 0},
-                            {0}};
+        FakePage pages[] = {
+                {ROOT "conf?format=json", 200,
+                 "{\"tags\": [\"web\", \"AUTHORIZED_KEY=ssh-rsa_A\"], \"public_ip\": {\"address\": \"2001:db8::1\"}}",
+                 0},
+                {0}};
         _cleanup_metadata_ Metadata metadata = {0};
 
         (void)state;
@@ -422,14 +474,19 @@ static void test_which_of_googles_keys_count(void **state) {
 #define KEYS {INSTANCE "ssh-keys", 200, "ana:ssh-rsa A\r\n", 0}, {PROJECT "ssh-keys", 200, "ben:ssh-rsa B", 0}
                 {2, NULL, {KEYS}},
                 {0, "OS Login", {KEYS, {PROJECT "enable-oslogin", 200, "TRUE", 0}}},
-                {0, "OS Login", {KEYS, {PROJECT "enable-oslogin", 200, "false", 0}, {INSTANCE "enable-oslogin", 200, "Yes\n", 0}}},
+                {0,
+                 "OS Login",
+                 {KEYS, {PROJECT "enable-oslogin", 200, "false", 0}, {INSTANCE "enable-oslogin", 200, "Yes\n", 0}}},
                 {2, NULL, {KEYS, {PROJECT "enable-oslogin", 200, "1", 0}, {INSTANCE "enable-oslogin", 200, "N", 0}}},
                 {1, "ben", {KEYS, {INSTANCE "block-project-ssh-keys", 200, "y", 0}}},
                 {2, "ben", {KEYS, {INSTANCE "sshKeys", 200, "cid:ssh-rsa C", 0}}},
                 {0, "USER:", {{PROJECT "sshKeys", 200, "ssh-rsa A made 12:00", 0}}},
-                {1, "ana in the meta-data is left out: it has expired",
-                 {{INSTANCE "ssh-keys", 200, "ana:ssh-rsa A google-ssh {\"expireOn\": \"2018-12-04T20:12:00+0000\"}\n"
-                                             "ben:ssh-rsa B google-ssh {\"expireOn\":\"2999-12-04T20:12:00Z\"}", 0}}},
+                {1,
+                 "ana in the meta-data is left out: it has expired",
+                 {{INSTANCE "ssh-keys", 200,
+                   "ana:ssh-rsa A google-ssh {\"expireOn\": \"2018-12-04T20:12:00+0000\"}\n"
+                   "ben:ssh-rsa B google-ssh {\"expireOn\":\"2999-12-04T20:12:00Z\"}",
+                   0}}},
         };
 
         (void)state;

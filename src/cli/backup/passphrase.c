@@ -44,7 +44,8 @@ static int read_file(const char *path, bool new, Buffer *ret, Error *error) {
         if (text_refuse_utf16(buffer_slice(ret), NULL) < 0)
                 (void)fprintf(stderr,
                               "warning: %s is in UTF-16, so its passphrase differs from the same text typed or in "
-                              "UTF-8; save it as UTF-8, and keep this file for the backups made with it\n", path);
+                              "UTF-8; save it as UTF-8, and keep this file for the backups made with it\n",
+                              path);
         return 0;
 }
 

@@ -32,7 +32,9 @@ static int read_text(System *system, const char *path, Buffer *ret, Error *error
         r = text_normalize(slice_from(text), ret, error);
         if (r < 0)
                 return error_prefix(error, r, "%s", path);
-        return buffer_length(ret) == 0 || buffer_data(ret)[buffer_length(ret) - 1] == '\n' ? 0 : buffer_append_byte(ret, '\n');
+        return buffer_length(ret) == 0 || buffer_data(ret)[buffer_length(ret) - 1] == '\n'
+                       ? 0
+                       : buffer_append_byte(ret, '\n');
 }
 
 /* ---- of a new machine ---- */
