@@ -59,7 +59,7 @@ static int check_google(Slice text, Metadata *metadata, Error *error) {
 
 static int check_network(Slice text, Metadata *metadata, Error *error) {
         (void)error;
-        return metadata_offer_network(metadata, text, NETWORK_CLOUD_INIT);
+        return metadata_offer_network(metadata, text, text.length % 2 ? NETWORK_CLOUD_INIT : NETWORK_DEBIAN);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {

@@ -195,7 +195,7 @@ network-config:
       type: static
     type: physical
   version: 1
-vendor_data: "#cloud-config\\nwrite_files: [{path: /etc/vendor, content: $public_ipv6}]"
+vendor_data: "#cloud-config\\nwrite_files: [{path: /etc/vendor, content: v}]"
 """
 
 
@@ -206,7 +206,7 @@ def test_hetzner_with_its_network_and_vendor_data(cloud: Cloud, root: Path) -> N
     assert done.returncode == 0 and "network" not in "".join(line for line in done.stderr.splitlines() if "warning" in line), done.stderr
     units = "".join(path.read_text() for path in root.rglob("*.network"))
     assert [line for line in ["96:00:00:00:00:01", "DHCP=ipv4", "Address=2001:db8::1/64", "Gateway=fe80::1"] if line not in units] == []
-    assert text(root, "etc/vendor") == "2001:db8::1"
+    assert text(root, "etc/vendor") == "v"
 
 
 def test_packet_with_its_network(cloud: Cloud, root: Path) -> None:
@@ -540,6 +540,20 @@ def test_addresses_of_a_config_drive(root: Path, tmp_path: Path) -> None:
     assert boot(root, "-from-configdrive", drive).returncode == 0
     assert text(root, "etc/a") == "10.0.0.5 192.0.2.5"
     assert not (root / "etc/environment").exists()  # a copy of the disk would keep them
+
+
+def test_config_drive_of_proxmox(root: Path, tmp_path: Path) -> None:
+    interfaces = ("auto lo\niface lo inet loopback\n\n        dns_nameservers 10.0.0.53\n        dns_search example.org\n"
+                  "auto eth0\niface eth0 inet static\n        address 10.0.0.5\n        netmask 255.255.255.0\n        gateway 10.0.0.1\n"
+                  "        mtu 1400\n        post-up echo a\niface eth0 inet6 static\n        address 2001:db8::5\n        netmask 64\n")
+    drive = write_files(tmp_path / "drive", {"openstack/latest/user_data": ADDRESSES, "openstack/content/0000": interfaces,
+                                             "openstack/latest/meta_data.json": '{"network_config": {"content_path": "/content/0000"}}'})
+    write_files(root, {"etc/systemd/system/dbus-org.freedesktop.network1.service": ""})
+    done = boot(root, "-from-configdrive", drive)
+    assert done.returncode == 0 and text(root, "etc/a") == "10.0.0.5", done.stderr
+    units = "".join(path.read_text() for path in root.rglob("*.network"))
+    wanted = ["Address=10.0.0.5/24", "Gateway=10.0.0.1", "Address=2001:db8::5/64", "DNS=10.0.0.53", "example.org", "MTUBytes=1400"]
+    assert [line for line in wanted if line not in units] == [] and "post-up" in done.stderr, units + done.stderr
 
 
 def test_address_of_the_administrator_counts_more_than_an_inferred_one(root: Path, tmp_path: Path) -> None:

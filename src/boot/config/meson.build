@@ -29,6 +29,7 @@ boot_config_sources = files(
   'metadata-clouds.c',
   'metadata-cloudsigma.c',
   'metadata-google.c',
+  'metadata-interfaces.c',
   'metadata-network.c',
   'metadata-vendor.c',
   'metadata-vmware.c',

@@ -58,11 +58,21 @@ static int infer_below(Addresses *addresses, const ConfigNode *node, const char 
 
 int metadata_offer_network(Metadata *metadata, Slice text, NetworkFormat format) {
         _cleanup_config_tree_ ConfigTree tree = {0};
+        _cleanup_free_ char *converted = NULL;
         Addresses *inferred = &metadata->inferred;
+        Error why = ERROR_NONE;
         int r;
 
         if (slice_trim(text).length == 0)
                 return 0;
+        if (format == NETWORK_DEBIAN && metadata->wanted_format != NETWORK_DEBIAN) {
+                r = interfaces_convert(text, &converted, &why);
+                if (r < 0)
+                        return metadata_tolerate(metadata, r,
+                                                 "the network configuration in Debian's format is not applied", &why);
+                text = slice_from(converted);
+                format = NETWORK_CLOUD_INIT;
+        }
         buffer_clear(&metadata->network);
         r = buffer_append(&metadata->network, text.data, text.length);
         if (r < 0)

@@ -57,7 +57,12 @@ static int take_network(const ConfigNode *map, Metadata *metadata) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         Error why = ERROR_NONE;
 
-        if (config_is_null(node) || config_child(map, "network_interfaces"))
+        if (!config_is_null(node) && metadata->is_nocloud &&
+            metadata_warn(metadata,
+                          "the network configuration in meta-data is not applied: move it to the file network-config") <
+                    0)
+                return -ENOMEM;
+        if (config_is_null(node) || metadata->is_nocloud)
                 return metadata_offer_network(metadata, config_string(map, "network_interfaces"), NETWORK_DEBIAN);
         if (node->kind != CONFIG_SCALAR) {
                 format_node(node, &text);

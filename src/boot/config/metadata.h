@@ -25,6 +25,7 @@ typedef struct Metadata {
         StringList warnings; /* what the meta-data asks for and is not carried out, a sentence each */
         char *content_path; /* OpenStack: where `network` is to be fetched from; NULL: nowhere */
         char *seed;         /* NoCloud's "seedfrom": where the other files are; NULL: beside the meta-data */
+        bool is_nocloud;    /* set beforehand: its YAML has no "network" as Hetzner's and VMware's have */
         bool disabled;      /* NoCloud's "dsmode: disabled" */
 } Metadata;
 
@@ -44,6 +45,9 @@ int metadata_parse_vendor_data(Slice first, Slice second, Metadata *metadata);
 
 /* Makes `text` the network configuration, unless it is empty, and infers addresses from it. -ENOMEM. */
 int metadata_offer_network(Metadata *metadata, Slice text, NetworkFormat format);
+
+/* Debian's /etc/network/interfaces as a network configuration of version 1; the caller frees *ret. -EINVAL, -ENOMEM. */
+int interfaces_convert(Slice text, char **ret, Error *error);
 
 /* Warns of an address that the cloud offers in `field` and that is not configured; an empty one is none. -ENOMEM. */
 int metadata_warn_of_address(Metadata *metadata, const char *field, Slice address);

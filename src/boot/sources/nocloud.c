@@ -15,6 +15,7 @@ static int read_meta_data(const Datasource *source, Fetch *fetch, Metadata *meta
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         int r = read_below(source, fetch, "meta-data", &text, error);
 
+        metadata->is_nocloud = true;
         return r < 0 || buffer_length(&text) == 0 ? r : metadata_parse_yaml(buffer_slice(&text), metadata, error);
 }
 
@@ -50,15 +51,6 @@ static int nocloud_metadata(const Datasource *source, Fetch *fetch, Metadata *me
         r = read_meta_data(source, fetch, metadata, error);
         if (r < 0)
                 return r;
-        if (metadata->network_format == NETWORK_CLOUD_INIT) { /* only Hetzner and VMware have it there */
-                buffer_clear(&metadata->network);
-                addresses_deinit(&metadata->inferred);
-                metadata->has_network = false;
-                if (metadata_warn(metadata,
-                                  "the network configuration in meta-data is not applied: move it to the file "
-                                  "network-config") < 0)
-                        return -ENOMEM;
-        }
         r = read_below(&seed, fetch, "network-config", &network, error);
         if (r < 0)
                 return r;

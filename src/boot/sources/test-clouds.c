@@ -319,7 +319,7 @@ static void test_network_that_a_source_hands_over(void **state) {
                 {&datasource_openstack, NETWORK_NONE, NETWORK_OPENSTACK, "{}", BOTH},
                 {&datasource_openstack, NETWORK_DEBIAN, NETWORK_DEBIAN, "auto eth0", BOTH},
                 {&datasource_nocloud,
-                 NETWORK_NONE,
+                 NETWORK_DEBIAN,
                  NETWORK_DEBIAN,
                  "auto eth0",
                  {{META, 200, "network-interfaces: auto eth0", 0}}},

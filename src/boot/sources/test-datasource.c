@@ -96,7 +96,7 @@ static void test_openstack(void **state) {
                             {ROOT "openstack/content/0", 200, "iface eth0 inet dhcp\n", 0},
                             {ROOT "2009-04-04/meta-data/local-ipv4", 200, "10.0.0.8", 0},
                             {0}};
-        _cleanup_metadata_ Metadata metadata = {0};
+        _cleanup_metadata_ Metadata metadata = {.wanted_format = NETWORK_DEBIAN};
         FakeFetch fetch;
 
         (void)state;
@@ -188,7 +188,7 @@ static void test_files(void **state) {
         char folder[] = "/tmp/test-datasource-XXXXXX", no_folder[] = "/tmp/test-datasource-none";
         const Datasource drive = {.kind = &datasource_config_drive, .location = folder}, azure = {.kind = &datasource_waagent, .location = folder},
                          none = {.kind = &datasource_config_drive, .location = no_folder};
-        _cleanup_metadata_ Metadata metadata = {0}, outside = {0};
+        _cleanup_metadata_ Metadata metadata = {.wanted_format = NETWORK_DEBIAN}, outside = {.wanted_format = NETWORK_DEBIAN};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         (void)state;
