@@ -109,7 +109,10 @@ static int set_user(Planner *planner, bool expire, const ConfigNode *user) {
 
 static int set_default(Planner *planner, bool expire) {
         _cleanup_string_list_ StringList users = {0};
+        _cleanup_user_list_ UserList list = {0};
         Slice password = {"", 0};
+        const Step *account;
+        unsigned line;
         int r = value_text(planner->root, "password", &password, planner->error);
 
         if (r < 0 || password.length == 0)
@@ -117,8 +120,17 @@ static int set_default(Planner *planner, bool expire) {
         r = planner_choose_key_users(planner, &users);
         if (r < 0)
                 return r;
-        return set_any(planner, expire, config_entry(planner->root, "password")->line, slice_from(users.items[0]),
-                       password);
+        r = user_list_read(planner, &list);
+        if (r < 0)
+                return r;
+        line = config_entry(planner->root, "password")->line;
+        account = plan_find_account(planner->plan, STEP_USER, users.items[0]);
+        if (!list.default_listed && !list.default_implied && account && account->text)
+                return planner_warn(
+                        planner,
+                        "line %u: password has no effect: there is no default user, and %s has a password under users",
+                        line, account->user);
+        return set_any(planner, expire, line, slice_from(users.items[0]), password);
 }
 
 static bool is_empty(const ConfigNode *node) {

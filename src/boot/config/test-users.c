@@ -123,6 +123,7 @@ static void test_passwords(void **state) {
         gives("users: [{name: a, lock_passwd: false}]", "user a --create-home unlock\n");
         gives("users: [{name: a, lock_passwd: false, passwd: secret}]", "as it is not a hash");
         gives("password: $5ecret$1\nchpasswd: {expire: 'no', list: []}", "user debian text=$5ecret$1\n");
+        lacks("password: p\nusers: [{name: debian, lock_passwd: false, passwd: $6$a$b}]", "text=p");
         gives("password: RANDOM", "no random password is made for debian");
         gives("chpasswd: {users: [{name: a, password: p, type: plain}]}", "type must be text, hash or RANDOM");
         gives("chpasswd: {list: [{a: p}]}", "is not NAME:PASSWORD");
