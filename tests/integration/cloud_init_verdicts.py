@@ -44,6 +44,7 @@ class Difference:
 # A message of faering-boot, and the subjects that it explains. \1 is what the message names.
 REPORTS: dict[str, str] = {
     r"doas\" is not": r"file /etc/doas\.conf",
+    r"the user-data was rejected": ".*",
     r"using the whole hostname": r"file /etc/hostname|hosts",
     r"using hostname \S+ instead of": "hosts",
 }
