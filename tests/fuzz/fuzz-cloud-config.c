@@ -59,6 +59,7 @@ static void check_as_vendor_data(BootFacts facts, Slice text) {
         _cleanup_metadata_ Metadata metadata = {0};
 
         assert(buffer_append(&metadata.vendor_data, text.data, text.length) == 0);
+        assert(string_list_add(&metadata.keys, "ssh-rsa CLOUD") == 0);
         facts.metadata = &metadata;
         check_plan(&facts, slice_from("#cloud-config\nruncmd: [a]\napt: {proxy: p}\n"));
 }
@@ -73,10 +74,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                                  .addresses = {.values = {[ADDRESS_PRIVATE_IPV4] = address}}};
         const Slice text = {length ? (const char *)bytes : "", length};
         _cleanup_report_ Report report = {0};
+        _cleanup_logins_ Logins logins = {0};
         _cleanup_buffer_ Buffer shown = BUFFER_INIT;
 
         if (length > CONFIG_TEXT_MAX)
                 return 0;
+        assert(logins_add(&logins, "root", "/root", "/bin/sh"));
+        facts.logins = &logins;
+        (void)ssh_keys_open(text);
+        (void)sshd_has_other_keys(text);
         assert(report_check(text, &report) == 0);
         assert(report_format(&report, REPORT_OURS, &shown, NULL) == 0);
         for (facts.rule = RULE_BY_CONTENT; facts.rule <= RULE_OWN_KEYS; facts.rule++)
