@@ -94,9 +94,10 @@ class Generator:
             devices.append(free[name])
             if bridges and self.chance(0.3):
                 stack("bridge", "br_vlan", [name])
-                self.port_share = 0  # netplan reads such a file twice, and then finds that the ports have their numbers already
         if bridges and self.chance(0.35):
             stack("bridge", self.pick("br0", "br-lan"), self.pick(["ens3"], ["ens3", "ens4"], ["bond0"]))
+        if any(device["kind"] != "card" and device.get("member") for device in devices):
+            self.port_share = 0  # netplan reads such a file twice, and then finds that the ports have their numbers already
         return devices
 
     def mac(self) -> str:
