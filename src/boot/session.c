@@ -430,9 +430,8 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
                 r = boot_plan_make(&facts, buffer_slice(&session->user_data), &session->plan, error);
         for (size_t i = 0; i < session->problems.length && r >= 0; i++)
                 r = string_list_add(&session->plan.problems, session->problems.items[i]);
-        /* A text that could not be included may have steps of any section. */
-        if (r >= 0 && session->problems.length > 0 && (facts.record ? record_is_open(facts.record, "*") : !facts.once_before))
-                r = min_of(names_add(&session->plan.record.todo, slice_from(RECORD_EVERYTHING)), 0);
+        if (r >= 0 && session->problems.length > 0)
+                r = boot_plan_keep_open(&facts, &session->plan);
         session->steps.late_beside = facts.late_busy;
         return r;
 }

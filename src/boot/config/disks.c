@@ -76,7 +76,7 @@ static char *device_of(const Planner *planner, const char *written) {
         if (name[length])
                 return str_printf("/dev/%.*s%s%s", length, name, joint, name + length + 1);
         first = str_printf(" %s%s1\n", name, joint);
-        if (first && known.length > 0 && memmem(known.data, known.length, first, strlen(first)))
+        if (first && known.data && memmem(known.data, known.length, first, strlen(first)))
                 return str_printf("/dev/%s%s1", name, joint);
         return first ? str_printf("/dev/%s", name) : NULL;
 }

@@ -136,9 +136,13 @@ static int add_document(Planner *planner, Documents *documents, const Parts *par
                 (void)error_prefix(planner->error, r, "part %zu", at + 1);
         if (document->of_vendor)
                 return planner_warn(planner, "vendor-data, left out: %s", planner->error->text);
-        if (part->kind != USER_DATA_UNKNOWN || parts->length == 1 || planner->facts->rule == RULE_OWN_KEYS)
-                return part->kind == USER_DATA_UNKNOWN && parts->length > 1 ? 0 : r;
-        return planner_tolerate(planner, r, NULL);
+        /* With a tree, it is YAML but has no keys, as any plain text in an archive. */
+        if (parts->length == 1 || (part->kind != USER_DATA_UNKNOWN && !document->tree.root))
+                return r;
+        if (planner->facts->rule == RULE_OWN_KEYS)
+                return 0;
+        r = planner_tolerate(planner, r, NULL);
+        return r < 0 ? r : boot_plan_keep_open(planner->facts, planner->plan);
 }
 
 static int add_documents(Planner *planner, Documents *documents, const Parts *parts) {

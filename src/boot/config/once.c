@@ -108,6 +108,12 @@ int once_keep_open(Planner *planner) {
         return name && names_add(&planner->plan->record.todo, slice_from(name)) >= 0 ? 0 : -ENOMEM;
 }
 
+int boot_plan_keep_open(const BootFacts *facts, BootPlan *plan) {
+        bool open = facts->record ? record_is_open(facts->record, "*") : !facts->once_before;
+
+        return open && names_add(&plan->record.todo, slice_from(RECORD_EVERYTHING)) < 0 ? -ENOMEM : 0;
+}
+
 int once_finish(Planner *planner) {
         BootPlan *plan = planner->plan;
         const StepRecord *before = planner->facts->record;

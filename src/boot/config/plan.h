@@ -93,6 +93,9 @@ int boot_plan_make(const BootFacts *facts, Slice user_data, BootPlan *plan, Erro
 /* Only the network of the meta-data, and with `keys` its SSH keys. */
 int boot_plan_keys(const BootFacts *facts, bool keys, BootPlan *plan);
 
+/* Lets later boots look at every section: a part is missing now, and may have steps of any. -ENOMEM. */
+int boot_plan_keep_open(const BootFacts *facts, BootPlan *plan);
+
 /* Only what a copied disk needs: no steps where facts->copied is false. -ENOMEM. */
 int boot_plan_identity(const BootFacts *facts, BootPlan *plan);
 

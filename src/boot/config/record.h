@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "base/map.h"
 
-#define RECORD_EVERYTHING "* included texts" /* while this is to do, every section is open */
+#define RECORD_EVERYTHING "* missing parts" /* while this is to do, every section is open */
 #define RECORD_VENDOR_DATA "vendor-data used"
 #define RECORD_ENDED "run ended"
 

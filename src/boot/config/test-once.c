@@ -66,6 +66,15 @@ static void test_edit_counts_only_where_there_was_a_problem(void **state) {
                  "!problem");
 }
 
+static void test_part_that_was_left_out_counts_once_it_is_mended(void **state) {
+        _cleanup_record_ StepRecord record = {0};
+        BootFacts facts = FIRST_BOOT;
+
+        (void)state;
+        boot(&facts, "#cloud-config-archive\n- 'runcmd: [a]'\n- runcmd b\n", "missing", &record);
+        plan_has(facts, "#cloud-config-archive\n- 'runcmd: [a]'\n- 'runcmd: [b]'\n", "#!/bin/sh\nb\n", "runcmd (1)");
+}
+
 static void test_file_for_every_boot_keeps_its_rule(void **state) {
         _cleanup_record_ StepRecord record = {0};
         BootFacts facts = FIRST_BOOT;
@@ -113,6 +122,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_only_the_failed_step_comes_again),
                 cmocka_unit_test(test_edit_counts_only_where_there_was_a_problem),
+                cmocka_unit_test(test_part_that_was_left_out_counts_once_it_is_mended),
                 cmocka_unit_test(test_file_for_every_boot_keeps_its_rule),
                 cmocka_unit_test(test_scripts_run_once_unless_they_are_for_every_boot),
                 cmocka_unit_test(test_machine_of_an_earlier_version_keeps_its_files),
