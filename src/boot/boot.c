@@ -191,6 +191,8 @@ static int run_from(BootSession *session, const BootSettings *settings, const Da
                 log_error("%s", error_text(&error));
                 return EXIT_FAILED;
         }
+        if (boot_session_start_network(session, &(ApplyEvents){.done = on_step, .ended = on_ended}, &error) < 0)
+                log_warning("cannot set up the network first: %s", error_text(&error));
         if (boot_session_include(session, fetch, &error) < 0)
                 return refuse(session, settings, &error);
         if (session->rule == RULE_OWN_KEYS)

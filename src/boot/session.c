@@ -10,6 +10,7 @@
 #include "base/json-write.h"
 #include "base/random.h"
 #include "boot/apply/unit-manager.h"
+#include "boot/config/parts.h"
 #include "boot/include.h"
 #include "os/file.h"
 #include "unitfile/environment-file.h"
@@ -436,11 +437,16 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
         return r;
 }
 
+/* For a plan of only the meta-data. */
+static BootFacts metadata_facts(const BootSession *session) {
+        return (BootFacts){.key_name = session->key_name, .default_user = session->default_user,
+                           .default_user_missing = session->default_user_missing, .metadata = &session->metadata,
+                           .logins = &session->logins, .networkd = has_networkd(&session->files), .rule = session->rule,
+                           .network = session->as_coreos ? NETWORK_NONE : session->network};
+}
+
 int boot_session_plan_keys(BootSession *session, bool keys) {
-        const BootFacts facts = {.key_name = session->key_name, .default_user = session->default_user,
-                                 .default_user_missing = session->default_user_missing, .metadata = &session->metadata,
-                                 .logins = &session->logins, .networkd = has_networkd(&session->files), .rule = session->rule,
-                                 .network = session->as_coreos ? NETWORK_NONE : session->network};
+        const BootFacts facts = metadata_facts(session);
 
         free(session->source_key);
         session->source_key = strdup("keys");
@@ -709,6 +715,29 @@ int boot_session_apply(BootSession *session, const ApplyEvents *events, void *us
         buffer_deinit(&outcome.units);
         string_list_deinit(&outcome.problems);
         return r;
+}
+
+int boot_session_start_network(BootSession *session, const ApplyEvents *events, Error *error) {
+        const BootFacts facts = metadata_facts(session);
+        _cleanup_boot_plan_ BootPlan plan = {0};
+        _cleanup_unit_manager_ UnitManager *manager = NULL;
+        _cleanup_close_ int lock = -1;
+        BootMachine machine = {.files = &session->files.base, .accounts = &session->accounts.base};
+        int r;
+
+        if (!session->files.is_machine || session->strict || session->as_coreos ||
+            !(parts_use_network_early(file_text(&session->user_data)) ||
+              parts_use_network_early(file_text(&session->metadata.vendor_data))))
+                return 0;
+        r = boot_plan_keys(&facts, false, &plan);
+        if (r < 0 || plan.length == 0)
+                return r;
+        r = unit_manager_choose(&session->files, &manager, error);
+        if (r < 0)
+                return r;
+        machine.units = manager;
+        r = root_files_lock(&session->files, BOOT_LOCK_PATH, &lock, error);
+        return r < 0 ? r : boot_apply(&plan, &machine, BOOT_UNITS_WAIT, events, NULL, NULL, error);
 }
 
 int boot_session_look(BootSession *session, const ApplyEvents *events, void *userdata, ApplyCount *count, Error *error) {

@@ -74,6 +74,12 @@ int boot_session_report(const BootSession *session, Report *report);
 /* For -strict: refuses what the report only warns of, and a discovery URL that does not answer. */
 int boot_session_check_strict(BootSession *session, Fetch *fetch, Error *error);
 
+/*
+ * Sets up the network of the meta-data ahead of the plan, if the user-data needs it before that: a machine without DHCP has
+ * none yet. The plan has the same steps, and reports what is wrong with them.
+ */
+int boot_session_start_network(BootSession *session, const ApplyEvents *events, Error *error);
+
 /* Fetches what #include names. */
 int boot_session_include(BootSession *session, Fetch *fetch, Error *error);
 

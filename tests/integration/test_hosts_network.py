@@ -52,3 +52,20 @@ def test_network_is_set_up_at_each_boot(tmp_path: Path, form: str) -> None:
                 host.sh("systemctl stop systemd-networkd.socket systemd-networkd; ip link del br-lan; ip link set eth7 down;"
                         "ip link set eth7 name host0 mtu 1500")
                 host.reboot()
+
+
+def test_network_is_there_for_what_is_fetched_first(tmp_path: Path) -> None:
+    """The host's own server can be reached only at the address that the network configuration gives."""
+    drive = tmp_path / "drive"
+    drive.mkdir()
+    (drive / "user-data").write_text("#include\nhttp://10.9.0.5:8000/more\n")
+    (drive / "meta-data").write_text("instance-id: one\n")
+    (drive / "network-config").write_text("version: 2\nethernets: {host0: {addresses: [10.9.0.5/24]}}\n")
+    with Hosts(tmp_path, 1, binds={"/media/cidata": drive}) as hosts:
+        host = hosts[0]
+        host.write("/srv/more", "#cloud-config\nhostname: included\n")
+        host.write("/etc/systemd/system/more.service",
+                   "[Service]\nExecStart=python3 -m http.server -d /srv 8000\n[Install]\nWantedBy=multi-user.target\n")
+        host.enable("faering-boot.target", "systemd-networkd.service", "more.service")
+        host.power_on()
+        wait_until("the included text is applied", lambda: host.ok("hostname") == "included\n")

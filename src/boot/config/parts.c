@@ -201,3 +201,21 @@ static int add_text(Parts *parts, const PartHeaders *headers, Slice text, unsign
 int parts_split(Slice text, Parts *parts, Error *error) {
         return add_text(parts, &PART_HEADERS_NONE, text.length > 0 ? text : (Slice){"", 0}, 1, 0, error);
 }
+
+bool parts_use_network_early(Slice text) {
+        static const char *const words[] = {"bootcmd", "ssh_import", "ssh-import"};
+        _cleanup_parts_ Parts parts = {0};
+
+        (void)parts_split(text, &parts, NULL); /* its errors are reported when it is planned */
+        for (size_t i = 0; i < parts.length; i++) {
+                const Part *part = &parts.items[i];
+                Slice keys = part->kind == USER_DATA_CLOUD_CONFIG ? part_text(part) : (Slice){"", 0};
+
+                if (part->kind == USER_DATA_INCLUDE || part->kind == USER_DATA_BOOTHOOK)
+                        return true;
+                for (size_t k = 0; k < ARRAY_SIZE(words); k++)
+                        if (memmem(keys.data, keys.length, words[k], strlen(words[k])))
+                                return true;
+        }
+        return false;
+}

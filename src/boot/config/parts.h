@@ -41,6 +41,9 @@ void parts_deinit(Parts *parts);
 /* Adds the parts of `text`. -EINVAL with `error`, -EMSGSIZE, -ENOMEM. */
 int parts_split(Slice text, Parts *parts, Error *error);
 
+/* Whether the text may include others, import SSH keys or run commands first. A comment that says so counts, too. */
+bool parts_use_network_early(Slice text);
+
 /* Never with data NULL. */
 Slice part_text(const Part *part);
 
