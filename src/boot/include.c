@@ -13,6 +13,7 @@ typedef struct Include {
         Buffer *to;
         StringList *problems, *warnings;
         size_t parts;
+        bool failed; /* a server did not answer. The others get one attempt, or the waits would outlast the boot unit */
         Error *error;
 } Include;
 
@@ -37,10 +38,13 @@ static int fetch_one(Include *include, Slice line, int depth) {
         _cleanup_free_ char *url = slice_dup(line);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         Error why = ERROR_NONE;
-        int r = url ? fetch_retry(include->fetch, url, NULL, CONFIG_TEXT_MAX, &text, &why) : -ENOMEM;
+        int r = url ? (include->failed ? fetch_once : fetch_retry)(include->fetch, url, NULL, CONFIG_TEXT_MAX, &text,
+                                                                   &why)
+                    : -ENOMEM;
 
         if (r == -ENOMEM)
                 return r;
+        include->failed = include->failed || (r < 0 && r != -ENOENT);
         if (r < 0)
                 return string_list_take(include->problems,
                                         str_printf("cannot include a text of the user-data: %s", why.text));

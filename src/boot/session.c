@@ -470,6 +470,7 @@ int boot_session_fetch_keys(BootSession *session, Fetch *fetch, bool retry, Erro
                         step->text_length = strlen(step->text);
                         continue;
                 }
+                retry = retry && r == -ENOENT; /* the waits for several would outlast the boot unit */
                 r = error_prefix(error, r, "line %u: SSH keys of the user %s", step->line, step->user);
                 if (session->strict || r == -ENOMEM)
                         return r;

@@ -31,6 +31,7 @@ UNTYPED = {
     ("README", "Three real machines"): ("building the packages takes minutes", "tests/full/test_readme.py"),
     ("install", "From source"): ("it needs a build of its own; each test host gets its files by meson install", "tests/integration/hosts.py"),
     ("boot-network", "The network at boot"): ("its file is on a drive, and needs systemd-networkd", "tests/integration/test_hosts_network.py"),
+    ("boot-users", "Users, SSH keys and passwords"): ("its keys are shortened", "tests/integration/test_boot_differential.py"),
     ("host", "The host image"): ("the image is built from downloaded packages", "tests/integration/test_host_image.py"),
     ("host", "toolbox"): ("it exists only in the host image", "tests/integration/test_host_image.py"),
     ("host", "Extensions"): ("they need the host image", "tests/integration/test_host_image.py"),

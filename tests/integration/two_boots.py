@@ -8,6 +8,7 @@ import contextlib
 import ctypes
 import json
 import os
+import random
 import re
 import shlex
 import shutil
@@ -58,6 +59,7 @@ echo "${0##*/} $*" >>/var/log/commands
 case ${0##*/} in
 eatmydata) exec "$@";;
 apt-cache) grep -rohE '[a-z0-9][a-z0-9.+-]+' /media/drive;;
+update-locale) for word; do case $word in LANG=*) echo "$word" >/etc/default/locale;; esac; done;;
 curl|wget|systemd-detect-virt) exit 1;;
 esac
 """
@@ -137,9 +139,10 @@ class Machine:
         mount("-t", "overlay", "-o", f"lowerdir={system / 'usr'},upperdir={self.upper},workdir={folder / 'work'}", "overlay", self.root / "usr")
         mount("-t", "proc", "proc", self.root / "proc")
         mount("-o", "remount,bind,ro", self.root / "proc")
-        for name in ("null", "zero", "urandom"):
+        for name in ("null", "zero"):
             (self.root / "dev" / name).touch()
             mount("--bind", f"/dev/{name}", self.root / "dev" / name)
+        (self.root / "dev/urandom").write_bytes(random.Random(0).randbytes(1 << 16))  # both machines make the same passwords
         for name, target in {"fd": "", "stdin": "/0", "stdout": "/1", "stderr": "/2"}.items():
             (self.root / "dev" / name).symlink_to(f"/proc/self/fd{target}")
         self.fill_etc(system)

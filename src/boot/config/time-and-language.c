@@ -130,6 +130,8 @@ int plan_locale(Planner *planner) {
                 return error_set(planner->error, -EINVAL, "line %u: locale \"%s\" is not a name such as de_DE.UTF-8",
                                  entry->line, name.data);
         r = planner_add_file(planner, entry->line, "/etc/default/locale", str_printf("LANG=%s\n", name.data));
+        if (r >= 0 && planner->facts->has_file && planner->facts->has_file(planner->facts->machine, "/etc/locale.conf"))
+                r = planner_add_file(planner, entry->line, "/etc/locale.conf", str_printf("LANG=%s\n", name.data));
         if (r < 0 || str_equals(name.data, "C") || str_starts_with(name.data, "C.") || str_equals(name.data, "POSIX"))
                 return r;
         what = str_printf("make the locale %s", name.data);
