@@ -70,10 +70,20 @@ static int read_keys(int folder, const char *name, Buffer *to) {
 }
 
 static int write_keys(Keys *keys, int folder, const char *name, Slice text, mode_t mode) {
+        _cleanup_close_ int fd = -1;
+        int r;
+
         if (folder >= 0 && root_files_is_same(folder, name, text, mode, keys->owner))
                 return 0;
         keys->changed = true;
-        return keys->files->dry ? 0 : root_files_fill(folder, name, text, mode, keys->owner);
+        if (keys->files->dry)
+                return 0;
+        r = root_files_fill(folder, name, text, mode, keys->owner);
+        if (r < 0)
+                return r;
+        /* The step is recorded as done next, so a loss of power must not leave the file empty. */
+        fd = openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        return fd < 0 || fsync(fd) < 0 ? -errno : 0;
 }
 
 int folder_list_names(int folder, StringList *names) {
