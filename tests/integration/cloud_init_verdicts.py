@@ -47,6 +47,19 @@ REPORTS: dict[str, str] = {
     r"the user-data was rejected": ".*",
     r"using the whole hostname": r"file /etc/hostname|hosts",
     r"using hostname \S+ instead of": "hosts",
+    r"cannot be a host name": r"file /etc/hostname|hosts",
+    r"cannot fetch the key": r"file /etc/apt.*|packages",
+    r"cannot install the package gpg": r"file /etc/apt.*|packages",
+    r"cannot install the package locales": r"file /etc/locale\.gen|packages",
+    r"cannot mount the file systems": r"file /etc/fstab",
+    r"(?:cannot write|cannot decode the content of) /(\w+/\w+)": r"file /\1(/.*)?",
+    r"ntp_client must be .*; for (\w+)": r"file /etc/\1.*|packages",
+    r'"selinux_user" is not': r"\w+ (?!root)\w+|file /home/.*",  # cloud-init stops at that user where SELinux is missing
+    r'"ca_certs" is not': r"file /(etc/ssl|usr/local/share).*",
+    r'"apt_pipelining" is not': r"file /etc/apt.*",
+    r'"byobu_by_default" is not': "packages",
+    r'"updates" is not': r"file /etc/udev.*",
+    r'"(keyboard|mcollective|rsyslog|salt)\w*" is not': r"file (/opt/etc|.*/\1.*)|packages",
 }
 
 # docs/boot-users.md and docs/boot.md give the reasons.
@@ -77,6 +90,14 @@ PURPOSES: dict[str, Callable[[Difference], bool]] = {
     "files are written after the users are made, where cloud-init stops at the first unknown owner":
         lambda d: d.about("file .*") and bool(d.ours) and (not d.theirs or "root:root" in d.theirs) and d.has(re.escape(d.subject[7:]))
         and any(d.has(rf"owner\W+{key[7:]}\b") for key in d.their_changes if key.startswith("1 user ")) and not d.has("defer"),
+    "time servers go into files of our own, for chrony and for systemd-timesyncd":
+        lambda d: d.has("^ntp:") and d.about(r"file /etc/(chrony.*|systemd|systemd/timesyncd.*)|packages"),
+    "a locale is listed in locale.gen, so that it outlasts an upgrade":
+        lambda d: d.has("^locale:") and d.about(r"file /etc/locale\.gen") and not d.theirs,
+    "sources_list counts unless preserve_sources_list is true in the file":
+        lambda d: d.has("sources_list:") and d.about("file /etc/apt.*") and not d.theirs,
+    "preserve_hostname also keeps the meta-data's name away":
+        lambda d: d.has("^preserve_hostname: true") and d.about("file /etc/hostname") and not d.ours,
     "a key keeps its own options for root":
         lambda d: d.about("keys root") and sorted(re.sub(",?no-pty", "", line).strip() for line in d.ours.splitlines()) == d.theirs.splitlines(),
 }

@@ -264,6 +264,9 @@ static int add_sudo(Planner *planner, const ListedUser *user, bool by_default) {
                         (void)buffer_printf(&text, "%s %s\n", user->name, rules.items[i]);
         if (buffer_length(&text) == 0)
                 return buffer_failed(&text);
+        if (strpbrk(user->name, "<>%!=,()\\\"#+*")) /* sudo would read it as a group, or as a syntax error */
+                return error_set(planner->error, -EINVAL, "line %u: sudo cannot name the user %s; choose a name of letters and digits",
+                                 step.line, user->name);
         step.path = str_printf("/etc/sudoers.d/90-faering-%s", user->name);
         /* sudo passes over files with a dot in their name */
         for (char *at = step.path ? strrchr(step.path, '/') : NULL; at && *at; at++)
