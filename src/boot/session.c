@@ -361,16 +361,14 @@ static bool has_networkd(const RootFiles *files) {
         return fd >= 0;
 }
 
-static bool has_store(const RootFiles *files) {
-        _cleanup_close_ int fd = root_files_open_below(files, "/var/lib/faering/store", O_PATH | O_DIRECTORY);
-
-        return fd >= 0;
-}
-
 static bool has_file(const void *files, const char *path) {
         _cleanup_close_ int fd = root_files_open_below(files, path, O_PATH);
 
         return fd >= 0;
+}
+
+static bool has_store(const RootFiles *files) {
+        return has_file(files, "/var/lib/faering/store/");
 }
 
 int boot_session_plan_identity(BootSession *session, const char *uuid, Error *error) {

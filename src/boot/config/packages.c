@@ -35,22 +35,7 @@ static int add_package(Planner *planner, const ConfigNode *one, StringList *pack
         return string_list_add_slice(packages, name);
 }
 
-/* One name, or a list of them. */
-static int add_names(Planner *planner, const ConfigNode *list, StringList *packages) {
-        if (list->kind != CONFIG_SEQUENCE)
-                return config_is_null(list)
-                               ? 0
-                               : planner_tolerate_item(planner, add_package(planner, list, packages), list, NULL);
-        for (size_t i = 0; i < list->length; i++) {
-                const ConfigNode *one = list->entries[i].value;
-                int r = config_is_null(one) ? 0 : add_package(planner, one, packages);
-
-                r = planner_tolerate_item(planner, r, one, NULL);
-                if (r < 0)
-                        return r;
-        }
-        return 0;
-}
+static int read_packages(Planner *planner, const ConfigNode *list, StringList *packages);
 
 /* {apt: [...], snap: [...]} */
 static int add_by_manager(Planner *planner, const ConfigNode *managers, StringList *packages) {
@@ -58,7 +43,7 @@ static int add_by_manager(Planner *planner, const ConfigNode *managers, StringLi
         for (size_t i = 0; i < managers->length; i++) {
                 const ConfigEntry *entry = &managers->entries[i];
                 int r = str_equals(entry->name, "apt")
-                                ? add_names(planner, entry->value, packages)
+                                ? read_packages(planner, entry->value, packages)
                                 : planner_warn(
                                           planner,
                                           "line %u: packages of %s are not installed; run its own command in runcmd",
@@ -74,7 +59,7 @@ static int read_packages(Planner *planner, const ConfigNode *list, StringList *p
         if (list->kind == CONFIG_MAP)
                 return add_by_manager(planner, list, packages);
         if (list->kind == CONFIG_SCALAR)
-                return add_names(planner, list, packages);
+                return config_is_null(list) ? 0 : planner_tolerate(planner, add_package(planner, list, packages), NULL);
         for (size_t i = 0; i < list->length; i++) {
                 const ConfigNode *one = list->entries[i].value;
                 int r = 0;
