@@ -22,7 +22,9 @@ def post(engine: Engine, target: str, body: object = None) -> tuple[int, str]:
 
 
 def test_a_paused_container_does_nothing_until_it_goes_on(engine: Engine):
-    id = engine.start_container("sh", "-c", "while :; do echo x >>/dev/shm/work; sleep 0.01; done", name="busy")
+    # The loop starts no processes: with cgroup v1, runc may give up freezing a container in which new ones keep appearing.
+    id = engine.start_container("sh", "-c", "mkfifo /dev/shm/none; while :; do echo x >>/dev/shm/work; read -t 0.01 <>/dev/shm/none; done",
+                                name="busy")
     work = Path(f"/proc/{engine.inspect(id)['State']['Pid']}/root/dev/shm/work")  # the shim may write the log after the pause
     wait_until("it works", work.exists)
     assert post(engine, "/containers/busy/pause") == (204, "")

@@ -285,5 +285,13 @@ def test_unit_tests_that_need_systemd(tmp_path: Path, program: str) -> None:
     """Those of meson's suite "hosts"; a host sees this machine's files below its own, and so the build."""
     with Hosts(tmp_path, 1, binds={str(BUILD): BUILD}) as hosts:
         hosts.power_on()
-        done = hosts[0].run("env", "FAERING_TEST_SYSTEMD=1", str(BUILD / program))
-        assert done.returncode == 0, done.stdout + done.stderr
+        output = tmp_path / "output"
+        with output.open("w") as file:
+            process = subprocess.Popen(hosts[0].command("env", "FAERING_TEST_SYSTEMD=1", str(BUILD / program)), stdout=file, stderr=file)
+        try:
+            while process.poll() is None:  # the program has dozens of tests, and each gets a wait of its own
+                seen = output.stat().st_size
+                wait_until("the next test ends", lambda seen=seen: process.poll() is not None or output.stat().st_size > seen)
+        finally:
+            process.kill()
+        assert process.wait() == 0, output.read_text()
