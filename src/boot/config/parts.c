@@ -47,7 +47,9 @@ void parts_deinit(Parts *parts) {
 }
 
 static Slice text_of(const Buffer *buffer) {
-        return buffer_length(buffer) > 0 ? buffer_slice(buffer) : (Slice){"", 0};
+        Slice text = buffer_slice(buffer);
+
+        return text.data ? text : (Slice){"", 0};
 }
 
 Slice part_text(const Part *part) {
