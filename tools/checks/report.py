@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 
 LOG_SECONDS = 15  # between two lines of progress, where the output is not a terminal
 OUTPUT_MAX = 12000  # characters that are printed of one failure
+REASON_MAX = 600  # characters of its error that the summary repeats
 
 
 class Report:
@@ -60,10 +61,13 @@ class Report:
             self.passed += 1
 
     def fail(self, what: str, output: str, repeat: str) -> None:
+        """The summary repeats the error that pytest has marked, because long logs may have pushed it out of sight."""
+        marked = [line[1:].strip() for line in output.splitlines() if line.startswith("E   ")]
+        reason = f"\n         {' '.join(marked)[:REASON_MAX]}" if marked else ""
         if len(output) > OUTPUT_MAX:
             output = f"{output[:OUTPUT_MAX // 2]}\n…\n{output[-OUTPUT_MAX // 2:]}"
         with self.lock:
-            self.failures.append(f"FAILED   {what}\n         repeat it with: {repeat}")
+            self.failures.append(f"FAILED   {what}{reason}\n         repeat it with: {repeat}")
             self.say(f"---- {what}\n{output.strip()}\n{self.failures[-1]}")
 
     def skip(self, what: str, why: str) -> None:
