@@ -22,6 +22,9 @@ int engine_ban(Engine *engine, Picture *picture, const RegistryUnit *unit, const
 
 /* NULL: it does well enough. Otherwise a heap string. */
 static char *why_failing(const PictureUnit *unit, const StateRecord *state) {
+        /* The log may show a better reason in a moment. A unit that fails faster than its log is read moves at its next failure. */
+        if (state->failures <= unit->requirements->move_after && str_equals(state->progress, PROGRESS_READING_LOG))
+                return NULL;
         if (state->retries > 0 && state->failures >= unit->requirements->move_after && !*state->progress)
                 return str_printf("it failed %llu times: %s", (unsigned long long)state->failures, state->ended);
         if (state->retries > 0 || (str_equals(state->active, "failed") && *state->progress)) /* it is, or may be, tried again */

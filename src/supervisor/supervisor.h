@@ -116,7 +116,8 @@ typedef struct SupervisorOps {
 
         /* Opens a unit's log: its last `lines` lines (at most SUPERVISOR_LOG_LINES_MAX), then, with `follow`, what
          * comes. Lines come through `events`, never from within this call. Of a unit that never wrote: none. -errno
-         * with `error`. *ret is the caller's: log_close() it before the supervisor. */
+         * with `error`. *ret is the caller's: log_close() it before the supervisor. Once a failure has been reported,
+         * the log includes the unit's last words; if they may be missing, it ends with -ETIMEDOUT. */
         int (*log_open)(Supervisor *supervisor, const char *name, size_t lines, bool follow,
                         const SupervisorLogEvents *events, void *userdata, SupervisorLog **ret, Error *error);
 
@@ -184,6 +185,11 @@ static inline void supervisor_log_close(Supervisor *supervisor, SupervisorLog *l
 
 static inline void supervisor_close(Supervisor *supervisor, void (*closed)(void *userdata), void *userdata) {
         supervisor->ops->close(supervisor, closed, userdata);
+}
+
+/* `result` is that of a SupervisorState. */
+static inline bool supervisor_result_is_failure(const char *result) {
+        return *result && !str_equals(result, "success");
 }
 
 /* Copies `word` into a field of a SupervisorState, cut to its size. */

@@ -1,5 +1,6 @@
 """Units and machines that recover by themselves, and commands that say what is wrong meanwhile. In this cluster systemd runs the units of
 the first host, and the embedded supervisor those of the second."""
+import contextlib
 import json
 import re
 import shutil
@@ -198,6 +199,83 @@ def test_update_to_an_image_that_cannot_be_pulled_is_rolled_back(host, image):
     done = host.run(*FLEET, "update", "app", "--file", unit(host, "app", RUN.format(docker="docker", image=image) + "Restart=always\nRestartSec=5"))
     assert done.returncode == 1 and "could not be pulled" in done.stderr and "rolled back" in done.stderr, done.stderr
     assert runs(host) and host.ok("docker", "ps", "-q", "-f", "name=app")
+
+
+def test_pauses_grow_when_a_script_calls_docker(host, image):
+    """The agent finds no client while the script does other things. That must not pass for a start that has worked."""
+    host.write("/opt/app.sh", f"#!/bin/sh\nsleep 0.3\nexec docker run --rm --net none {image}\n", 0o755)
+    host.ok(*FLEET, "start", "--no-block", unit(host, "script", "ExecStart=/opt/app.sh"))
+    wait_until("two attempts in a row have failed", lambda: state(host, "script").get("retries", 0) >= 2)
+
+
+# ---- a journal that is behind ----
+
+@contextlib.contextmanager
+def journal_stopped(host: Host) -> Iterator[None]:
+    host.ok("systemctl", "kill", "--signal=STOP", "systemd-journald")
+    try:
+        yield
+    finally:
+        host.ok("systemctl", "kill", "--signal=CONT", "systemd-journald")
+
+
+def wait_for_question_to_journal(host: Host) -> None:
+    """The third column counts the connections that wait to be accepted."""
+    wait_until("fleet has asked the journal", lambda: host.ok("ss", "-Hxl", "src", "/run/systemd/journal/io.systemd.journal").split()[2] != "0")
+
+
+@pytest.mark.parametrize(("service", "words"), [
+    (f"ExecStart=docker run {NOWHERE}", "its image could not be pulled"),
+    (f"ExecStartPre=docker pull {NOWHERE}\nExecStart=/bin/sleep 1000", "its image could not be pulled"),
+    ("ExecStart=/bin/sh -c 'echo port $$((40 + 40)) is in use; exit 4'", "port 80 is in use"),
+], ids=["run", "pull", "program"])
+def test_start_names_the_reason_that_reaches_the_journal_late(hosts, service, words):
+    host = hosts[0]
+    command = host.command("timeout", "120", *FLEET, "start", unit(host, "late", service))
+    with contextlib.ExitStack() as running:
+        with journal_stopped(host):
+            start = running.enter_context(subprocess.Popen(command, stderr=subprocess.PIPE, text=True))
+            wait_for_question_to_journal(host)
+        said = start.stderr.read()
+    assert start.returncode == 1 and words in said, said
+
+
+@pytest.mark.parametrize("second", ["exec docker run {image}", "while [ -e /run/hold ]; do sleep 0.05; done; exit 125"],
+                         ids=["has-failed", "is-under-way"])
+def test_late_reason_is_found_after_a_restart(hosts, second):
+    """The journal dates the first attempt's lines after the start of the second."""
+    host = hosts[0]
+    script = f"mkdir /run/first 2>&- && exec docker run {NOWHERE}; touch /run/second; {second.format(image=NOWHERE)}"
+    host.sh("rm -rf /run/first /run/second; touch /run/hold")
+    with journal_stopped(host):
+        host.ok(*FLEET, "start", "--no-block", unit(host, "late", f"ExecStart=/bin/sh -c '{script}'\nRestart=always"))
+        wait_until("the second attempt has begun", lambda: host.run("test", "-e", "/run/second").returncode == 0)
+    host.ok("journalctl", "--sync")
+    found = state(host, "late")
+    assert found.get("progress") == "reading its log" or found.get("retries"), found
+    host.sh("rm /run/hold")
+    wait_until("the reason is known", lambda: "could not be pulled" in state(host, "late")["text"])
+
+
+def test_unit_moves_for_the_reason_that_reaches_the_journal_late(hosts):
+    host = hosts[0]
+    service = f"ExecStart=docker run {NOWHERE}\nRestart=always\nRestartSec=20"
+    with journal_stopped(host):
+        host.ok(*FLEET, "start", "--no-block", unit(host, "leaves", service, f"MachineID={host.id}\nMoveAfterFailures=1"))
+        wait_for_question_to_journal(host)
+        wait_until("the cluster knows of the failure", lambda: state(host, "leaves").get("progress") == "reading its log")
+    wait_until("it should leave", lambda: "where it failed" in host.ok(*FLEET, "explain", "leaves"))
+    assert "its image could not be pulled" in host.ok(*FLEET, "explain", "leaves")
+
+
+@pytest.mark.full
+def test_failure_is_reported_although_the_journal_never_answers(hosts):
+    host = hosts[0]
+    with journal_stopped(host):
+        done = host.run(*FLEET, "start", unit(host, "mute", f"ExecStart=docker run {NOWHERE}"))
+    assert done.returncode == 1 and "status 125" in done.stderr, done.stderr
+    host.ok("journalctl", "--sync")
+    assert "cannot find out why mute.service has failed: systemd-journald does not answer" in host.journal("faering-fleet")
 
 
 # ---- start ----

@@ -82,7 +82,6 @@ static void tell_failure(Starts *starts, const Started *unit, const json_t *stat
                        buffer_string(&where) ?: "", *why ? ": " : "", why);
         if (starts->logs++ >= LOGS_MAX)
                 return;
-        (void)usleep(SETTLE_MSEC * 1000); /* the last words may still be on their way to the journal */
         fleet_print_log_tail(group, unit->name, machine, FLEET_TAIL_LINES, "    ", stderr);
 }
 

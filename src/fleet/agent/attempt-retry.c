@@ -2,6 +2,7 @@
  * Tries a unit again whose image could not be pulled, or whose engine was not up. The agent stops such a unit, so that
  * its Restart= does not hammer the registry, and starts it after a delay. To the cluster it is failed meanwhile.
  */
+#include <assert.h>
 #include <sys/wait.h>
 #include <time.h>
 
@@ -13,10 +14,6 @@ enum {
         STOPPING_MSEC = 500, /* between two looks whether a unit has stopped for its next attempt */
         UNSEEN_SEC = 120,    /* of the log before a failure, if the agent has not seen the attempt begin */
 };
-
-/* The journal may get a line later than the agent hears of the failure. So the log is read until it shows a setback,
- * with these pauses. */
-static const Usec reading_msec[] = {150, 1000, 5000};
 
 void attempt_plan(Attempt *attempt, Usec *at, Usec delay) {
         Agent *agent = attempt->unit->agent;
@@ -63,7 +60,7 @@ static void close_log(Attempt *attempt) {
 static void end_readings(Attempt *attempt) {
         close_log(attempt);
         attempt->read_at = 0;
-        attempt->undecided = false;
+        attempt->undecided = attempt->deferred = false;
 }
 
 static void forget_setbacks(Attempt *attempt) {
@@ -179,30 +176,37 @@ void attempt_miss_engine(Attempt *attempt) {
 static void on_line(void *userdata, const SupervisorLogLine *line) {
         Attempt *attempt = userdata;
 
-        if (line->stream != SUPERVISOR_STREAM_NOTE && line->at >= attempt->from &&
-            (attempt->until == 0 || line->at < attempt->until))
+        if (line->stream != SUPERVISOR_STREAM_NOTE && line->at >= attempt->read.from &&
+            (attempt->read.until == 0 || line->at < attempt->read.until))
                 setback_read(&attempt->setback, &attempt->use, line->text);
+}
+
+static bool docker_run_has_failed(const SupervisorState *state) {
+        return state->exit_code == CLD_EXITED && state->exit_status == DOCKER_RUN_FAILED;
 }
 
 static void on_log_end(void *userdata, int r, const Error *error) {
         Attempt *attempt = userdata;
-        SetbackKind kind = setback_judge(&attempt->setback, &attempt->use, &attempt->end);
+        SetbackKind kind = setback_judge(&attempt->setback, &attempt->use, &attempt->read.state);
 
-        if (r < 0)
-                agent_note(attempt->unit->agent, "cannot find out why %s has failed: %s", attempt->unit->name,
-                           error->text);
-        end_readings(attempt);
+        close_log(attempt);
         if (kind != SETBACK_NONE) {
+                /* the call may be in a script, where the unit file does not show it */
+                attempt->use.attaches |= docker_run_has_failed(&attempt->read.state);
                 wait_and_retry(attempt, kind, attempt->setback.detail);
                 return;
         }
-        /* "docker run" has said why it failed, so its words may just be late */
-        attempt->undecided = attempt->readings == 0 && attempt->end.exit_status == DOCKER_RUN_FAILED;
-        free(take_ptr(attempt->text));
-        if (++attempt->readings < ARRAY_SIZE(reading_msec))
-                attempt_plan(attempt, &attempt->read_at, reading_msec[attempt->readings] * USEC_PER_MSEC);
-        else
-                forget_setbacks(attempt);
+        if (r < 0)
+                agent_note(attempt->unit->agent, "cannot find out why %s has failed: %s", attempt->unit->name,
+                           error->text);
+        if (attempt->read_at) /* it has failed again meanwhile */
+                attempt_plan(attempt, &attempt->read_at, 0);
+        /* The journal dates a line when it stores it, so after a quick restart the words may lie in the next attempt. */
+        attempt->deferred = attempt->read.until > 0 && !attempt->deferred;
+        if (attempt->deferred)
+                return;
+        attempt->undecided = false;
+        forget_setbacks(attempt);
         agent_touch_state(attempt->unit);
 }
 
@@ -212,7 +216,9 @@ static void read_log(Attempt *attempt) {
         Error error = ERROR_NONE;
         int r;
 
+        assert(!attempt->log);
         attempt->read_at = 0;
+        attempt->read = attempt->latest;
         attempt->setback = (Setback){0};
         r = supervisor_log_open(unit->agent->supervisor, unit->name, LOG_LINES, false, &events, attempt, &attempt->log,
                                 &error);
@@ -220,16 +226,17 @@ static void read_log(Attempt *attempt) {
                 on_log_end(attempt, r, &error);
 }
 
-static void examine_failure(Attempt *attempt, const SupervisorState *end) {
-        close_log(attempt);
-        attempt->end = *end;
-        attempt->from = attempt->begun;
-        attempt->until = 0;
-        if (!attempt->undecided) /* quick restarts must not put the verdict off for ever */
-                attempt->readings = 0;
-        if (!attempt->undecided || attempt->read_at == 0)
-                attempt_plan(attempt, &attempt->read_at, reading_msec[0] * USEC_PER_MSEC);
+/* A reading that is under way goes on, or quick restarts would put the verdict off for ever. */
+static void examine_failure(Attempt *attempt, const SupervisorState *state) {
+        attempt->latest = (AttemptEnd){.state = *state, .from = attempt->begun};
         attempt->undecided = true;
+        attempt_plan(attempt, &attempt->read_at, 0);
+}
+
+/* Another attempt begins, so later lines are not those of the one that has failed. */
+static void close_window(AttemptEnd *end, const SupervisorState *next, AgentMachine *host) {
+        if (end->until == 0)
+                end->until = next->since > end->state.since ? next->since : host->wall(host);
 }
 
 /* ---- what the agent tells ---- */
@@ -265,13 +272,12 @@ static void note_beginning(AgentUnit *unit, const SupervisorState *state) {
         }
         if (attempt->phase != RETRY_NONE || !unit->start_asked)
                 return;
-        if (attempt->until == 0) /* later lines are not those of the attempt that has failed */
-                attempt->until = state->since > attempt->end.since ? state->since : host->wall(host);
+        close_window(&attempt->latest, state, host);
+        close_window(&attempt->read, state, host);
         attempt_begin_watch(attempt);
 }
 
 static void note_end(AgentUnit *unit, const SupervisorState *state, bool failed) {
-        bool of_script = state->exit_code == CLD_EXITED && state->exit_status == DOCKER_RUN_FAILED;
         Attempt *attempt;
 
         if (!unit->start_asked || unit->in_flight == TASK_STOP || unit->in_flight == TASK_UNLOAD)
@@ -280,7 +286,7 @@ static void note_end(AgentUnit *unit, const SupervisorState *state, bool failed)
                 free(unit->ended);
                 unit->ended = describe_end(state);
         }
-        attempt = failed && of_script ? attempt_make(unit, true) : unit->attempt;
+        attempt = failed && docker_run_has_failed(state) ? attempt_make(unit, true) : unit->attempt;
         if (!attempt || attempt->phase != RETRY_NONE)
                 return;
         if (failed)
@@ -420,7 +426,7 @@ void agent_attempt_describe(const AgentUnit *unit, StateRecord *record) {
                 return;
         }
         if (attempt->undecided)
-                record->progress = "reading its log";
+                record->progress = PROGRESS_READING_LOG;
         else if (attempt->starting)
                 record->progress = attempt->progress ?: attempt->use.attaches ? "starting its container" : "starting";
         if (!attempt->text || !record->progress)
@@ -437,7 +443,7 @@ static void tend(Attempt *attempt, Usec now) {
 
         if (attempt->look_at && attempt->look_at <= now)
                 attempt_look(attempt);
-        if (attempt->read_at && attempt->read_at <= now)
+        if (attempt->read_at && attempt->read_at <= now && !attempt->log)
                 read_log(attempt);
         if (attempt->phase != RETRY_WAITING || attempt->again > now)
                 return;
@@ -458,7 +464,8 @@ void agent_tend_attempts(Agent *agent) {
 
                 tend(attempt, agent->now);
                 agent->attempts_next = min_of(agent->attempts_next, attempt->look_at ?: USEC_INFINITY);
-                agent->attempts_next = min_of(agent->attempts_next, attempt->read_at ?: USEC_INFINITY);
+                if (!attempt->log)
+                        agent->attempts_next = min_of(agent->attempts_next, attempt->read_at ?: USEC_INFINITY);
                 if (attempt->phase == RETRY_WAITING)
                         agent->attempts_next = min_of(agent->attempts_next, attempt->again);
         }

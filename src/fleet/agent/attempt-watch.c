@@ -51,8 +51,10 @@ static void miss_client(Attempt *attempt) {
         const AgentUnit *unit = attempt->unit;
         bool may_come = attempt->use.attaches && unit->state.main_pid > 0 &&
                         unit->agent->now - attempt->client_seen < CLIENT_SEC * USEC_PER_SEC;
+        /* systemd reports the result of a failure a moment before the unit leaves the state "active" */
+        bool has_failed = supervisor_result_is_failure(unit->state.result);
 
-        if (may_come || !str_equals(unit->state.active, "active"))
+        if (may_come || has_failed || !str_equals(unit->state.active, "active"))
                 go_on(attempt, NULL);
         else
                 attempt_succeed(attempt);

@@ -14,6 +14,13 @@ typedef enum RetryPhase {
         RETRY_RELOADED, /* its start comes next */
 } RetryPhase;
 
+/* How an attempt has failed, and which lines of the log are its own. */
+typedef struct AttemptEnd {
+        SupervisorState state;
+        WallUsec from;
+        WallUsec until; /* 0: no later attempt has begun */
+} AttemptEnd;
+
 struct Attempt {
         AgentUnit *unit;
         ListNode link; /* in agent->attempts */
@@ -30,11 +37,11 @@ struct Attempt {
         bool seen_running;   /* by the last look */
         ContainerLook *look; /* under way */
 
-        Usec read_at;      /* when to read the log of the attempt that failed; 0: that is not planned */
-        unsigned readings; /* so far */
-        bool undecided;    /* the first reading is not over */
-        WallUsec from, until;
-        SupervisorState end;
+        AttemptEnd latest; /* of the last attempt that has failed */
+        Usec read_at;      /* when to read its log; 0: that is not planned */
+        AttemptEnd read;   /* of the attempt whose log is being read */
+        bool undecided;    /* the reason for the failure is not known yet */
+        bool deferred;     /* the verdict waits for the end of the next attempt */
         Setback setback;
         SupervisorLog *log; /* being read */
 

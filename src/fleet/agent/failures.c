@@ -10,7 +10,7 @@ void failures_deinit(Failures *failures) {
 bool failures_are_more(const SupervisorState *before, const SupervisorState *after) {
         if (str_equals(after->active, "failed"))
                 return !str_equals(before->active, "failed");
-        if (str_equals(after->result, "success") || after->result[0] == '\0')
+        if (!supervisor_result_is_failure(after->result))
                 return false;
         /* told in between or not: what waits for its restart has failed, and so has what was restarted meanwhile */
         if (str_equals(after->sub, "auto-restart") && str_equals(before->active, "failed"))

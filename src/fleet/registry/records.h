@@ -20,6 +20,9 @@ typedef struct MachineRecord {
         bool applications; /* its release knows Volume= */
 } MachineRecord;
 
+/* The progress of a unit that has failed, while its agent looks for the reason. */
+#define PROGRESS_READING_LOG "reading its log"
+
 /* A unit as an agent sees it on its machine. */
 typedef struct StateRecord {
         const char *load, *active, *sub;

@@ -26,6 +26,7 @@ typedef struct SystemdUnit {
         ListNode unseen_link;  /* in owner->unseen: nobody has asked systemd for its state yet */
         KeptState state, told;
         bool was_told;
+        uint64_t sync; /* the number of the sync that brings its last words into the journal; 0: it has not failed */
 } SystemdUnit;
 
 typedef enum CallKind {
@@ -79,6 +80,15 @@ typedef struct FileBatch {
         Request *request;
 } FileBatch;
 
+/* Requests to journald to catch up. They are numbered from 1. */
+typedef struct JournalSync {
+        uint64_t begun, ended;
+        bool timed_out; /* the last one that has ended */
+        int fd;
+        uv_poll_t *poll; /* NULL: no answer is awaited */
+        uv_timer_t timer;
+} JournalSync;
+
 struct SupervisorLog {
         ListNode link;
         Systemd *owner;
@@ -86,6 +96,7 @@ struct SupervisorLog {
         uv_poll_t *poll; /* only to follow */
         bool follow, started, closed, ended;
         uint64_t lines;
+        uint64_t sync; /* the number of the sync that must end before it is read; 0: none */
         const SupervisorLogEvents *events;
         void *userdata;
 };
@@ -116,6 +127,7 @@ struct Systemd {
         List calls;    /* Call: under way */
         List finished; /* Call: to be told */
         List logs;
+        JournalSync sync;
         unsigned open; /* handles */
         bool lost, closing;
         int lost_r;
@@ -163,6 +175,12 @@ void systemd_state_drop(Systemd *s); /* with the connection, on which the answer
 void systemd_state_fetch_all(Systemd *s);
 void systemd_state_changed(Systemd *s, SystemdUnit *unit);
 void systemd_state_tell(Systemd *s);
+
+/* journal-sync.c */
+void systemd_sync_init(Systemd *s);
+void systemd_sync_close(Systemd *s);
+uint64_t systemd_sync_next(const Systemd *s); /* the number of the first sync that covers all that was written so far */
+bool systemd_sync_reach(Systemd *s, uint64_t number); /* true: it has ended. Otherwise the supervisor is woken to ask again */
 
 /* journal.c */
 int systemd_log_open(Supervisor *supervisor, const char *name, size_t lines, bool follow,

@@ -61,6 +61,8 @@ static void log_end(SupervisorLog *log, int r) {
         log->ended = true;
         if (r < 0)
                 (void)error_set_errno(&error, r, "cannot read the journal");
+        else if (log->sync > 0 && log->owner->sync.timed_out)
+                r = error_set(&error, -ETIMEDOUT, "systemd-journald does not answer, so the last lines may be missing");
         log->events->end(log->userdata, r, &error);
 }
 
@@ -139,6 +141,7 @@ static void log_free(SupervisorLog *log) {
 int systemd_log_open(Supervisor *supervisor, const char *name, size_t lines, bool follow,
                      const SupervisorLogEvents *events, void *userdata, SupervisorLog **ret, Error *error) {
         Systemd *s = container_of(supervisor, Systemd, base);
+        const SystemdUnit *unit = map_get(&s->by_name, slice_from(name));
         SupervisorLog *log = calloc(1, sizeof(*log));
         int r;
 
@@ -147,6 +150,7 @@ int systemd_log_open(Supervisor *supervisor, const char *name, size_t lines, boo
         log->owner = s;
         log->lines = min_of(lines, (size_t)SUPERVISOR_LOG_LINES_MAX);
         log->follow = follow;
+        log->sync = unit && !follow && unit->sync > s->sync.ended ? unit->sync : 0;
         log->events = events;
         log->userdata = userdata;
         list_init(&log->link);
@@ -174,7 +178,7 @@ void systemd_logs_turn(Systemd *s) {
         list_foreach(&s->logs, node) {
                 SupervisorLog *log = container_of(node, SupervisorLog, link);
 
-                if (!log->closed && !log->ended && read_batch(log))
+                if (!log->closed && !log->ended && systemd_sync_reach(s, log->sync) && read_batch(log))
                         systemd_wake(s);
                 if (log->closed)
                         log_free(log);

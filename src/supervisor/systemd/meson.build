@@ -1,5 +1,6 @@
 supervisor_sources += files(
   'bus.c',
+  'journal-sync.c',
   'journal.c',
   'own-job.c',
   'request.c',

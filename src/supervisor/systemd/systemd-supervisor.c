@@ -562,6 +562,7 @@ static void tell_lost(Systemd *s) {
 
 static void close_handles(Systemd *s) {
         systemd_bus_close(s);
+        systemd_sync_close(s);
         uv_close((uv_handle_t *)&s->timer, systemd_handle_closed);
         uv_close((uv_handle_t *)&s->look, systemd_handle_closed);
         uv_close((uv_handle_t *)&s->later, systemd_handle_closed);
@@ -686,6 +687,7 @@ int systemd_supervisor_new(uv_loop_t *loop, const SystemdOptions *options, const
         (void)uv_idle_init(loop, &s->hurry);
         s->timer.data = s->look.data = s->later.data = s->hurry.data = s;
         s->open = 4;
+        systemd_sync_init(s);
         r = s->folder && s->links ? libsystemd_load(error) : -ENOMEM;
         if (r >= 0)
                 r = file_make_folder(s->folder, 0755, error);

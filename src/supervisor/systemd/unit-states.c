@@ -146,6 +146,8 @@ static void tell_unit(Systemd *s, SystemdUnit *unit) {
                 return;
         unit->was_told = kept_state_copy(&unit->state, &unit->told) >= 0;
         kept_state_fill(&unit->state, &state);
+        if (supervisor_result_is_failure(state.result) || str_starts_with(state.sub, "auto-restart"))
+                unit->sync = systemd_sync_next(s);
         if (s->base.events->changed)
                 s->base.events->changed(s->base.userdata, unit->name, &state);
 }
