@@ -13,10 +13,6 @@ static bool begins_with(Slice text, const char *what) {
         return text.data && text.length >= strlen(what) && memcmp(text.data, what, strlen(what)) == 0;
 }
 
-Slice foreign_skip_mark(Slice text) {
-        return begins_with(text, "\xef\xbb\xbf") ? (Slice){text.data + 3, text.length - 3} : text;
-}
-
 static Slice first_line(Slice text) {
         const char *end = text.length ? memchr(text.data, '\n', text.length) : NULL;
 

@@ -3,9 +3,6 @@
 #include "base/error.h"
 #include "base/str.h"
 
-/* The text without what Windows puts in front of UTF-8, a byte order mark. */
-Slice foreign_skip_mark(Slice text);
-
 /* "## template: jinja" in the first line; the rest is behind it. */
 bool foreign_is_template(Slice text, Slice *ret_rest);
 

@@ -5,7 +5,6 @@
 #include <strings.h>
 
 #include "base/encode.h"
-#include "boot/config/foreign.h"
 
 typedef struct Reader {
         Slice rest;
@@ -125,7 +124,7 @@ static PartHeaders part_headers(const Headers *headers) {
 static int read_head(Reader *reader, Slice *ret_boundary) {
         Headers headers;
 
-        reader->rest = foreign_skip_mark(reader->rest);
+        reader->rest = text_skip_mark(reader->rest);
         if (read_headers(reader, &headers) < 0 || !begins_with(headers.values[TYPE], "multipart/"))
                 return -EINVAL;
         *ret_boundary = find_parameter(headers.values[TYPE], "boundary=");

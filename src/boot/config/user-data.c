@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <zlib.h>
 
+#include "base/encode.h"
 #include "boot/config/foreign.h"
 #include "boot/config/node.h"
 
@@ -36,7 +37,7 @@ static bool is_ignition(Slice text) {
 Slice user_data_body(Slice text) {
         Slice rest;
 
-        text = foreign_skip_mark(text);
+        text = text_skip_mark(text);
         return foreign_is_template(text, &rest) && !memmem(rest.data, rest.length, "{{", 2) &&
                                !memmem(rest.data, rest.length, "{%", 2)
                        ? rest
