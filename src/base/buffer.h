@@ -41,6 +41,13 @@ static inline Slice buffer_slice(const Buffer *buffer) {
         return (Slice){buffer_data(buffer), buffer_length(buffer)};
 }
 
+/* As buffer_slice(), but its data is never NULL. */
+static inline Slice buffer_text(const Buffer *buffer) {
+        Slice text = buffer_slice(buffer);
+
+        return text.data ? text : (Slice){"", 0};
+}
+
 static inline int buffer_failed(const Buffer *buffer) {
         return buffer->failure;
 }

@@ -19,11 +19,6 @@
 #define UNITS_NOTED_MAX (BOOT_STATE_MAX / 2) /* what the first of them are told in; the log has all */
 #define PROBLEMS_NOTED_MAX (BOOT_STATE_MAX / 8)
 
-/* A file that is there is more than none, also when it is empty. */
-static Slice file_text(const Buffer *buffer) {
-        return buffer_length(buffer) ? buffer_slice(buffer) : (Slice){"", 0};
-}
-
 /* ---- what is known of the machine ---- */
 
 static int take_environment_file(BootSession *session, Error *error) {
@@ -267,7 +262,7 @@ int boot_session_check_strict(BootSession *session, Fetch *fetch, Error *error) 
 
 static int include_into(Buffer *text, Fetch *fetch, StringList *problems, StringList *warnings, Error *error) {
         _cleanup_buffer_ Buffer whole = BUFFER_INIT;
-        int r = include_expand(file_text(text), fetch, &whole, problems, warnings, error);
+        int r = include_expand(buffer_text(text), fetch, &whole, problems, warnings, error);
 
         if (r < 0 || buffer_length(&whole) == 0)
                 return r;
@@ -392,8 +387,8 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
         const BootFacts facts = {
                 .addresses = session->addresses,
                 .hostname = session->hostname,
-                .environment_file = session->has_environment ? file_text(&session->environment) : (Slice){NULL, 0},
-                .update_conf = session->has_update_conf ? file_text(&session->update_conf) : (Slice){NULL, 0},
+                .environment_file = session->has_environment ? buffer_text(&session->environment) : (Slice){NULL, 0},
+                .update_conf = session->has_update_conf ? buffer_text(&session->update_conf) : (Slice){NULL, 0},
                 .script_name = session->script_name,
                 .workspace = workspace,
                 .key_name = session->key_name,
@@ -414,7 +409,7 @@ int boot_session_plan(BootSession *session, const char *workspace, Error *error)
                                       : buffer_slice(&partitions),
                 .begun_before = r >= 0 && was_begun(session),
                 .instance = session->instance.id,
-                .hosts = session->has_hosts ? file_text(&session->hosts) : (Slice){NULL, 0},
+                .hosts = session->has_hosts ? buffer_text(&session->hosts) : (Slice){NULL, 0},
                 .codename = session->codename,
                 .mirror = session->mirror,
                 .default_user = session->default_user,
@@ -725,8 +720,8 @@ int boot_session_start_network(BootSession *session, const ApplyEvents *events, 
         int r;
 
         if (!session->files.is_machine || session->strict || session->as_coreos ||
-            !(parts_use_network_early(file_text(&session->user_data)) ||
-              parts_use_network_early(file_text(&session->metadata.vendor_data))))
+            !(parts_use_network_early(buffer_text(&session->user_data)) ||
+              parts_use_network_early(buffer_text(&session->metadata.vendor_data))))
                 return 0;
         r = boot_plan_keys(&facts, false, &plan);
         if (r < 0 || plan.length == 0)

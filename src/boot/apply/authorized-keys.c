@@ -114,10 +114,6 @@ static int read_folder(const Keys *keys, const char *except, Buffer *to) {
         return r;
 }
 
-static Slice text_of(const Buffer *buffer) {
-        return buffer_length(buffer) ? buffer_slice(buffer) : (Slice){"", 0};
-}
-
 /*
  * Makes OLD_NAME the lines of FILE_NAME that came from elsewhere: from the image, or from ssh-copy-id. So they outlast the
  * next joining, and one that was deleted by hand does not come back.
@@ -136,12 +132,12 @@ static int keep_other_keys(const Keys *keys) {
                 return r;
         for (rest = buffer_slice(&now); rest.length > 0 && slice_split(&rest, '\n', &line);) {
                 line.length++; /* read_keys() has ended each line */
-                if (!text_has_lines(text_of(&given), line) || text_has_lines(text_of(&old), line))
+                if (!text_has_lines(buffer_text(&given), line) || text_has_lines(buffer_text(&old), line))
                         (void)buffer_append(&kept, line.data, line.length);
         }
-        if (buffer_failed(&kept) < 0 || slice_equals(text_of(&kept), text_of(&old)))
+        if (buffer_failed(&kept) < 0 || slice_equals(buffer_text(&kept), buffer_text(&old)))
                 return buffer_failed(&kept);
-        return root_files_fill(keys->folder, OLD_NAME, text_of(&kept), 0644, keys->owner);
+        return root_files_fill(keys->folder, OLD_NAME, buffer_text(&kept), 0644, keys->owner);
 }
 
 /* A preview does not count the keys that were added by hand as a change. */
@@ -149,7 +145,7 @@ static int look_at_keys(Keys *keys, Slice text) {
         _cleanup_buffer_ Buffer now = BUFFER_INIT;
         int r = read_keys(keys->ssh, FILE_NAME, &now);
 
-        keys->changed = keys->changed || !text_has_lines(text_of(&now), text);
+        keys->changed = keys->changed || !text_has_lines(buffer_text(&now), text);
         return r;
 }
 
@@ -195,7 +191,7 @@ static int write_all(Keys *keys, const char *key_name, Slice text) {
         if (keys->files->dry)
                 return look_at_keys(keys, text);
         r = read_folder(keys, NULL, &all);
-        return r < 0 ? r : write_keys(keys, keys->ssh, FILE_NAME, text_of(&all), 0600);
+        return r < 0 ? r : write_keys(keys, keys->ssh, FILE_NAME, buffer_text(&all), 0600);
 }
 
 int authorized_keys_write(const RootFiles *files, const RootUser *user, const char *key_name, Slice keys,

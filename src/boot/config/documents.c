@@ -20,9 +20,7 @@ void documents_deinit(Documents *documents) {
 }
 
 Slice document_text(const Document *document) {
-        Slice text = buffer_slice(&document->text);
-
-        return text.data ? text : (Slice){"", 0};
+        return buffer_text(&document->text);
 }
 
 bool document_has_keys(const Document *document) {

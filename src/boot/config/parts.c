@@ -46,14 +46,8 @@ void parts_deinit(Parts *parts) {
         *parts = (Parts){0};
 }
 
-static Slice text_of(const Buffer *buffer) {
-        Slice text = buffer_slice(buffer);
-
-        return text.data ? text : (Slice){"", 0};
-}
-
 Slice part_text(const Part *part) {
-        return text_of(&part->text);
+        return buffer_text(&part->text);
 }
 
 static const PartType *find_type(const char *name) {
@@ -96,7 +90,7 @@ static int add_message(Parts *parts, Slice text, unsigned line, int depth, Error
         for (size_t i = 0; i < message.length && r >= 0; i++) {
                 const MultipartPart *one = &message.parts[i];
 
-                r = add_text(parts, &one->headers, text_of(&one->text), line && one->line ? line + one->line - 1 : 0,
+                r = add_text(parts, &one->headers, buffer_text(&one->text), line && one->line ? line + one->line - 1 : 0,
                              depth + 1, error);
         }
         return r;
@@ -152,7 +146,7 @@ static int add_unpacked(Parts *parts, PartHeaders headers, Slice packed, int dep
         if (r < 0)
                 return r == -EBADMSG ? -EINVAL : r;
         parts->size += buffer_length(&text);
-        return add_text(parts, &headers, text_of(&text), 0, depth + 1, error);
+        return add_text(parts, &headers, buffer_text(&text), 0, depth + 1, error);
 }
 
 static int keep(Parts *parts, Part *part, const PartHeaders *headers, Slice text, Error *error) {
