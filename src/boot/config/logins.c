@@ -144,8 +144,6 @@ int plan_login_check(Planner *planner) {
         _cleanup_logins_ Logins logins = {0};
         const BootPlan *plan = planner->plan;
 
-        if (!planner->coreos)
-                plan_order_files(planner->plan);
         if (!before || before->length == 0 || before->other_ways || plan->kind == USER_DATA_IGNITION)
                 return 0;
         /* Whoever applies a file by hand has got in somehow, and that way stays as it is. */

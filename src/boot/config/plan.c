@@ -134,7 +134,7 @@ static int plan_parts_of_kind(Planner *planner, const Documents *documents, User
 /* What comes once, when all parts are planned. */
 static int plan_end(Planner *planner) {
         static int (*const stages[])(Planner *) = {plan_runcmd_script, plan_late, plan_script_start, once_finish,
-                                                   plan_login_check};
+                                                   plan_order_files, plan_login_check};
         const Metadata *metadata = planner->facts->metadata;
 
         if (metadata && planner->facts->rule != RULE_OWN_KEYS &&

@@ -131,4 +131,5 @@ int plan_late_script(Planner *planner, const Part *part, size_t number, bool of_
 int plan_runcmd_script(Planner *planner);
 int plan_late(Planner *planner);
 int plan_script_start(Planner *planner);
+int plan_order_files(Planner *planner);
 int plan_login_check(Planner *planner);

@@ -71,8 +71,5 @@ bool planner_wants_default_user(const Planner *planner, const UserList *list);
 /* Adds the users who get the keys and the password that name no user: one or two. Makes one if there is nobody. */
 int planner_choose_key_users(Planner *planner, StringList *names);
 
-/* Moves the files that cloud-init would write before it makes users and keys, where that changes the result. */
-void plan_order_files(BootPlan *plan);
-
 /* Makes `password` the text of a STEP_USER whose `user`, `line` and `plain` are set. -EINVAL: chpasswd cannot take it. */
 int planner_take_password(Planner *planner, Step *step, Slice password);

@@ -23,9 +23,12 @@ static bool is_read_by_useradd(const Step *step) {
                str_equals(step->path, "/etc/login.defs");
 }
 
-void plan_order_files(BootPlan *plan) {
+int plan_order_files(Planner *planner) {
+        BootPlan *plan = planner->plan;
         size_t first = 0, last = 0;
 
+        if (planner->coreos)
+                return 0;
         while (first < plan->length && plan->steps[first].kind != STEP_USER && plan->steps[first].kind != STEP_GROUP)
                 first++;
         for (size_t i = first; i < plan->length; i++)
@@ -39,4 +42,5 @@ void plan_order_files(BootPlan *plan) {
         for (size_t i = last; i-- > 0;)
                 if (plan->steps[i].kind == STEP_KEYS)
                         move_step(plan, i, last--);
+        return 0;
 }
