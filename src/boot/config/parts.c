@@ -65,7 +65,7 @@ int part_explain(const Part *part, Error *error) {
         return error_set(error, -EINVAL, "the type %s is not supported: write a cloud-config or a script", part->type);
 }
 
-/* A script's type is often put on other texts, so there the first line counts more. */
+/* A script's type is often put on other texts, so there the first line decides. */
 static UserDataKind kind_of(const Part *part, Slice text) {
         const PartType *type = find_type(part->type);
         UserDataKind found = user_data_kind(text);

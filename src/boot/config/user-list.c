@@ -233,7 +233,7 @@ int user_list_read(Planner *planner, UserList *list) {
         list->default_implied = !users;
         list->default_listed = user || find(list, "default");
 
-        /* Unlike in cloud-init, what `users` says of the default user counts more than the defaults in system_info. */
+        /* Unlike in cloud-init, what `users` says of the default user overrides the defaults in system_info. */
         r = add_map(planner, ours, user);
         if (r >= 0 && list->default_listed)
                 r = absorb(planner, list, "default");

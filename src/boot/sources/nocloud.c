@@ -34,7 +34,7 @@ static int nocloud_user_data(const Datasource *source, Fetch *fetch, Buffer *to,
         return metadata.disabled ? 0 : read_below(&seed, fetch, "user-data", to, error);
 }
 
-/* The source's own meta-data counts more than that of its seed, so it is read last. */
+/* The source's own meta-data overrides that of its seed, so it is read last. */
 static int nocloud_metadata(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
         _cleanup_metadata_ Metadata own = {0};
         _cleanup_buffer_ Buffer network = BUFFER_INIT;

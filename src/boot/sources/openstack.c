@@ -6,7 +6,7 @@
 
 #define LATEST "openstack/latest/"
 
-/* network_data.json counts more than the older file in Debian's format, unless that format was asked for. */
+/* network_data.json overrides the older file in Debian's format, unless that format was asked for. */
 static int read_network(const Datasource *source, Fetch *fetch, Metadata *metadata, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_free_ char *clean = NULL, *name = NULL;
