@@ -90,8 +90,8 @@ static int add_message(Parts *parts, Slice text, unsigned line, int depth, Error
         for (size_t i = 0; i < message.length && r >= 0; i++) {
                 const MultipartPart *one = &message.parts[i];
 
-                r = add_text(parts, &one->headers, buffer_text(&one->text), line && one->line ? line + one->line - 1 : 0,
-                             depth + 1, error);
+                r = add_text(parts, &one->headers, buffer_text(&one->text),
+                             line && one->line ? line + one->line - 1 : 0, depth + 1, error);
         }
         return r;
 }
