@@ -92,7 +92,8 @@ typedef struct JournalSync {
 struct SupervisorLog {
         ListNode link;
         Systemd *owner;
-        sd_journal *journal;
+        char *unit;
+        sd_journal *journal; /* NULL: it waits for its sync, during which journald may begin a new file */
         uv_poll_t *poll; /* only to follow */
         bool follow, started, closed, ended;
         uint64_t lines;

@@ -66,10 +66,19 @@ static void log_end(SupervisorLog *log, int r) {
         log->events->end(log->userdata, r, &error);
 }
 
+static int open_journal(SupervisorLog *log) {
+        int r = libsystemd.sd_journal_open(&log->journal, SD_JOURNAL_LOCAL_ONLY);
+
+        return r < 0 ? r : add_matches(log->journal, log->unit);
+}
+
 static int seek_first(SupervisorLog *log) {
-        int r = libsystemd.sd_journal_seek_tail(log->journal);
+        int r = log->journal ? 0 : open_journal(log);
 
         log->started = true;
+        if (r < 0)
+                return r;
+        r = libsystemd.sd_journal_seek_tail(log->journal);
         /* one more back, and none forward: next() then gives the first that is wanted */
         if (r >= 0)
                 r = libsystemd.sd_journal_previous_skip(log->journal, log->lines + 1);
@@ -135,6 +144,7 @@ static void log_free(SupervisorLog *log) {
                 uv_close((uv_handle_t *)log->poll, on_poll_closed);
         }
         libsystemd.sd_journal_close(log->journal);
+        free(log->unit);
         free(log);
 }
 
@@ -145,8 +155,10 @@ int systemd_log_open(Supervisor *supervisor, const char *name, size_t lines, boo
         SupervisorLog *log = calloc(1, sizeof(*log));
         int r;
 
-        if (!log)
+        if (!log || !(log->unit = strdup(name))) {
+                free(log);
                 return error_set_errno(error, -ENOMEM, "cannot open the log of %s", name);
+        }
         log->owner = s;
         log->lines = min_of(lines, (size_t)SUPERVISOR_LOG_LINES_MAX);
         log->follow = follow;
@@ -154,9 +166,7 @@ int systemd_log_open(Supervisor *supervisor, const char *name, size_t lines, boo
         log->events = events;
         log->userdata = userdata;
         list_init(&log->link);
-        r = libsystemd.sd_journal_open(&log->journal, SD_JOURNAL_LOCAL_ONLY);
-        if (r >= 0)
-                r = add_matches(log->journal, name);
+        r = log->sync > 0 ? 0 : open_journal(log);
         if (r >= 0 && follow)
                 r = watch(log);
         if (r < 0) {
