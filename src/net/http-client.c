@@ -569,6 +569,7 @@ int http_client_call(HttpClient *client, const HttpCallSpec *spec, const HttpCal
                 .stream_body = spec->stream_body,
                 .safe = !spec->stream_body && (str_equals(method, "GET") || str_equals(method, "HEAD")),
         };
+        uv_update_time(client->loop); /* time limits count from now, and the loop may have stood still while a person typed a password */
         r = call_write_head(call, spec);
         if (r >= 0)
                 r = call_start(call);

@@ -35,7 +35,6 @@ int http_client_wait(uv_loop_t *loop, HttpClient *client, const HttpCallSpec *sp
         Await await = {0};
         int r;
 
-        uv_update_time(loop); /* it has stood still since the last call, and time limits count from now */
         r = http_client_call(client, spec, &call_ops, &await, NULL);
         if (r < 0)
                 return error_set_errno(error, r, "cannot send the request");

@@ -148,6 +148,23 @@ static void test_calls_share_a_connection(void **state) {
         }
 }
 
+static void test_time_limits_count_from_the_call(void **state) {
+        Result result = {0};
+        HttpClient *client;
+        Bench bench;
+
+        (void)state;
+        bench_init(&bench, false);
+        client = http_client_new(&bench.loop, NULL);
+        bench.loop.time = 0; /* as if the loop had stood still since the machine started */
+        call(&bench, client, (HttpCallSpec){.target = "/echo", .connect_timeout = 30 * USEC_PER_SEC}, &gather, &result);
+        wait_done(&bench, &result);
+        assert_int_equal(result.r, 0);
+        result_deinit(&result);
+        http_client_close(client);
+        bench_end(&bench);
+}
+
 static void test_bodies_are_streamed_both_ways(void **state) {
         _cleanup_free_ char *bytes = calloc(1, BENCH_BIG);
         Result result = {0}, big = {0};
@@ -481,6 +498,7 @@ static void test_nobody_there_is_said_plainly(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_calls_share_a_connection),
+                cmocka_unit_test(test_time_limits_count_from_the_call),
                 cmocka_unit_test(test_bodies_are_streamed_both_ways),
                 cmocka_unit_test(test_drained_follows_a_body_that_leaves_with_the_head),
                 cmocka_unit_test(test_an_upgrade_hands_the_stream_over),

@@ -246,6 +246,5 @@ int store_link_begin_backup(StoreLink *link, bool quorum, const HttpCallOps *ops
                 .idle_timeout = BACKUP_PIECE_TIMEOUT,
         };
 
-        uv_update_time(&link->loop); /* time limits count from now, and a person may have typed a passphrase */
         return http_client_call(store->http, &spec, ops, userdata, ret_call);
 }
