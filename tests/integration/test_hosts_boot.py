@@ -289,9 +289,9 @@ def test_unit_tests_that_need_systemd(tmp_path: Path, program: str) -> None:
         with output.open("w") as file:
             process = subprocess.Popen(hosts[0].command("env", "FAERING_TEST_SYSTEMD=1", str(BUILD / program)), stdout=file, stderr=file)
         try:
-            while process.poll() is None:  # the program has dozens of tests, and each gets a wait of its own
+            while process.poll() is None:  # the program has dozens of tests, and each line of its output gets a wait of its own
                 seen = output.stat().st_size
-                wait_until("the next test ends", lambda seen=seen: process.poll() is not None or output.stat().st_size > seen)
+                wait_until("the tests make progress", lambda seen=seen: process.poll() is not None or output.stat().st_size > seen)
         finally:
             process.kill()
         assert process.wait() == 0, output.read_text()

@@ -59,10 +59,14 @@ typedef struct Sweep {
         size_t done;
 } Sweep;
 
+/* Long runs show their progress, because whoever runs this program takes a minute of silence for a hang. */
 static void on_done(void *userdata, int r, const Error *error) {
+        Sweep *sweep = userdata;
+
         if (r < 0)
                 print_message("%s\n", error->text);
-        ((Sweep *)userdata)->done++;
+        if (++sweep->done % 25 == 0)
+                print_message("%zu operations have ended\n", sweep->done);
 }
 
 static void on_unit(void *userdata, const SupervisorUnit *unit) {
