@@ -181,10 +181,6 @@ static void on_line(void *userdata, const SupervisorLogLine *line) {
                 setback_read(&attempt->setback, &attempt->use, line->text);
 }
 
-static bool docker_run_has_failed(const SupervisorState *state) {
-        return state->exit_code == CLD_EXITED && state->exit_status == DOCKER_RUN_FAILED;
-}
-
 static void on_log_end(void *userdata, int r, const Error *error) {
         Attempt *attempt = userdata;
         SetbackKind kind = setback_judge(&attempt->setback, &attempt->use, &attempt->read.state);

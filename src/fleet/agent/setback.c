@@ -75,10 +75,14 @@ void setback_read(Setback *setback, const ContainerUse *use, Slice line) {
         }
 }
 
+bool docker_run_has_failed(const SupervisorState *state) {
+        return state->exit_code == CLD_EXITED && state->exit_status == DOCKER_RUN_FAILED;
+}
+
 SetbackKind setback_judge(const Setback *setback, const ContainerUse *use, const SupervisorState *end) {
         if (setback->waiting && str_equals(end->result, "timeout"))
                 return SETBACK_ENGINE;
-        if (end->exit_code == CLD_EXITED && end->exit_status == DOCKER_RUN_FAILED)
+        if (docker_run_has_failed(end))
                 return setback->kind;
         if (setback->kind == SETBACK_PULL && use->ignores_pull)
                 return SETBACK_NONE;

@@ -26,6 +26,9 @@ typedef struct Setback {
 /* Takes the next line of output. */
 void setback_read(Setback *setback, const ContainerUse *use, Slice line);
 
+/* The main program has ended with the status by which "docker run" reports a failure of its own. */
+bool docker_run_has_failed(const SupervisorState *state);
+
 /* What ended the attempt, given the state in which it ended. */
 SetbackKind setback_judge(const Setback *setback, const ContainerUse *use, const SupervisorState *end);
 
