@@ -139,6 +139,10 @@ static void on_poll_closed(uv_handle_t *handle) {
         systemd_handle_gone(s);
 }
 
+void systemd_handle_free(uv_handle_t *handle) {
+        free(handle);
+}
+
 void systemd_handle_closed(uv_handle_t *handle) {
         systemd_handle_gone(handle->data);
 }

@@ -166,6 +166,7 @@ void systemd_bus_retry(Systemd *s); /* lets go of the connection, and makes a ne
 void systemd_bus_pump(Systemd *s); /* works off what has come, and waits for more */
 void systemd_bus_close(Systemd *s);
 void systemd_handle_closed(uv_handle_t *handle); /* handle->data: the Systemd */
+void systemd_handle_free(uv_handle_t *handle);   /* for one on the heap that `open` does not count */
 void systemd_handle_gone(Systemd *s);
 
 /* unit-states.c: properties of units */

@@ -16,14 +16,10 @@ enum {
         BLIND_MSEC = 250,   /* if journald cannot be asked, as by a user other than root */
 };
 
-static void on_poll_closed(uv_handle_t *handle) {
-        free(handle);
-}
-
 static void hang_up(JournalSync *sync) {
         if (!sync->poll)
                 return;
-        uv_close((uv_handle_t *)take_ptr(sync->poll), on_poll_closed);
+        uv_close((uv_handle_t *)take_ptr(sync->poll), systemd_handle_free);
         (void)close(take_fd(sync->fd));
 }
 

@@ -115,10 +115,6 @@ static void on_journal(uv_poll_t *poll, int status, int events) {
                 systemd_wake(log->owner);
 }
 
-static void on_poll_closed(uv_handle_t *handle) {
-        free(handle);
-}
-
 static int watch(SupervisorLog *log) {
         int fd = libsystemd.sd_journal_get_fd(log->journal), r;
 
@@ -141,7 +137,7 @@ static void log_free(SupervisorLog *log) {
         list_unlink(&log->link);
         if (log->poll) {
                 log->poll->data = NULL;
-                uv_close((uv_handle_t *)log->poll, on_poll_closed);
+                uv_close((uv_handle_t *)log->poll, systemd_handle_free);
         }
         libsystemd.sd_journal_close(log->journal);
         free(log->unit);
