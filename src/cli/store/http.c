@@ -131,7 +131,6 @@ static void show_request(const StoreHttp *http, const Endpoint *endpoint, const 
 /* Waits until the call is over, its time is, or the user wants no more. `limit`: until the answer begins; `left`: until it ends. */
 static void await(StoreHttp *http, Attempt *attempt, Usec limit, Usec left) {
         http->timer.data = attempt;
-        uv_update_time(http->loop);
         if (limit != USEC_INFINITY)
                 (void)uv_timer_start(&http->timer, on_timer, limit / USEC_PER_MSEC + 1, 0);
         while (!attempt->done && !http->interrupted) {
