@@ -1,0 +1,54 @@
+#pragma once
+/*
+ * Reads a Compose project into the model that `docker compose config --format json` prints, with "$" unescaped and the
+ * x- keys kept. It remembers where each value was written, so that callers can refuse or report a key with its place.
+ * All files are read through ComposeDisk. docs/compose.md describes the rules and the limits.
+ */
+#include <jansson.h>
+
+#include "base/buffer.h"
+#include "base/error.h"
+#include "base/str.h"
+
+typedef struct ComposeDisk {
+        /* Appends the file at the absolute `path` to `content`, which has a limit. -errno, such as -ENOENT or -EISDIR. */
+        int (*read)(void *userdata, const char *path, Buffer *content);
+        void *userdata;
+} ComposeDisk;
+
+typedef struct ComposeRequest {
+        const char *directory;                 /* the absolute working directory */
+        const char *name;                      /* --name; NULL: as Compose chooses */
+        StringList files, env_files, profiles; /* -f, --env-file, --profile; borrowed. "-" is read as /dev/stdin */
+        char *const *environment;              /* like environ */
+} ComposeRequest;
+
+typedef struct ComposePlaces ComposePlaces;
+
+typedef struct ComposeProject {
+        char *name, *directory;
+        json_t *model;       /* services of inactive profiles are left out */
+        json_t *variables;   /* name → value: the shell's and those of .env */
+        StringList disabled; /* names of the services of inactive profiles */
+        StringList warnings; /* each "FILE:LINE:COLUMN: text" */
+        ComposePlaces *places;
+} ComposeProject;
+
+/* Fills the zeroed `ret`, which stays zeroed on failure. -EINVAL and -EMSGSIZE come with "FILE:LINE:COLUMN: reason". */
+int compose_load(const ComposeRequest *request, const ComposeDisk *disk, ComposeProject *ret, Error *error);
+void compose_project_deinit(ComposeProject *project);
+#define _cleanup_compose_project_ _cleanup_(compose_project_deinit)
+
+/*
+ * `node` is any value in project->model, found by identity. True, false and null are singletons in jansson, so pass
+ * their object and the key. With a `key`, the place is that of this key of the object `node`, or else the object's own.
+ * compose_refuse() returns -EINVAL with "FILE:LINE:COLUMN: text". compose_warn() adds such a line to the warnings, unless
+ * it is there already; -ENOMEM.
+ */
+int compose_refuse(const ComposeProject *project, const json_t *node, const char *key, Error *error, const char *format,
+                   ...) _printf_(5, 6);
+int compose_warn(ComposeProject *project, const json_t *node, const char *key, const char *format, ...) _printf_(4, 5);
+
+/* Whether the source of this entry of a service's `volumes` was written relative to the project, with ~, or starting with
+ * $PWD or ${PWD}. */
+bool compose_bind_is_relative(const ComposeProject *project, const json_t *volume);
