@@ -26,6 +26,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                 assert(mounts.options[i] && *mounts.sources.items[i]);
                 run_mounts_describe(mounts.sources.items[i], &text);
         }
-        (void)unit_validate_volumes(&file, "db@.service", NULL);
+        (void)unit_validate_keys(&file, "db@.service", NULL);
         return 0;
 }

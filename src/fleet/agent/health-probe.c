@@ -213,6 +213,8 @@ static int probe_start(void *userdata, const HealthCheck *check, Usec timeout, H
         case HEALTH_EXEC:
                 r = start_command(probe);
                 break;
+        case HEALTH_CONTAINER:
+                break;
         }
         if (r < 0) {
                 probe->done = NULL;

@@ -139,7 +139,7 @@ static int apply_unit(Picture *picture, json_t *unit, uint64_t order, Error *err
         if (r >= 0)
                 r = unit_validate_options(&file, error);
         if (r >= 0)
-                r = unit_validate_volumes(&file, name, error);
+                r = unit_validate_keys(&file, name, error);
         if (r < 0)
                 return error_prefix(error, r, "%s", name);
         r = unit_requirements_read(&file, name, &requirements);

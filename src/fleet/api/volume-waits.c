@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "fleet/unit/application-keys.h"
+#include "fleet/unit/validate.h"
 #include "fleet/volume/describe.h"
 
 void volume_wait_deinit(VolumeWait *wait) {
@@ -68,24 +70,36 @@ int fleet_volume_wait(const Registry *registry, const Picture *picture, const Pi
         return 1;
 }
 
-int fleet_admit_volumes(const Registry *registry, const UnitFile *file, const char *name, Error *error) {
-        int r;
-
-        if (!unitfile_next(file, "X-Fleet", "Volume", NULL))
-                return 0;
-        r = unit_validate_volumes(file, name, error);
-        if (r < 0)
-                return r;
+const RegistryMachine *fleet_machine_below(const Registry *registry, unsigned level) {
         map_foreach (registry_machines(registry), entry) {
                 const RegistryMachine *machine = entry->value;
 
-                if (machine->present && !machine->record.applications)
-                        return error_set(error, -EINVAL,
-                                         "%s has Volume=, and machine %.8s (%s) runs a release that would ignore it. "
-                                         "Upgrade all machines first",
-                                         name, machine->id, machine->record.address);
+                if (machine->present && machine->record.applications < level)
+                        return machine;
         }
-        return 0;
+        return NULL;
+}
+
+int fleet_admit_keys(const Registry *registry, const UnitFile *file, const char *name, Error *error) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        const RegistryMachine *old;
+        const char *key;
+        int r = unit_validate_keys(file, name, error);
+
+        if (r < 0)
+                return r;
+        if (unit_requirements_read(file, name, &requirements) < 0)
+                return -ENOMEM;
+        key = unit_application_key(&requirements);
+        if (!key && requirements.volumes.length == 0)
+                return 0;
+        old = fleet_machine_below(registry, key ? APPLICATIONS_KEYS : APPLICATIONS_VOLUMES);
+        if (!old)
+                return 0;
+        return error_set(error, -EINVAL,
+                         "%s has %s, and machine %.8s (%s) runs a release that would ignore it. "
+                         "Upgrade all machines first",
+                         name, key ?: "Volume=", old->id, old->record.address);
 }
 
 bool fleet_unit_has_volumes(const RegistryUnit *unit) {

@@ -15,7 +15,9 @@ void volume_wait_deinit(VolumeWait *wait);
 /* 1: the unit is wanted and has volumes, and no machine has it. 0: nothing holds it up. -ENOMEM. */
 int fleet_volume_wait(const Registry *registry, const Picture *picture, const PictureUnit *unit, VolumeWait *ret);
 
-/* Refuses invalid volumes, and any while a machine runs a release that would ignore them. -EINVAL, -ENOMEM. */
-int fleet_admit_volumes(const Registry *registry, const UnitFile *file, const char *name, Error *error);
+/* A machine that is present, and whose release is below that level of MachineRecord.applications. NULL: none. */
+const RegistryMachine *fleet_machine_below(const Registry *registry, unsigned level);
+/* Refuses invalid volumes and application keys, and any while a machine runs a release that would ignore them. -EINVAL, -ENOMEM. */
+int fleet_admit_keys(const Registry *registry, const UnitFile *file, const char *name, Error *error);
 
 bool fleet_unit_has_volumes(const RegistryUnit *unit);

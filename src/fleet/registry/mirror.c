@@ -155,6 +155,16 @@ static int mirror_rebooting(Registry *registry, const char *id, bool quiet) {
         return 0;
 }
 
+static int mirror_secrets(Registry *registry, const char *id, bool allowed, bool quiet) {
+        RegistryMachine *machine = allowed ? machine_get(registry, id) : registry_machine(registry, id);
+
+        if (!machine)
+                return allowed ? -ENOMEM : 0;
+        machine->secrets_allowed = allowed;
+        mirror_tell(registry, quiet, REGISTRY_MACHINE, id);
+        return 0;
+}
+
 static void cordon_gone(Registry *registry, const char *id, bool quiet) {
         RegistryMachine *machine = registry_machine(registry, id);
 
@@ -357,6 +367,8 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
                 return mirror_state(registry, part[1], part[2], value, quiet);
         if (str_equals(part[0], "cordon") && key.length == 2)
                 return mirror_cordon(registry, part[1], value, quiet);
+        if (str_equals(part[0], "secrets") && key.length == 2)
+                return mirror_secrets(registry, part[1], true, quiet);
         if (str_equals(part[0], "lease") && str_equals(part[1], "engine-leader"))
                 return mirror_lease(registry, value, quiet);
         return mirror_order(registry, &key, value, quiet);
@@ -449,6 +461,8 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
                 placement_gone(registry, part[1], part[2], quiet);
         else if (str_equals(part[0], "cordon"))
                 cordon_gone(registry, part[1], quiet);
+        else if (str_equals(part[0], "secrets") && key.length == 2)
+                return mirror_secrets(registry, part[1], false, quiet);
         else if (str_equals(part[0], "states"))
                 states_gone(registry, part[1], key.length > 2 ? part[2] : NULL, quiet);
         else if (str_equals(part[0], "lease"))

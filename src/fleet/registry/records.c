@@ -60,7 +60,7 @@ int machine_record_write(const MachineRecord *record, Buffer *to) {
         if (record->failover && *record->failover)
                 json_field_string(&json, "Failover", record->failover);
         if (record->applications)
-                json_field_u64(&json, "Applications", 1);
+                json_field_u64(&json, "Applications", record->applications);
         if (repeats)
                 json_field_bool(&json, "ApplicationsRepeated", true);
         if (record->memory > 0)
@@ -233,7 +233,7 @@ int machine_record_read(const char *text, MachineRecord *ret) {
                 r = copy_string(object, "Failover", &record.failover);
         if (r >= 0)
                 r = read_metadata(object, &record);
-        record.applications = read_amount(object, "Applications") > 0;
+        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_KEYS);
         record.memory = read_amount(object, "Memory");
         record.cpu = read_amount(object, "MilliCPU");
         json_decref(object);

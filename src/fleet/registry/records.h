@@ -17,7 +17,7 @@ typedef struct MachineRecord {
         uint64_t memory, cpu; /* for units: bytes, thousandths of a CPU; 0: not told */
         MetadataPair *metadata;
         size_t n_metadata;
-        bool applications; /* its release knows Volume= */
+        unsigned applications; /* what its release knows: 0, APPLICATIONS_VOLUMES or APPLICATIONS_KEYS */
 } MachineRecord;
 
 /* The progress of a unit that has failed, while its agent looks for the reason. */

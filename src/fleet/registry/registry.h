@@ -12,7 +12,8 @@
  *     job/NAME/target-state        what is wanted of it                            by the API
  *     schedule/ID/NAME             that it is placed there, and why                by the engine
  *     cordon/ID                    that people keep units off the machine          by the API
- *     ban/NAME/ID                  that the unit has failed there, with a TTL      by the engine
+ *     secrets/ID                   that units with Files= may run there            by the API
+ *     ban/NAME/ID                   that the unit has failed there, with a TTL      by the engine
  *     move/NAME                    a move that people asked for                    by the API, taken away by the engine
  *     roll/NAME                    an update under way                             by the API
  *     states/ID/NAME               how it does there                               by the machine's agent, when it changes
@@ -41,6 +42,7 @@ typedef struct RegistryMachine {
         size_t n_changed;
         PictureCordon cordon;
         bool rebooting;          /* counts as CORDON_DRAINING */
+        bool secrets_allowed;    /* the key secrets/ID exists: units with Files= may run there */
         Map states;              /* unit name → RegistryState */
         Map reports;             /* volume name → RegistryReport */
         bool listed;             /* the directory machines/ID exists: it belongs to the cluster, even while it is off */

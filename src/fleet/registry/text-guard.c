@@ -1,23 +1,34 @@
 /* Adds and removes the lines for old releases. */
 #include "fleet/registry/text-guard.h"
 
-#include "fleet/unit/fleet-options.h"
+#include "fleet/unit/application-keys.h"
 
-/* Nothing creates this file. Its name is what an old release shows as the reason. */
-#define ASSERTION "\nAssertPathExists=/run/faering/this-release-does-not-know-volumes"
-#define METADATA "\nMachineMetadata=" TEXT_GUARD_METADATA "=1"
-#define GUARD "\n[Unit]" ASSERTION "\n[X-Fleet]" METADATA "\n"
+/* Nothing creates these files. Their names are what an old release shows as the reason. */
+#define ASSERTION "\nAssertPathExists=/run/faering/this-release-does-not-know-"
+#define METADATA "\nMachineMetadata=" TEXT_GUARD_METADATA "=1\n"
+#define GUARD(what) "\n[Unit]" ASSERTION what "\n[X-Fleet]" METADATA
+
+static const struct {
+        const char *whole, *assertion;
+} guards[] = {
+        {GUARD("volumes"), ASSERTION "volumes\n"},
+        {GUARD("applications"), ASSERTION "applications\n"},
+};
 
 char *text_guard_add(const char *text) {
         _cleanup_string_list_ StringList volumes = {0};
+        int keys = unit_text_has_application_keys(slice_from(text));
 
-        if (unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
+        if (keys < 0 || unit_text_volumes(slice_from(text), NULL, &volumes) < 0)
                 return NULL;
-        return str_printf("%s%s", text, volumes.length > 0 ? GUARD : "");
+        return str_printf("%s%s", text, keys || volumes.length > 0 ? guards[keys].whole : "");
 }
 
 bool text_guard_is_in(Slice text) {
-        return text.length > 0 && memmem(text.data, text.length, ASSERTION "\n", strlen(ASSERTION "\n"));
+        for (size_t i = 0; text.length > 0 && i < ARRAY_SIZE(guards); i++)
+                if (memmem(text.data, text.length, guards[i].assertion, strlen(guards[i].assertion)))
+                        return true;
+        return false;
 }
 
 /* `line` has a line end on both sides, of which one stays. */
@@ -30,14 +41,16 @@ static void remove_line(char *text, const char *line) {
 }
 
 bool text_guard_remove(char *text) {
-        if (str_ends_with(text, GUARD)) {
-                text[strlen(text) - strlen(GUARD)] = '\0';
-                return true;
-        }
+        for (size_t i = 0; i < ARRAY_SIZE(guards); i++)
+                if (str_ends_with(text, guards[i].whole)) {
+                        text[strlen(text) - strlen(guards[i].whole)] = '\0';
+                        return true;
+                }
         if (!text_guard_is_in(slice_from(text)))
                 return false;
         /* An old release has made an instance of a guarded template, and has sorted the lines into their sections. */
-        remove_line(text, ASSERTION "\n");
-        remove_line(text, METADATA "\n");
+        for (size_t i = 0; i < ARRAY_SIZE(guards); i++)
+                remove_line(text, guards[i].assertion);
+        remove_line(text, METADATA);
         return true;
 }

@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Keeps releases that do not know Volume= from running such units. The store's copy of the unit file has two more
+ * Keeps releases that do not know Volume= or the keys of application-keys.h from running such units. The store's copy of the unit file has two more
  * lines, which this release takes out again when it reads it; the hash is that of the file without them.
  *
  * One line makes an old engine place the unit only on machines that check volumes. The other makes the start fail on
@@ -11,7 +11,7 @@
 /* The metadata that such machines show to old engines, with the value "1". */
 #define TEXT_GUARD_METADATA "applications"
 
-/* The text as it is to be stored: a heap string, guarded if it has volumes. NULL without memory. */
+/* The text as it is to be stored: a heap string, guarded if it has such keys. NULL without memory. */
 char *text_guard_add(const char *text);
 
 bool text_guard_is_in(Slice text);

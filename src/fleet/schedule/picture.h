@@ -20,6 +20,12 @@
 #define PICTURE_MACHINES_MAX 16384
 #define PICTURE_UNITS_MAX 2000000
 
+/* What a machine's release knows. Each level includes those before it. */
+enum {
+        APPLICATIONS_VOLUMES = 1, /* Volume= */
+        APPLICATIONS_KEYS = 2,    /* the keys of application-keys.h, and trials */
+};
+
 typedef struct PictureMachine PictureMachine;
 typedef struct PictureUnit PictureUnit;
 typedef struct PicturePattern PicturePattern;

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/suggest.h"
+#include "fleet/unit/application-keys.h"
 #include "fleet/unit/resources.h"
 
 void unit_requirements_deinit(UnitRequirements *requirements) {
@@ -21,6 +22,14 @@ void unit_requirements_deinit(UnitRequirements *requirements) {
         free(requirements->spread_group);
         free(requirements->health_check);
         string_list_deinit(&requirements->volumes);
+        string_list_deinit(&requirements->together);
+        string_list_deinit(&requirements->machine_names);
+        string_list_deinit(&requirements->files);
+        free(requirements->ports);
+        for (size_t i = 0; i < requirements->n_needs; i++)
+                free(requirements->needs[i].unit);
+        free(requirements->needs);
+        free(requirements->fault);
         *requirements = (UnitRequirements){0};
 }
 
@@ -52,7 +61,25 @@ bool unit_requirements_are_plain(const UnitRequirements *requirements) {
                requirements->move_after == 0 && requirements->failures_within == plain->failures_within &&
                !requirements->stop_on_partition && !requirements->no_overlap && !requirements->health_check &&
                requirements->volumes.length == 0 && requirements->health_interval == plain->health_interval &&
-               requirements->health_timeout == plain->health_timeout;
+               requirements->health_timeout == plain->health_timeout && !unit_application_key(requirements);
+}
+
+static int copy_application_keys(const UnitRequirements *from, UnitRequirements *to) {
+        to->once = from->once;
+        to->ports = from->n_ports ? calloc(from->n_ports, sizeof(*to->ports)) : NULL;
+        to->needs = from->n_needs ? calloc(from->n_needs, sizeof(*to->needs)) : NULL;
+        if ((from->n_ports && !to->ports) || (from->n_needs && !to->needs) || copy_text(from->fault, &to->fault) < 0 ||
+            copy_list(&from->together, &to->together) < 0 || copy_list(&from->files, &to->files) < 0 ||
+            copy_list(&from->machine_names, &to->machine_names) < 0)
+                return -ENOMEM;
+        for (; to->n_ports < from->n_ports; to->n_ports++)
+                to->ports[to->n_ports] = from->ports[to->n_ports];
+        for (; to->n_needs < from->n_needs; to->n_needs++) {
+                to->needs[to->n_needs].kind = from->needs[to->n_needs].kind;
+                if (copy_text(from->needs[to->n_needs].unit, &to->needs[to->n_needs].unit) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
 }
 
 int unit_requirements_copy(const UnitRequirements *from, UnitRequirements *ret) {
@@ -68,7 +95,7 @@ int unit_requirements_copy(const UnitRequirements *from, UnitRequirements *ret) 
         };
         int r;
 
-        if ((r = copy_text(from->machine_id, &result.machine_id)) < 0 ||
+        if ((r = copy_text(from->machine_id, &result.machine_id)) < 0 || (r = copy_application_keys(from, &result)) < 0 ||
             (r = copy_text(from->spread, &result.spread)) < 0 ||
             (r = copy_text(from->spread_group, &result.spread_group)) < 0 ||
             (r = copy_text(from->health_check, &result.health_check)) < 0 ||
@@ -251,6 +278,9 @@ static const KeySpellings spellings_health = {{"HealthCheck"}};
 static const KeySpellings spellings_health_interval = {{"HealthInterval"}};
 static const KeySpellings spellings_health_timeout = {{"HealthTimeout"}};
 static const KeySpellings spellings_volume = {{"Volume"}};
+static const KeySpellings spellings_application[] = {
+        {{"Together"}}, {{"Port"}}, {{"MachineName"}}, {{"Files"}}, {{"Needs"}}, {{"Once"}},
+};
 
 static const KeySpellings *const spellings_all[] = {
         &spellings_machine,        &spellings_peers,   &spellings_conflicts, &spellings_replaces,
@@ -258,6 +288,8 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_memory,         &spellings_cpu,     &spellings_move,      &spellings_within,
         &spellings_partition,      &spellings_overlap, &spellings_health,    &spellings_health_interval,
         &spellings_health_timeout, &spellings_volume,
+        &spellings_application[0], &spellings_application[1], &spellings_application[2],
+        &spellings_application[3], &spellings_application[4], &spellings_application[5],
 };
 
 bool unit_requirement_is_known(const char *key) {
@@ -432,6 +464,22 @@ static int read_volumes(const UnitFile *file, const char *name, StringList *volu
         return 0;
 }
 
+static int read_application_keys(const UnitFile *file, const char *name, UnitRequirements *result) {
+        for (size_t i = 0; i < file->n_options; i++) {
+                const UnitOption *option = &file->options[i];
+                _cleanup_string_list_ StringList values = {0};
+                _cleanup_buffer_ Buffer joined = BUFFER_INIT;
+
+                if (!str_equals(unitfile_section_name(file, option), "X-Fleet") || !application_key_is_known(option->name))
+                        continue;
+                if (unitfile_join_value(option->value, &joined) < 0 || !buffer_string(&joined) ||
+                    substitute(slice_from(buffer_string(&joined)), name, &values) < 0 ||
+                    application_key_read(option->name, values.items[0], result) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 int unit_text_volumes(Slice text, const char *name, StringList *volumes) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         _cleanup_unitfile_ UnitFile file = {0};
@@ -460,7 +508,7 @@ int unit_requirements_read(const UnitFile *file, const char *name, UnitRequireme
             (r = add_metadata(&result, &metadata)) < 0 ||
             (r = read_spellings(file, &spellings_global, name, &globals)) < 0 ||
             (r = read_own(file, name, &result)) < 0 || (r = read_health(file, name, &result)) < 0 ||
-            (r = read_volumes(file, name, &result.volumes)) < 0)
+            (r = read_volumes(file, name, &result.volumes)) < 0 || (r = read_application_keys(file, name, &result)) < 0)
                 return r;
         if (machines.length > 0)
                 result.machine_id = take_ptr(machines.items[0]);

@@ -1,6 +1,7 @@
 #pragma once
 /* What a unit's [X-Fleet] section asks of the machine that it runs on. The rules are those of fleet 1.0; docs/units.md has the options of our own. */
 #include "base/clock.h"
+#include "fleet/unit/port.h"
 #include "fleet/unit/volume-name.h"
 #include "unitfile/unitfile.h"
 
@@ -16,6 +17,18 @@ typedef struct UnitResources {
         uint64_t memory_percent; /* of the machine's, in hundredths of a percent; instead of `memory` */
         uint64_t cpu;            /* thousandths of a CPU */
 } UnitResources;
+
+typedef enum NeedKind {
+        NEED_STARTED,
+        NEED_HEALTHY,
+        NEED_DONE,
+} NeedKind;
+
+/* One line of Needs=. */
+typedef struct UnitNeed {
+        char *unit; /* a template stands for its instances */
+        NeedKind kind;
+} UnitNeed;
 
 /* The [X-Fleet] section, and what [Service] says of resources. Owns its strings. */
 typedef struct UnitRequirements {
@@ -39,6 +52,17 @@ typedef struct UnitRequirements {
         char *health_check;      /* HealthCheck=; see fleet/unit/health-check.h; NULL: none */
         Usec health_interval, health_timeout;
         StringList volumes; /* Volume=: normalized, each once. Invalid names are kept: such a unit must not run */
+
+        /* see application-keys.h; the lists have each value once */
+        StringList together;      /* Together=: names of groups */
+        StringList machine_names; /* MachineName=: any of these host names will do */
+        StringList files;         /* Files=: NAME@VERSION */
+        UnitPort *ports;
+        size_t n_ports;
+        UnitNeed *needs;
+        size_t n_needs;
+        bool once;
+        char *fault; /* the first invalid value of these keys, and why: such a unit must not run. NULL: none */
 } UnitRequirements;
 
 #define UNIT_HEALTH_INTERVAL_DEFAULT (5 * USEC_PER_SEC)

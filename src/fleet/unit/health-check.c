@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#define EXPECTED "expected http://[HOST]:PORT/PATH, tcp://[HOST]:PORT or exec:COMMAND"
+#define EXPECTED "expected http://[HOST]:PORT/PATH, tcp://[HOST]:PORT, exec:COMMAND or container:NAME"
 
 void health_check_deinit(HealthCheck *check) {
         free(check->host);
@@ -67,6 +67,10 @@ int health_check_parse(const char *text, HealthCheck *ret, Error *error) {
         } else if (str_starts_with(text, "exec:") && text[strlen("exec:")]) {
                 check.kind = HEALTH_EXEC;
                 check.what = strdup(text + strlen("exec:"));
+                r = check.what ? 0 : -ENOMEM;
+        } else if (str_starts_with(text, "container:") && text[strlen("container:")] && is_target(text)) {
+                check.kind = HEALTH_CONTAINER;
+                check.what = strdup(text + strlen("container:"));
                 r = check.what ? 0 : -ENOMEM;
         } else {
                 r = error_set(error, -EINVAL, EXPECTED);

@@ -95,7 +95,8 @@ static int check_health(const UnitOption *option, LintReport *report) {
         Error error = ERROR_NONE;
         int r;
 
-        if (strchr(option->value, '%')) /* known only for an instance */
+        /* the first is known only for an instance, and the second is checked by unit_validate_keys() */
+        if (strchr(option->value, '%') || str_starts_with(option->value, "container:"))
                 return 0;
         r = health_check_parse(option->value, &check, &error);
         return r >= 0 || r == -ENOMEM ? r : complain(option, report, LINT_ERROR, error.text);

@@ -172,14 +172,16 @@ static const UnitOption *refused_option(const UnitFile *file, const char *text) 
 }
 
 /* The line whose value the refusal repeats, or else the first. */
-static const UnitOption *refused_volume(const UnitFile *file, const char *text) {
-        for (const UnitOption *option = NULL; (option = unitfile_next(file, "X-Fleet", "Volume", option));) {
-                const char *value = strchr(text, '=');
+static const UnitOption *refused_key(const UnitFile *file, const char *text) {
+        _cleanup_free_ char *key = slice_dup((Slice){text, strcspn(text, "=")});
+        const char *value = strchr(text, '=');
 
-                if (value && str_starts_with(value + 1, option->value) && value[1 + strlen(option->value)] == ':')
+        if (!key || !value)
+                return NULL;
+        for (const UnitOption *option = NULL; (option = unitfile_next(file, "X-Fleet", key, option));)
+                if (str_starts_with(value + 1, option->value) && value[1 + strlen(option->value)] == ':')
                         return option;
-        }
-        return unitfile_next(file, "X-Fleet", "Volume", NULL);
+        return unitfile_next(file, "X-Fleet", key, NULL);
 }
 
 static int add_refusal(LintReport *report, const UnitOption *option, const Error *error) {
@@ -199,8 +201,8 @@ static int lint_refusals(const UnitFile *file, const char *name, LintReport *rep
         if (unit_validate_name(name, &error) < 0)
                 r = add_refusal(report, NULL, &error);
         error = ERROR_NONE;
-        if (r >= 0 && unit_validate_volumes(file, name, &error) < 0)
-                r = add_refusal(report, refused_volume(file, error.text), &error);
+        if (r >= 0 && unit_validate_keys(file, name, &error) < 0)
+                r = add_refusal(report, refused_key(file, error.text), &error);
         error = ERROR_NONE;
         if (r < 0 || unit_validate_options(file, &error) >= 0)
                 return r;

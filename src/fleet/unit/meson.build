@@ -1,5 +1,6 @@
 fleet_unit_sources = files(
-  'container-use.c',
+  'application-keys.c',
+        'container-use.c',
   'docker-call.c',
   'fleet-options.c',
   'glob.c',
@@ -10,7 +11,8 @@ fleet_unit_sources = files(
   'lint-systemd.c',
   'lint-volumes.c',
   'lint.c',
-  'programs.c',
+  'port.c',
+        'programs.c',
   'resources.c',
   'run-mounts.c',
   'unit.c',

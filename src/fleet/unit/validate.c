@@ -4,6 +4,7 @@
 
 #include "base/encode.h"
 #include "fleet/unit/glob.h"
+#include "fleet/unit/health-check.h"
 
 /* Go's %q: a string in double quotes, or a character in single ones, with escapes. What is not ASCII is printed as it
  * is when it is valid. */
@@ -148,7 +149,34 @@ int unit_validate_options(const UnitFile *file, Error *error) {
         return 0;
 }
 
-int unit_validate_volumes(const UnitFile *file, const char *name, Error *error) {
+static int validate_application_keys(const UnitFile *file, const char *name, const UnitRequirements *requirements,
+                                     Error *error) {
+        _cleanup_health_check_ HealthCheck check = {0};
+        UnitName own = unit_name_split(slice_from(name));
+
+        if (requirements->fault)
+                return error_set(error, -EINVAL, "%s", requirements->fault);
+        if (requirements->global && requirements->together.length > 0)
+                return error_set(error, -EINVAL, "Together= cannot be used with Global=: a group is on one machine");
+        if (requirements->global && requirements->once)
+                return error_set(error, -EINVAL, "Once= cannot be used with Global=: such a unit runs on every machine");
+        if (requirements->once && !unit_is_oneshot(file))
+                return error_set(error, -EINVAL, "Once= needs Type=oneshot in [Service]");
+        for (size_t i = 0; i < requirements->n_needs; i++) {
+                const char *needed = requirements->needs[i].unit;
+                UnitName other = unit_name_split(slice_from(needed));
+
+                if (str_equals(needed, name) || (other.kind == UNIT_NAME_TEMPLATE && own.kind == UNIT_NAME_INSTANCE &&
+                                                 slice_equals(other.prefix, own.prefix) && slice_equals(other.type, own.type)))
+                        return error_set(error, -EINVAL, "Needs=%s: the unit would wait for itself", needed);
+        }
+        if (requirements->health_check && str_starts_with(requirements->health_check, "container:") &&
+            health_check_parse(requirements->health_check, &check, error) < 0)
+                return error_prefix(error, -EINVAL, "HealthCheck=%.200s", requirements->health_check);
+        return 0;
+}
+
+int unit_validate_keys(const UnitFile *file, const char *name, Error *error) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         _cleanup_free_ char *instance = NULL;
         UnitName parts = unit_name_split(slice_from(name));
@@ -167,7 +195,7 @@ int unit_validate_volumes(const UnitFile *file, const char *name, Error *error) 
         for (size_t i = 0; i < requirements.volumes.length; i++)
                 if (volume_name_check(requirements.volumes.items[i], error) < 0)
                         return error_prefix(error, -EINVAL, "Volume=%.200s", requirements.volumes.items[i]);
-        return 0;
+        return validate_application_keys(file, name, &requirements, error);
 }
 
 int unit_validate_state(const char *name, UnitState desired, Error *error) {

@@ -8,8 +8,8 @@ int unit_validate_name(const char *name, Error *error);
 /* Options of [X-Fleet] that exclude each other. -EINVAL, -ENOMEM. */
 int unit_validate_options(const UnitFile *file, Error *error);
 
-/* Volume= of the unit of that name; a template's is judged for the instance "1". -EINVAL, -ENOMEM. */
-int unit_validate_volumes(const UnitFile *file, const char *name, Error *error);
+/* Volume= and the keys of application-keys.h; a template's are judged for the instance "1". -EINVAL, -ENOMEM. */
+int unit_validate_keys(const UnitFile *file, const char *name, Error *error);
 
 /* A template can only be inactive. -EINVAL. */
 int unit_validate_state(const char *name, UnitState desired, Error *error);

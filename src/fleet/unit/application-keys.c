@@ -1,0 +1,189 @@
+/*
+ * Reads the values of Together=, Port=, MachineName=, Files=, Needs= and Once=. The API refuses a unit with an invalid
+ * one. An older release may have stored it all the same, so the fault is kept, and such a unit is placed nowhere.
+ */
+
+#include "fleet/unit/application-keys.h"
+
+#include <errno.h>
+#include <strings.h>
+
+#include "fleet/unit/validate.h"
+
+#define BLANKS " \t\n\v\f\r"
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+
+static int add_word(StringList *list, const char *word, Error *error) {
+        if (list->length == UNIT_WORDS_MAX)
+                return error_set(error, -EINVAL, "this key may have at most %d values", UNIT_WORDS_MAX);
+        return string_list_contains(list, word) ? 0 : string_list_add(list, word);
+}
+
+static int read_group(const char *word, UnitRequirements *to, Error *error) {
+        return add_word(&to->together, word, error);
+}
+
+static int read_machine_name(const char *word, UnitRequirements *to, Error *error) {
+        if (word[strspn(word, NAME_CHARACTERS)])
+                return error_set(error, -EINVAL, "expected a host name of letters, digits and \"_.-\"");
+        return add_word(&to->machine_names, word, error);
+}
+
+static int read_files(const char *word, UnitRequirements *to, Error *error) {
+        size_t name = strspn(word, NAME_CHARACTERS);
+        size_t version = word[name] == '@' ? strspn(word + name + 1, NAME_CHARACTERS) : 0;
+
+        if (name == 0 || name > FILES_NAME_MAX || version == 0 || version > FILES_NAME_MAX || word[name + 1 + version])
+                return error_set(error, -EINVAL, "expected NAME@VERSION, each of 1 to %d letters, digits and \"_.-\"",
+                                 FILES_NAME_MAX);
+        return add_word(&to->files, word, error);
+}
+
+static int read_port(const char *word, UnitRequirements *to, Error *error) {
+        UnitPort port, *larger;
+
+        if (unit_port_parse(word, &port, error) < 0)
+                return -EINVAL;
+        if (to->n_ports == UNIT_PORTS_MAX)
+                return error_set(error, -EINVAL, "this key may have at most %d values; use ranges", UNIT_PORTS_MAX);
+        larger = reallocarray(to->ports, to->n_ports + 1, sizeof(*larger));
+        if (!larger)
+                return -ENOMEM;
+        to->ports = larger;
+        larger[to->n_ports++] = port;
+        return 0;
+}
+
+static int read_need(const char *line, UnitRequirements *to, Error *error) {
+        size_t length = strcspn(line, BLANKS);
+        const char *word = line + length + strspn(line + length, BLANKS);
+        NeedKind kind = !*word ? NEED_STARTED : str_equals(word, "healthy") ? NEED_HEALTHY : NEED_DONE;
+        _cleanup_free_ char *name = slice_dup((Slice){line, length});
+        UnitNeed *larger;
+        int r;
+
+        if (kind == NEED_DONE && !str_equals(word, "done"))
+                return error_set(error, -EINVAL, "expected one unit, optionally followed by \"healthy\" or \"done\"");
+        r = name ? unit_validate_name(name, error) : -ENOMEM;
+        if (r < 0)
+                return r;
+        if (to->n_needs == UNIT_WORDS_MAX)
+                return error_set(error, -EINVAL, "this key may have at most %d values", UNIT_WORDS_MAX);
+        larger = reallocarray(to->needs, to->n_needs + 1, sizeof(*larger));
+        if (!larger)
+                return -ENOMEM;
+        to->needs = larger;
+        larger[to->n_needs++] = (UnitNeed){take_ptr(name), kind};
+        return 0;
+}
+
+static int read_once(const char *line, UnitRequirements *to, Error *error) {
+        static const char *const words[] = {"true", "false", "yes", "no", "1", "0", "on", "off", "t", "f"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(words); i++)
+                if (strcasecmp(line, words[i]) == 0) {
+                        to->once = i % 2 == 0;
+                        return 0;
+                }
+        return error_set(error, -EINVAL, "expected true or false");
+}
+
+typedef struct ApplicationKey {
+        const char *name;
+        int (*read)(const char *value, UnitRequirements *to, Error *error);
+        bool words; /* a line may have several values */
+} ApplicationKey;
+
+static const ApplicationKey keys[] = {
+        {"Together", read_group, true}, {"Port", read_port, true},   {"MachineName", read_machine_name, true},
+        {"Files", read_files, true},    {"Needs", read_need, false}, {"Once", read_once, false},
+};
+
+static const ApplicationKey *find_key(const char *name) {
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                if (str_equals(name, keys[i].name))
+                        return &keys[i];
+        return NULL;
+}
+
+bool application_key_is_known(const char *key) {
+        return find_key(key);
+}
+
+int application_key_read(const char *name, const char *value, UnitRequirements *requirements) {
+        const ApplicationKey *key = find_key(name);
+        const char *at = value + strspn(value, BLANKS);
+
+        do {
+                _cleanup_free_ char *word = slice_dup((Slice){at, key->words ? strcspn(at, BLANKS) : strlen(at)});
+                Error error = ERROR_NONE;
+                int r;
+
+                if (!word)
+                        return -ENOMEM;
+                r = *word ? key->read(word, requirements, &error) : error_set(&error, -EINVAL, "the value is missing");
+                if (r == -ENOMEM)
+                        return r;
+                if (r < 0) {
+                        requirements->fault = requirements->fault ?: str_printf("%s=%.200s: %s", name, word, error.text);
+                        return requirements->fault ? 0 : -ENOMEM;
+                }
+                at += strlen(word);
+                at += strspn(at, BLANKS);
+        } while (*at);
+        return 0;
+}
+
+const char *unit_application_key(const UnitRequirements *requirements) {
+        if (requirements->together.length > 0)
+                return "Together=";
+        if (requirements->n_ports > 0)
+                return "Port=";
+        if (requirements->machine_names.length > 0)
+                return "MachineName=";
+        if (requirements->files.length > 0)
+                return "Files=";
+        if (requirements->n_needs > 0)
+                return "Needs=";
+        if (requirements->once)
+                return "Once=";
+        if (requirements->health_check && str_starts_with(requirements->health_check, "container:"))
+                return "HealthCheck=container:";
+        return requirements->fault ? "an invalid key" : NULL;
+}
+
+int unit_text_has_application_keys(Slice text) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        _cleanup_unitfile_ UnitFile file = {0};
+        int r;
+
+        if (text.length == 0 || !memmem(text.data, text.length, "X-Fleet", strlen("X-Fleet")))
+                return 0;
+        r = unitfile_parse(&file, text, NULL, NULL);
+        if (r < 0)
+                return r == -ENOMEM ? r : 0;
+        r = unit_requirements_read(&file, NULL, &requirements);
+        return r < 0 ? r : unit_application_key(&requirements) != NULL;
+}
+
+bool machine_names_admit(const StringList *names, const char *hostname) {
+        for (size_t i = 0; i < names->length; i++) {
+                const char *name = names->items[i];
+                size_t length = strcspn(name, ".");
+
+                /* two domains must be the same, but either side may leave its own out */
+                if (strcasecmp(name, hostname) == 0 ||
+                    (length == strcspn(hostname, ".") && strncasecmp(name, hostname, length) == 0 &&
+                     (!name[length] || !hostname[length])))
+                        return true;
+        }
+        return names->length == 0;
+}
+
+const UnitPort *unit_colliding_port(const UnitRequirements *a, const UnitRequirements *b) {
+        for (size_t i = 0; i < a->n_ports; i++)
+                for (size_t k = 0; k < b->n_ports; k++)
+                        if (unit_ports_collide(&a->ports[i], &b->ports[k]))
+                                return &a->ports[i];
+        return NULL;
+}

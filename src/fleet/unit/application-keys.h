@@ -1,0 +1,22 @@
+#pragma once
+/* The keys of [X-Fleet] that applications are made of, but for Volume=. docs/units.md says what they mean. */
+
+#include "fleet/unit/fleet-options.h"
+
+#define UNIT_WORDS_MAX 4096 /* values of each of Together=, MachineName=, Files= and Needs= */
+#define FILES_NAME_MAX 200
+
+/* Takes one value of one of these keys, whose specifiers are replaced, into `requirements`. An invalid value is noted in
+ * requirements->fault. -ENOMEM. */
+int application_key_read(const char *key, const char *value, UnitRequirements *requirements);
+bool application_key_is_known(const char *key);
+
+/* The first of these keys that the unit uses, such as "Port="; NULL: none. Older releases must not run such a unit. */
+const char *unit_application_key(const UnitRequirements *requirements);
+/* The same for the text of a unit file. Cheap for a text without any. 1: it has one. -ENOMEM. */
+int unit_text_has_application_keys(Slice text);
+
+/* Whether MachineName= admits a machine of that host name. */
+bool machine_names_admit(const StringList *names, const char *hostname);
+/* The first port of `a` that collides with one of `b`; NULL: none does. */
+const UnitPort *unit_colliding_port(const UnitRequirements *a, const UnitRequirements *b);
