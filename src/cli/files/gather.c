@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fts.h>
+#include <limits.h>
 #include <sys/stat.h>
 
 #include "base/encode.h"
