@@ -23,6 +23,7 @@ net_sources = files(
   'http.c',
   'own-address.c',
   'relay.c',
+  'splice.c',
   'stream.c',
   'tls-ciphers.c',
   'tls-clients.c',

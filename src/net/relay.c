@@ -4,12 +4,9 @@
 #include <unistd.h>
 
 #include "net/address.h"
-#include "net/stream.h"
+#include "net/splice.h"
 
-enum {
-        BACKLOG = 4096,
-        QUEUE_MAX = 256 * 1024, /* then reading of the other side stops */
-};
+enum { BACKLOG = 4096 };
 
 struct Relay {
         uv_tcp_t listener;
@@ -26,9 +23,7 @@ typedef struct Link {
         Relay *relay;
         Stream sides[2]; /* the host's, the machine's */
         uv_connect_t connect;
-        bool connected, closing;
-        bool ended[2]; /* a side has sent its end */
-        unsigned open;
+        Splice splice;
 } Link;
 
 static void relay_step(Relay *relay) {
@@ -36,88 +31,28 @@ static void relay_step(Relay *relay) {
                 free(relay);
 }
 
-static void link_close(Link *link) {
-        link->closing = true;
-        for (size_t i = 0; i < 2; i++)
-                stream_close(&link->sides[i]);
-}
-
-static Stream *other_side(Link *link, const Stream *side) {
-        return side == &link->sides[0] ? &link->sides[1] : &link->sides[0];
-}
-
-static void on_input(Stream *side, const char *bytes, size_t length) {
-        Link *link = side->owner;
-        Stream *to = other_side(link, side);
-
-        if (stream_write(to, bytes, length) < 0)
-                link_close(link);
-        else if (stream_queued(to) > QUEUE_MAX)
-                stream_stop_reading(side);
-}
-
-static void on_input_end(Stream *side) {
-        Link *link = side->owner;
-
-        link->ended[side == &link->sides[1]] = true;
-        stream_end(other_side(link, side));
-}
-
-static void on_drained(Stream *side) {
-        Link *link = side->owner;
-        size_t from = side == &link->sides[0] ? 1 : 0;
-
-        if (link->connected && !link->closing && !link->ended[from])
-                (void)stream_start_reading(&link->sides[from]);
-}
-
-static void on_failed(Stream *side, int r) {
-        (void)r;
-        link_close(side->owner);
-}
-
-/* Our end to one side has gone out; when both sides have ended there is nothing left. */
-static void on_ended(Stream *side) {
-        Link *link = side->owner;
-
-        if (link->ended[0] && link->ended[1] && stream_queued(other_side(link, side)) == 0)
-                link_close(link);
-}
-
-static void on_closed(Stream *side) {
-        Link *link = side->owner;
+static void on_closed(Splice *splice) {
+        Link *link = container_of(splice, Link, splice);
         Relay *relay = link->relay;
 
-        if (--link->open > 0)
-                return;
         list_unlink(&link->link);
         relay->count--;
         free(link);
         relay_step(relay);
 }
 
-static const StreamEvents events = {.input = on_input,
-                                    .input_end = on_input_end,
-                                    .drained = on_drained,
-                                    .failed = on_failed,
-                                    .ended = on_ended,
-                                    .closed = on_closed};
-
 static void on_connected(uv_connect_t *request, int status) {
         Link *link = request->data;
 
-        if (link->closing)
+        if (link->splice.closing)
                 return;
         if (status < 0) {
-                link_close(link);
+                splice_close(&link->splice);
                 return;
         }
-        link->connected = true;
-        for (size_t i = 0; i < 2; i++) {
+        for (size_t i = 0; i < 2; i++)
                 stream_connected(&link->sides[i]);
-                if (stream_start_reading(&link->sides[i]) < 0)
-                        link_close(link);
-        }
+        splice_start(&link->splice);
 }
 
 static int link_connect(Link *link) {
@@ -149,17 +84,19 @@ static void on_connection(uv_stream_t *listener, int status) {
         if (!link)
                 return;
         link->relay = relay;
-        if (stream_init(&link->sides[0], relay->loop, false, &events, link) < 0 ||
-            stream_init(&link->sides[1], relay->loop, false, &events, link) < 0) {
+        if (stream_init(&link->sides[0], relay->loop, false, &splice_events, &link->splice) < 0 ||
+            stream_init(&link->sides[1], relay->loop, false, &splice_events, &link->splice) < 0) {
                 free(link); /* stream_init() of TCP makes nothing that must be closed before it fails */
                 return;
         }
-        link->open = 2;
+        link->splice.closed = on_closed;
+        for (unsigned i = 0; i < 2; i++)
+                splice_attach(&link->splice, i, &link->sides[i]);
         list_append(&relay->links, &link->link);
         relay->count++;
         if (uv_accept(listener, &link->sides[0].uv.stream) < 0 || relay->count > RELAY_CONNECTIONS_MAX ||
             link_connect(link) < 0)
-                link_close(link);
+                splice_close(&link->splice);
 }
 
 static void on_listener_closed(uv_handle_t *handle) {
@@ -173,7 +110,7 @@ void relay_close(Relay *relay) {
         relay->closing = true;
         uv_close((uv_handle_t *)&relay->listener, on_listener_closed);
         list_foreach (&relay->links, node)
-                link_close(container_of(node, Link, link));
+                splice_close(&container_of(node, Link, link)->splice);
 }
 
 uint16_t relay_port(const Relay *relay) {
