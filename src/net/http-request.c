@@ -129,6 +129,12 @@ const char *http_request_client_key(const HttpRequest *request) {
         return http_request_client(request) == CLIENT_NONE ? NULL : request_connection(request)->stream->filter->peer_key;
 }
 
+bool http_request_peer_is_voter(const HttpRequest *request) {
+        const StreamFilter *filter = request_connection(request)->stream->filter;
+
+        return filter && filter->voter;
+}
+
 bool http_request_peer_is_verified(const HttpRequest *request) {
         const StreamFilter *filter = request_connection(request)->stream->filter;
 

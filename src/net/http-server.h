@@ -135,6 +135,9 @@ const char *http_request_peer_cn(const HttpRequest *request);
 /* Whether the client has shown a certificate that an authority of the listener's signed. */
 bool http_request_peer_is_verified(const HttpRequest *request);
 
+/* Whether that certificate is a voter's. */
+bool http_request_peer_is_voter(const HttpRequest *request);
+
 /* The worker that this certificate belongs to, if any. */
 Worker http_request_worker(const HttpRequest *request);
 

@@ -55,6 +55,7 @@ struct StreamFilter {
         bool shakes;         /* a handshake is under way: cleared by the filter */
         const char *problem; /* what broke it, for people; NULL: nothing said */
         bool verified;       /* the peer has shown a certificate that an authority of ours signed */
+        bool voter;          /* that certificate is a voter's (net/worker.h) */
         const char *peer;    /* its name there; NULL: none */
         const char *peer_key; /* tls_key_digest() of that certificate; NULL: none */
         ClientKind client;    /* what that certificate is */

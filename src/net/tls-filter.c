@@ -311,6 +311,9 @@ static int filter_finish_handshake(TlsFilter *filter) {
                 filter->filter.peer = filter->peer;
         if (filter->filter.verified && tls_key_digest(certificate, filter->peer_key))
                 filter->filter.peer_key = filter->peer_key;
+        filter->filter.voter = filter->filter.verified &&
+                               X509_check_host(certificate, VOTER_HOST, 0,
+                                               X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_WILDCARDS, NULL) == 1;
         if (filter->filter.verified && filter->is_server)
                 filter->filter.client = tls_client_kind(certificate);
         r = filter_encode(filter, buffer_data(&filter->pending), buffer_length(&filter->pending));

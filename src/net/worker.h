@@ -5,6 +5,9 @@
  */
 #include "base/str.h"
 
+/* Only the certificate of a voter has this name in subjectAltName; no machine can be called so. */
+#define VOTER_HOST "voter.faering"
+
 #define WORKERS_KEY "/_faering/workers"
 #define WORKER_MARK ".worker" /* no name of a machine has a dot */
 

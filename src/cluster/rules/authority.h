@@ -10,9 +10,10 @@
 #include "base/error.h"
 #include "cluster/invitation/token.h"
 #include "cluster/rules/identity.h"
+#include "net/worker.h"
 
-/* Members of the store accept each other by this name in subjectAltName; no machine can be called so. */
-#define AUTHORITY_VOTER_HOST "voter.faering"
+/* Members of the store accept each other by this name. */
+#define AUTHORITY_VOTER_HOST VOTER_HOST
 
 #define KEY_DIGEST_MAX 65
 
