@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/app-labels.h"
 #include "containers/engine/endpoint-names.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
@@ -76,12 +77,21 @@ static void bind_ports(Container *container, const ContainerNetwork *network) {
         }
 }
 
+/* An instance of an application keeps its address, because programs such as nginx resolve a name only once. */
+static const char *address_owner(const Container *container, const Endpoint *endpoint) {
+        return json_object_get(json_object_get(container->config, "Labels"), APPLICATION_LABEL) &&
+                               !str_equals(endpoint->network, NETWORK_BRIDGE_ID)
+                       ? container->name
+                       : NULL;
+}
+
 static int join_one(Container *container, Endpoint *endpoint, bool leads, Error *error) {
         ContainerNetwork *network = endpoint_network(container, endpoint);
         NetworkPlace place = {.ports = leads ? container->ports : NULL,
                               .n_ports = leads ? container->n_ports : 0,
                               .index = endpoint->index,
                               .no_route = !leads,
+                              .owner = address_owner(container, endpoint),
                               .exact = endpoint->fixed,
                               .more = &endpoint->more};
         int r;
@@ -135,6 +145,7 @@ int endpoints_claim(Container *container, Error *error) {
                 ContainerNetwork *network = endpoint_network(container, endpoint);
                 NetworkPlace place = {.ports = endpoint == lead ? container->ports : NULL,
                                       .n_ports = endpoint == lead ? container->n_ports : 0,
+                                      .owner = address_owner(container, endpoint),
                                       .index = endpoint->index};
 
                 (void)snprintf(place.address, sizeof(place.address), "%s", endpoint->address);

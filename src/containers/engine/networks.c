@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/app-labels.h"
 #include "base/encode.h"
 #include "base/random.h"
 #include "containers/engine/engine.h"
@@ -144,6 +145,8 @@ static int make_bridge(Engine *engine, Network *network, bool rules_later, Error
         const NetworkSettings settings = {.first = engine->network,
                                           .bridge = network->link,
                                           .internal = network->internal,
+                                          .small = json_object_get(network->labels, APPLICATION_LABEL) &&
+                                                   str_equals(network->address, SUBNET_DEFAULT),
                                           .rules_later = rules_later,
                                           .options = network->bridge,
                                           .loop = engine->loop,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/app-labels.h"
 #include "base/array.h"
 #include "containers/image/manifest.h"
 #include "containers/image/parallel.h"
@@ -390,6 +391,11 @@ static int pull_one(ImageJob *job, const Pull *pull, Error *error) {
         Fetched fetched;
         int r;
 
+        if (str_equals(pull->reference.host, APPLICATION_REGISTRY)) {
+                if (fetch_from_peers(job, pull, &fetched) < 0)
+                        return error_set(error, -EHOSTUNREACH, "no machine that is on has the image %s", pull->brief);
+                return pull_end(job, pull, &fetched, error);
+        }
         r = by_digest && !pull->present[0] ? fetch_from_peers(job, pull, &fetched) : -ENOENT;
 
         if (r < 0)

@@ -95,6 +95,8 @@ int address_pool_narrow(AddressPool *pool, const char *range, Error *error) {
 
 void address_pool_deinit(AddressPool *pool) {
         free(pool->taken);
+        string_list_deinit(&pool->owners);
+        string_list_deinit(&pool->kept);
         *pool = (AddressPool){0};
 }
 
@@ -112,6 +114,55 @@ int address_pool_take(AddressPool *pool, char ret[static ADDRESS_TEXT], Error *e
                          "no available IPv4 addresses in the network %s: remove containers, or give it a larger subnet "
                          "(the default network by --bip)",
                          subnet);
+}
+
+static void forget_kept(AddressPool *pool, size_t at) {
+        StringList *const lists[] = {&pool->owners, &pool->kept};
+
+        for (size_t i = 0; i < ARRAY_SIZE(lists); i++) {
+                StringList *list = lists[i];
+
+                free(list->items[at]);
+                list->items[at] = list->items[--list->length];
+                list->items[list->length] = NULL;
+        }
+}
+
+int address_pool_keep(AddressPool *pool, const char *owner, const char *address) {
+        for (size_t i = pool->kept.length; i-- > 0;)
+                if (str_equals(pool->owners.items[i], owner) || str_equals(pool->kept.items[i], address))
+                        forget_kept(pool, i);
+        if (string_list_add(&pool->owners, owner) < 0)
+                return -ENOMEM;
+        if (string_list_add(&pool->kept, address) == 0)
+                return 0;
+        free(take_ptr(pool->owners.items[--pool->owners.length]));
+        return -ENOMEM;
+}
+
+int address_pool_take_for(AddressPool *pool, const char *owner, char ret[static ADDRESS_TEXT], Error *error) {
+        _cleanup_free_ bool *hidden = calloc(pool->kept.length + 1, sizeof(*hidden));
+        int r;
+
+        if (!hidden)
+                return -ENOMEM;
+        for (size_t i = 0; i < pool->kept.length; i++)
+                if (str_equals(pool->owners.items[i], owner) && address_pool_claim(pool, pool->kept.items[i]) == 0) {
+                        (void)snprintf(ret, ADDRESS_TEXT, "%s", pool->kept.items[i]);
+                        return 0;
+                }
+        for (size_t i = 0; i < pool->kept.length; i++)
+                hidden[i] = address_pool_claim(pool, pool->kept.items[i]) == 0;
+        r = address_pool_take(pool, ret, NULL);
+        for (size_t i = 0; i < pool->kept.length; i++)
+                if (hidden[i])
+                        address_pool_give_back(pool, pool->kept.items[i]);
+        if (r < 0 && address_pool_take(pool, ret, error) < 0)
+                return -ENOSPC;
+        r = address_pool_keep(pool, owner, ret);
+        if (r < 0)
+                address_pool_give_back(pool, ret);
+        return r;
 }
 
 int address_pool_claim(AddressPool *pool, const char *text) {

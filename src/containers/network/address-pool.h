@@ -10,6 +10,7 @@ typedef struct AddressPool {
         unsigned prefix;
         uint8_t *taken; /* a bit for each address */
         uint32_t first, last; /* which are given out, from the beginning of the subnet */
+        StringList owners, kept; /* names, and the address that is kept for each */
 } AddressPool;
 
 /* "172.17.0.1/16": the gateway's address in its subnet. -EINVAL with `error`: no address, a prefix not from 1 to 31,
@@ -22,6 +23,13 @@ int address_pool_narrow(AddressPool *pool, const char *range, Error *error);
 
 /* -ENOSPC with `error`. */
 int address_pool_take(AddressPool *pool, char ret[static ADDRESS_TEXT], Error *error);
+
+/* Gives `owner` the address that it had last, if that is free. Otherwise it gets one that is kept for nobody, and only at last
+ * another's. -ENOSPC with `error`; -ENOMEM. */
+int address_pool_take_for(AddressPool *pool, const char *owner, char ret[static ADDRESS_TEXT], Error *error);
+
+/* Remembers that the address belongs to `owner`, also after it was given back. -ENOMEM. */
+int address_pool_keep(AddressPool *pool, const char *owner, const char *address);
 
 /* One that a container has already. -EADDRNOTAVAIL: outside, or the gateway's; -EADDRINUSE: taken. */
 int address_pool_claim(AddressPool *pool, const char *address);

@@ -295,7 +295,8 @@ static int choose_addresses(const NetworkSettings *settings, ContainerNetwork *n
         char chosen[SUBNET_TEXT], text[160];
 
         (void)file_read("/proc/thread-self/net/route", FILE_SMALL_MAX, &routes, NULL);
-        if (!subnet_choose(settings->bridge_address, buffer_slice(&routes), network->bridge, chosen)) {
+        if (settings->small ? !subnet_choose_small(buffer_slice(&routes), chosen)
+                            : !subnet_choose(settings->bridge_address, buffer_slice(&routes), network->bridge, chosen)) {
                 if (network->first)
                         return error_set(error, -ENODEV,
                                          "could not find an available, non-overlapping IPv4 address pool among the "
@@ -704,7 +705,9 @@ int container_network_join(ContainerNetwork *network, const char *id, NetworkPla
         r = hold_ports(network, member, error);
         if (r < 0)
                 return r;
-        if (place->address[0] && address_pool_claim(&network->pool, place->address) >= 0)
+        if (place->owner && !place->exact)
+                r = address_pool_take_for(&network->pool, place->owner, member->address, error);
+        else if (place->address[0] && address_pool_claim(&network->pool, place->address) >= 0)
                 (void)snprintf(member->address, sizeof(member->address), "%s", place->address);
         else if (place->exact)
                 r = error_set(error, -EADDRINUSE, "the address %s is not available in the network %s: it is in use, or outside the subnet",
@@ -750,6 +753,8 @@ int container_network_claim(ContainerNetwork *network, const char *id, const Net
         if (r < 0)
                 return error_set_errno(error, r, "the address %s of a running container cannot be kept",
                                        place->address);
+        if (place->owner && address_pool_keep(&network->pool, place->owner, place->address) < 0)
+                return -ENOMEM;
         r = member_new(id, place, &member);
         if (r < 0)
                 return r;

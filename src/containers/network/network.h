@@ -24,6 +24,7 @@ typedef struct NetworkSettings {
         ContainerNetwork *first; /* NULL: this is the first one */
         const char *bridge;      /* name of the link; NULL: NETWORK_BRIDGE_NAME */
         bool internal;           /* no way to other networks */
+        bool small;              /* a range that is chosen is one of subnet_choose_small() */
         bool rules_later;        /* with container_network_update_firewall(); not for the first one */
         bool store_at_gateway;   /* for this and all others: containers reach the machine's store at their gateway */
         BridgeOptions options;   /* their `name` and `ipv6` are not looked at */
@@ -51,6 +52,7 @@ typedef struct NetworkPlace {
         size_t n_ports;
         unsigned index;             /* tells the container's links apart on the machine's side */
         bool no_route;              /* another network is the way out */
+        const char *owner;          /* the address is kept for the next container with this name; NULL: for nobody */
         bool exact;                 /* no other address will do */
         char address6[ADDRESS6_TEXT]; /* "": made of the address. In a network without IPv6 it has no meaning */
         const StringList *more;     /* further addresses of the link, with a prefix; NULL: none */

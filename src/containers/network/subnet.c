@@ -77,3 +77,29 @@ bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[s
         }
         return false;
 }
+
+bool subnet_choose_small(Slice routes, char ret[static SUBNET_TEXT]) {
+        enum { SHIFT = 10, PARTS = 64 };
+        const uint32_t mask = UINT32_MAX << SHIFT;
+
+        for (uint32_t i = 18; i < 32; i++) {
+                const Range block = {172U << 24 | i << 16, 0xffff0000};
+                Slice rest = routes, line, link;
+                uint64_t taken = 0;
+                Range route;
+
+                while (rest.length > 0 && slice_split(&rest, '\n', &line)) {
+                        if (!parse_route(line, &link, &route) || !overlap(&block, &route))
+                                continue;
+                        if (route.mask == mask && link.length > 3 && memcmp(link.data, "br-", 3) == 0)
+                                taken |= UINT64_C(1) << (route.network >> SHIFT) % PARTS;
+                        else
+                                taken = UINT64_MAX;
+                }
+                if (taken == UINT64_MAX)
+                        continue;
+                format(&(Range){block.network | (uint32_t)__builtin_ctzll(~taken) << SHIFT, mask}, ret);
+                return true;
+        }
+        return false;
+}

@@ -110,9 +110,36 @@ static void test_the_smallest_subnets_have_one_address(void **state) {
         }
 }
 
+static void take_for(AddressPool *pool, const char *owner, const char *expected) {
+        char text[ADDRESS_TEXT];
+
+        assert_int_equal(address_pool_take_for(pool, owner, text, NULL), 0);
+        assert_string_equal(text, expected);
+}
+
+static void test_an_address_is_kept_for_its_owner_until_no_other_is_left(void **state) {
+        char text[ADDRESS_TEXT];
+        AddressPool pool;
+
+        (void)state;
+        assert_int_equal(address_pool_init(&pool, "10.0.0.1/29", NULL), 0);
+        take_for(&pool, "a", "10.0.0.2");
+        take_for(&pool, "b", "10.0.0.3");
+        address_pool_give_back(&pool, "10.0.0.2");
+        address_pool_give_back(&pool, "10.0.0.3");
+        take_for(&pool, "c", "10.0.0.4");
+        take_for(&pool, "b", "10.0.0.3");
+        take_for(&pool, "d", "10.0.0.5");
+        take_for(&pool, "e", "10.0.0.6");
+        take_for(&pool, "f", "10.0.0.2");
+        assert_int_equal(address_pool_take_for(&pool, "a", text, NULL), -ENOSPC);
+        address_pool_deinit(&pool);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_smallest_subnets_have_one_address),
+                cmocka_unit_test(test_an_address_is_kept_for_its_owner_until_no_other_is_left),
                 cmocka_unit_test(test_lowest_free_address_comes_next),
                 cmocka_unit_test(test_addresses_are_given_of_a_range),
                 cmocka_unit_test(test_gateway_network_and_broadcast_are_never_given),

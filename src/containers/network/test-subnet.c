@@ -42,10 +42,28 @@ static void test_no_range_is_free(void **state) {
         assert_string_equal(text, SUBNET_DEFAULT);
 }
 
+static void test_applications_share_a_range_that_nothing_else_uses(void **state) {
+        static const char *const cases[][2] = {
+                {HEAD ROUTE("faering0", "000011AC", "0000FFFF"), "172.18.0.1/22"},
+                {HEAD ROUTE("br-1", "000012AC", "00FCFFFF") ROUTE("br-2", "000812AC", "00FCFFFF"), "172.18.4.1/22"},
+                {HEAD ROUTE("br-1", "000012AC", "0000FFFF"), "172.19.0.1/22"},
+                {HEAD ROUTE("eth0", "00F012AC", "00FCFFFF"), "172.19.0.1/22"},
+        };
+        char text[SUBNET_TEXT];
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                assert_true(subnet_choose_small(slice_from(cases[i][0]), text));
+                assert_string_equal(text, cases[i][1]);
+        }
+        assert_false(subnet_choose_small(slice_from(HEAD ROUTE("vpn", "000010AC", "0000F0FF")), text));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_next_free_range_is_taken),
                 cmocka_unit_test(test_what_is_asked_for_or_there_is_kept),
+                cmocka_unit_test(test_applications_share_a_range_that_nothing_else_uses),
                 cmocka_unit_test(test_no_range_is_free),
         };
 
