@@ -11,6 +11,7 @@
 #include "fleet/agent/volume-disk.h"
 #include "fleet/api/api.h"
 #include "fleet/api/body-limits.h"
+#include "fleet/api/engine-tunnel.h"
 #include "fleet/cluster.h"
 #include "fleet/dump.h"
 #include "fleet/engine.h"
@@ -350,6 +351,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 .machine = server->settings->machine.id,
                 .state_dir = server->settings->state_dir,
                 .supervisor = supervisor,
+                .store = server->client,
                 .http = server->others,
                 .picture = api_picture,
                 .registered = api_registered,
@@ -359,6 +361,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 .changes = 1,
         };
         list_init(&server->api.waiters);
+        list_init(&server->api.tunnels);
         server->workers = (WorkerCheck){.client = server->client, .pass = fleet_api_handle, .refuse = fleet_fail, .userdata = &server->api};
         server->http = http_server_new(server->loop, &http_ops, server, NULL);
         if (!server->http)
@@ -395,6 +398,8 @@ static void server_close(FleetServer *server) {
         server->closing = true;
         if (server->http)
                 http_server_close(server->http, NULL, NULL);
+        if (server->http)
+                fleet_engine_tunnels_close(&server->api);
         if (server->agent)
                 agent_disable_health(server->agent);
         if (server->agent)

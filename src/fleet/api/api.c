@@ -3,6 +3,8 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "fleet/api/applications.h"
+#include "fleet/api/engine-tunnel.h"
 #include "fleet/api/handlers.h"
 #include "fleet/api/json-fault.h"
 #include "net/url.h"
@@ -234,6 +236,11 @@ static const Route routes[] = {
         {"/v1-alpha", "machines", fleet_machines_handle, false, false},
         {"/v1-alpha", "state", fleet_states_handle, false, false},
         {"/v1-alpha", "discovery", fleet_discovery_handle, false, false},
+        {"/faering/v1", "applications", fleet_applications_handle, false, false},
+        {"/faering/v1", "application-locks", fleet_application_locks_handle, false, false},
+        {"/faering/v1", "application-versions", fleet_application_versions_handle, false, false},
+        {"/faering/v1", "engine", fleet_engine_tunnel_handle, false, true},
+        {"/faering/v1", "image-servers", fleet_image_servers_handle, false, false},
         {"/faering/v1", "changes", fleet_changes_handle, false, false},
         {"/faering/v1", "explain", fleet_explain_handle, false, false},
         {"/faering/v1", "machines", fleet_own_machines_handle, false, false},

@@ -25,6 +25,8 @@ typedef struct FleetApi {
         const char *state_dir;      /* for files of a moment */
         Supervisor *supervisor;     /* whose logs are read; may be NULL until it is there */
         Agent *agent;               /* knows this machine's disks and containers; may be NULL */
+        StoreClient *store;         /* for keys outside of the mirror */
+        List tunnels;               /* to container engines; list_init() it */
         HttpClient *http;           /* to other machines' daemons */
         Picture *(*picture)(void *userdata); /* for explanations; NULL without memory */
         bool (*registered)(void *userdata);  /* this machine is in the registry */

@@ -1,9 +1,11 @@
 fleet_api_sources = files(
   'api.c',
+  'applications.c',
   'body-limits.c',
   'changes.c',
   'conditions.c',
   'discovery.c',
+  'engine-tunnel.c',
   'explain.c',
   'forecast.c',
   'json-fault.c',
