@@ -58,6 +58,9 @@ static int update_machine(Cluster *cluster, const char *id) {
                 r = picture_set_traits(&cluster->picture, id, machine->record.applications,
                                        machine->rebooting && machine->cordon != CORDON_DRAINING);
         if (r >= 0)
+                r = picture_set_identity(&cluster->picture, id, machine->record.hostname, machine->record.applications >= APPLICATIONS_KEYS,
+                                         machine->secrets_allowed);
+        if (r >= 0)
                 r = picture_set_disk_full(&cluster->picture, id, registry_disk_full(cluster->registry, id));
         return r < 0 ? r : picture_set_cordon(&cluster->picture, id, machine->rebooting ? CORDON_DRAINING : machine->cordon);
 }
@@ -96,8 +99,10 @@ static int update_unit(Cluster *cluster, const char *name) {
         }
         has_volumes = requirements.volumes.length > 0;
         r = picture_put_unit(&cluster->picture, name, &requirements, sound ? unit->desired : UNIT_INACTIVE, unit->order);
-        if (r >= 0)
-                r = picture_set_placement(&cluster->picture, name, unit->machine, unit->source);
+        if (r < 0)
+                return r;
+        picture_unit(&cluster->picture, name)->revised = unit->revised;
+        r = picture_set_placement(&cluster->picture, name, unit->machine, unit->source);
         note_silence(cluster, unit->machine);
         note_silence(cluster, unit->source);
         /* one with volumes has no other machine to go to */

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "fleet/engine-internal.h"
+#include "fleet/schedule/teams.h"
 
 enum { BAN_SEC = 600 };
 
@@ -45,7 +46,8 @@ static void look_at(Engine *engine, Picture *picture, const PictureUnit *unit) {
         const RegistryState *state;
 
         if (!known || !known->hash || unit->requirements->move_after == 0 || unit->requirements->global || unit->desired != UNIT_LAUNCHED ||
-            unit->requirements->volumes.length > 0 || !unit->target || unit->source || picture_ban(unit, unit->target))
+            unit->requirements->volumes.length > 0 || !unit->target || unit->source || picture_ban(unit, unit->target) ||
+            team_is_tied_to(picture, unit, unit->target))
                 return;
         state = registry_state(engine->registry, unit->target->id, known->name);
         if (!state || !str_equals(state->record.hash, known->hash))

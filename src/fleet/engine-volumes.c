@@ -140,7 +140,7 @@ static int open_records(Engine *engine, const Picture *picture, Map *wanted) {
                 const PictureUnit *unit = picture->with_volumes.items[i];
                 const StringList *names = &unit->requirements->volumes;
 
-                for (size_t k = 0; unit->desired != UNIT_INACTIVE && k < names->length; k++) {
+                for (size_t k = 0; schedule_wants_volumes(picture, unit) && k < names->length; k++) {
                         char *name = names->items[k];
                         void *before;
 
@@ -186,7 +186,7 @@ bool engine_has_volumes(const Engine *engine) {
         const PictureUnits *units = &engine->cluster->picture.with_volumes;
 
         for (size_t i = 0; i < units->length; i++)
-                if (units->items[i]->desired != UNIT_INACTIVE)
+                if (schedule_wants_volumes(&engine->cluster->picture, units->items[i]))
                         return true;
         return registry_volumes(engine->registry)->length > 0;
 }

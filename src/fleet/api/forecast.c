@@ -121,6 +121,10 @@ void fleet_whatif_handle(FleetApi *api, HttpRequest *request, const char *path) 
 /* New units are younger than all others, and placed in the order in which they are given: `start` makes them so. */
 #define NEW_UNITS ((uint64_t)INT64_MAX)
 
+static bool has_same_ports(const UnitRequirements *a, const UnitRequirements *b) {
+        return a->n_ports == b->n_ports && (a->n_ports == 0 || memcmp(a->ports, b->ports, a->n_ports * sizeof(*a->ports)) == 0);
+}
+
 /* `order`: of a unit that is new. */
 static int apply_unit(Picture *picture, json_t *unit, uint64_t order, Error *error) {
         const char *name = json_string_value(json_object_get(unit, "name"));
@@ -129,6 +133,7 @@ static int apply_unit(Picture *picture, json_t *unit, uint64_t order, Error *err
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         _cleanup_unitfile_ UnitFile file = {0};
         UnitState state = UNIT_LAUNCHED;
+        uint64_t revised;
         int r;
 
         if (!name || unit_validate_name(name, error) < 0)
@@ -143,7 +148,15 @@ static int apply_unit(Picture *picture, json_t *unit, uint64_t order, Error *err
         if (r < 0)
                 return error_prefix(error, r, "%s", name);
         r = unit_requirements_read(&file, name, &requirements);
-        return r < 0 ? r : picture_put_unit(picture, name, &requirements, state, known ? known->order : order);
+        if (r < 0)
+                return r;
+        /* One that holds all its ports already keeps them against those that are given before it. */
+        revised = known && has_same_ports(known->requirements, &requirements) ? known->revised : order;
+        r = picture_put_unit(picture, name, &requirements, state, known ? known->order : order);
+        if (r < 0)
+                return r;
+        picture_unit(picture, name)->revised = revised;
+        return 0;
 }
 
 static int apply_body(Picture *picture, json_t *body, Error *error) {

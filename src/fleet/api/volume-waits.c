@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "fleet/schedule/teams.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/validate.h"
 #include "fleet/volume/describe.h"
@@ -34,13 +35,17 @@ static int judge_name(const Registry *registry, const char *name, Buffer *why, V
 }
 
 int fleet_volume_wait(const Registry *registry, const Picture *picture, const PictureUnit *unit, VolumeWait *ret) {
-        const StringList *names = &unit->requirements->volumes;
+        char *shared = unit->team ? (char *)(uintptr_t)team_survey(picture, unit->team)->volume : NULL;
+        const StringList *names = shared && unit->requirements->volumes.length == 0 ? &(StringList){.items = &shared, .length = 1}
+                                                                                    : &unit->requirements->volumes;
         _cleanup_volume_wait_ VolumeWait wait = {0};
         _cleanup_buffer_ Buffer why = BUFFER_INIT;
 
         if (names->length == 0 || unit->requirements->global || unit->desired == UNIT_INACTIVE ||
             (unit->target && unit->target->present &&
              registry_state(registry, unit->target->id, picture_unit_name(unit))))
+                return 0;
+        if (unit->requirements->volumes.length == 0 && unit->target && unit->target->present)
                 return 0;
         for (size_t i = 0; i < names->length; i++) {
                 VolumeVerdictKind kind;
@@ -52,6 +57,12 @@ int fleet_volume_wait(const Registry *registry, const Picture *picture, const Pi
                         continue;
                 volume_wait_deinit(&wait);
                 wait = (VolumeWait){names->items[i], kind, buffer_steal_string(&why, NULL)};
+        }
+        if (unit->team && wait.kind != VERDICT_READY && !volume_verdict_needs_person(wait.kind)) {
+                Decision decision = schedule_decide(picture, unit);
+
+                if (!unit->target && schedule_is_hopeless(&decision)) /* a home would not help */
+                        return 0;
         }
         if (wait.kind == VERDICT_READY) {
                 Decision decision = schedule_decide(picture, unit);

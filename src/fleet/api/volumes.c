@@ -116,8 +116,8 @@ static int write_volumes(JsonWriter *json, const Registry *registry, const Pictu
 static int write_waits(JsonWriter *json, const Registry *registry, const Picture *picture) {
         json_key(json, "waiting");
         json_begin_array(json);
-        for (size_t i = 0; i < picture->with_volumes.length; i++) {
-                const PictureUnit *unit = picture->with_volumes.items[i];
+        for (size_t i = 0; picture->with_volumes.length > 0 && i < picture->units.length; i++) {
+                const PictureUnit *unit = picture->units.items[i];
                 _cleanup_volume_wait_ VolumeWait wait = {0};
                 int r = fleet_volume_wait(registry, picture, unit, &wait);
                 const RegistryVolume *volume;

@@ -230,7 +230,8 @@ static RegistryUnit *unit_get(Registry *registry, const char *name) {
         return unit;
 }
 
-static int mirror_unit(Registry *registry, const char *name, const char *what, const char *value, uint64_t created, bool quiet) {
+static int mirror_unit(Registry *registry, const char *name, const char *what, const char *value, uint64_t created, uint64_t modified,
+                       bool quiet) {
         RegistryUnit *unit = unit_get(registry, name);
         int r = 0;
 
@@ -242,6 +243,7 @@ static int mirror_unit(Registry *registry, const char *name, const char *what, c
                 if (!unit->hash)
                         return -ENOMEM;
                 unit->order = created;
+                unit->revised = modified;
                 mirror_unit_fill_text(registry, unit);
         } else if (str_equals(what, "target-state")) {
                 (void)unit_state_from_string(value, &unit->desired, NULL); /* nonsense changes nothing */
@@ -360,7 +362,7 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
         if (str_equals(part[0], "unit") && key.length == 2)
                 return mirror_text(registry, part[1], value, created, quiet); /* a set makes the node anew */
         if (str_equals(part[0], "job") && key.length == 3)
-                return mirror_unit(registry, part[1], part[2], value, created, quiet);
+                return mirror_unit(registry, part[1], part[2], value, created, modified, quiet);
         if (str_equals(part[0], "schedule") && key.length == 3)
                 return mirror_placement(registry, part[1], part[2], value, created, quiet);
         if (str_equals(part[0], "states") && key.length == 3)

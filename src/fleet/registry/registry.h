@@ -92,6 +92,7 @@ typedef struct RegistryUnit {
         ListNode lacking;     /* among those whose text is not here */
         UnitState desired;
         uint64_t order; /* index at which it was first submitted */
+        uint64_t revised; /* index at which it got its text */
         uint64_t desired_index; /* at which what is wanted of it was last written; 0: it was not */
         Usec left_since;        /* only that is left of it, as a sweep first saw; 0: it is not so */
         RegistryPlacement *placements;

@@ -6,6 +6,7 @@
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/schedule.h"
 #include "fleet/schedule/silence.h"
+#include "fleet/unit/application-keys.h"
 #include "fleet/unit/glob.h"
 #include "fleet/unit/resources.h"
 
@@ -111,6 +112,18 @@ static int explain_peer(const Picture *picture, const PictureUnit *unit, const c
                    str_printf("move %s here", name));
 }
 
+static int explain_port(const PictureUnit *unit, const PictureUnit *other, MachineVerdict *verdict) {
+        const UnitPort *port = unit_colliding_port(other->requirements, unit->requirements);
+        const char *name = picture_unit_name(other);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (!port)
+                return 0;
+        (void)buffer_printf(&text, "%s is here and has port ", name);
+        unit_port_format(port, &text);
+        return add(verdict, OBSTACLE_PORT, name, buffer_steal_string(&text, NULL), str_printf("move or stop %s, or use another port", name));
+}
+
 static const char *first_match(const StringList *globs, const char *name) {
         for (size_t i = 0; i < globs->length; i++)
                 if (glob_matches(slice_from(globs->items[i]), slice_from(name)))
@@ -131,7 +144,7 @@ static int explain_conflict(const PictureUnit *unit, const PictureUnit *other, M
                 return add(verdict, OBSTACLE_CONFLICT, other_name,
                            str_printf("%s is here, and its Conflicts=%s matches this unit", other_name, theirs),
                            str_printf("move or stop %s", other_name));
-        return 0;
+        return explain_port(unit, other, verdict);
 }
 
 static int explain_replaced(const Picture *picture, const PictureUnit *unit, const PictureUnit *other, MachineVerdict *verdict) {
@@ -143,6 +156,55 @@ static int explain_replaced(const Picture *picture, const PictureUnit *unit, con
         return add(verdict, OBSTACLE_REPLACED, other_name,
                    str_printf("%s is here, and its Replaces=%s matches this unit", other_name, glob),
                    str_printf("move or stop %s", other_name));
+}
+
+static int explain_keys(const UnitRequirements *requirements, MachineVerdict *verdict) {
+        const PictureMachine *machine = verdict->machine;
+        const char *key = unit_application_key(requirements), *hostname = machine->hostname ?: "";
+
+        if (!key || !machine->present)
+                return 0;
+        if (requirements->fault)
+                return add(verdict, OBSTACLE_INVALID, "", strdup(requirements->fault), strdup("correct the unit file"));
+        if (!machine_names_admit(&requirements->machine_names, hostname) &&
+            add(verdict, OBSTACLE_NAME, "", str_printf("MachineName= does not name \"%s\"", hostname), strdup("add its host name to MachineName=")) < 0)
+                return -ENOMEM;
+        if (requirements->files.length > 0 && !machine->has_secrets &&
+            add(verdict, OBSTACLE_SECRETS, "", strdup("the unit has Files=, and this machine may not have secrets"),
+                str_printf("run \"faering machine allow-secrets %.*s\" on a voter", *hostname ? INT16_MAX : MACHINE_ID_SHORT, *hostname ? hostname : machine->id)) < 0)
+                return -ENOMEM;
+        if (machine->knows_keys)
+                return 0;
+        return add(verdict, OBSTACLE_RELEASE, key, str_printf("its release does not know %s", key), strdup("upgrade the machine"));
+}
+
+/* What the other members have against a machine that would suit the unit itself. */
+static int explain_team(const Picture *picture, const PictureUnit *unit, MachineVerdict *verdict) {
+        const PictureMachine *machine = verdict->machine;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        const PictureUnit *member;
+        const char *anchor;
+        ObstacleKind kind;
+        Decision decision;
+        bool torn;
+
+        if (!unit->team || verdict->n_obstacles > 0 || unit->target == machine || schedule_is_able(picture, unit, machine, NULL))
+                return 0;
+        anchor = team_anchor(picture, unit, &torn);
+        kind = team_obstacle(picture, unit->team, machine, &member);
+        if (member)
+                return add(verdict, OBSTACLE_TOGETHER, picture_unit_name(member),
+                           str_printf("it must run together with %s, and for that unit the machine %s", picture_unit_name(member), obstacle_phrase(kind)),
+                           str_printf("see \"faering fleet explain %s\"", picture_unit_name(member)));
+        if (kind == OBSTACLE_MEMORY || kind == OBSTACLE_CPU)
+                return add(verdict, OBSTACLE_TOGETHER, "", str_printf("it %s for the whole group", obstacle_phrase(kind)),
+                           strdup("move or stop other units, or lower the group's requests"));
+        decision = schedule_decide(picture, unit);
+        if (anchor)
+                (void)buffer_printf(&text, "its group is on %s", anchor);
+        else
+                (void)schedule_describe(&decision, &text);
+        return add(verdict, OBSTACLE_TOGETHER, "", buffer_steal_string(&text, NULL), strdup("see the other units with the same Together="));
 }
 
 static int explain_machine(const PictureUnit *unit, MachineVerdict *verdict) {
@@ -168,7 +230,7 @@ static int explain_machine(const PictureUnit *unit, MachineVerdict *verdict) {
                 if (r < 0)
                         return r;
         }
-        return 0;
+        return explain_keys(requirements, verdict);
 }
 
 static int explain_volumes(const Picture *picture, const PictureUnit *unit, MachineVerdict *verdict) {
@@ -193,10 +255,11 @@ static int explain_volumes(const Picture *picture, const PictureUnit *unit, Mach
         return add(verdict, OBSTACLE_RELEASE, "", strdup("its release does not know volumes"), strdup("upgrade the machine"));
 }
 
-static int explain_cordon(MachineVerdict *verdict) {
+static int explain_cordon(const Picture *picture, const PictureUnit *unit, MachineVerdict *verdict) {
         const PictureMachine *machine = verdict->machine;
 
-        if (machine->cordon == CORDON_NONE)
+        if (machine->cordon == CORDON_NONE ||
+            (machine->cordon == CORDON_CLOSED && unit->team && team_survey(picture, unit->team)->place == machine))
                 return 0;
         return add(verdict, OBSTACLE_CORDONED, "",
                    strdup(machine->cordon == CORDON_DRAINING ? "it is being drained" : "it is cordoned: no new units "
@@ -304,7 +367,7 @@ static int explain(const Picture *picture, const PictureUnit *unit, MachineVerdi
         if (r >= 0)
                 r = explain_volumes(picture, unit, verdict);
         if (r >= 0)
-                r = explain_cordon(verdict);
+                r = explain_cordon(picture, unit, verdict);
         if (r >= 0)
                 r = explain_ban(unit, verdict);
         for (size_t i = 0; r >= 0 && i < unit->requirements->peers.length; i++)
@@ -315,6 +378,8 @@ static int explain(const Picture *picture, const PictureUnit *unit, MachineVerdi
                 r = explain_resources(unit, verdict);
         if (r >= 0)
                 r = explain_disk(verdict);
+        if (r >= 0)
+                r = explain_team(picture, unit, verdict);
         if (r < 0)
                 return r;
         sort_obstacles(verdict);
@@ -346,6 +411,8 @@ static void summarize_placed(const Picture *picture, const PictureUnit *unit, Bu
         Decision decision;
 
         (void)buffer_printf(text, "it is on %s", unit->target->id);
+        if (unit->team && team_survey(picture, unit->team)->split)
+                (void)buffer_append_string(text, ", apart from others of its group, since no machine suits them all");
         if (unit->source)
                 (void)buffer_printf(text, ", and keeps running on %s until it has started there", unit->source->id);
         if (silence_holds(picture, unit, unit->target))
@@ -368,7 +435,7 @@ static char *summarize(const Picture *picture, const PictureUnit *unit) {
                 (void)buffer_append_string(&text, "its desired state is inactive: it is not placed on any machine");
         else if (unit->requirements->global)
                 (void)buffer_append_string(&text, "it is global: it runs on every machine that can run it");
-        else if (unit->target && (unit->target->present || unit->requirements->volumes.length == 0))
+        else if (unit->target && (unit->target->present || (unit->requirements->volumes.length == 0 && !team_is_tied_to(picture, unit, unit->target))))
                 summarize_placed(picture, unit, &text);
         else {
                 decision = schedule_decide(picture, unit);

@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "fleet/schedule/homes.h"
+#include "fleet/schedule/teams.h"
 
 void forecast_deinit(Forecast *forecast) {
         for (size_t i = 0; i < forecast->length; i++) {
@@ -157,6 +158,13 @@ int schedule_assume_home(Picture *picture, const char *volume) {
 
         if (picture_home(picture, volume))
                 return 0;
+        for (size_t i = 0; i < picture->with_volumes.length; i++) { /* the rest of a large team needs no forecast each */
+                const PictureUnit *unit = picture->with_volumes.items[i];
+                const TeamSurvey *survey = unit->team && string_list_contains(&unit->requirements->volumes, volume) ? team_survey(picture, unit->team) : NULL;
+
+                if (survey && survey->home && !survey->stray)
+                        return picture_set_home(picture, volume, survey->home);
+        }
         if (picture_copy(picture, &placed) < 0 || schedule_plan(&placed, &plan) < 0 || schedule_group_volumes(&placed, volume, &group) < 0)
                 return -ENOMEM;
         for (size_t i = 0; !found && i < group.volumes.length; i++)

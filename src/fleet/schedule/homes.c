@@ -5,7 +5,7 @@
 
 #include "fleet/schedule/picture-internal.h"
 #include "fleet/schedule/picture-touch.h"
-#include "fleet/schedule/schedule.h"
+#include "fleet/schedule/teams.h"
 
 typedef struct PictureHome {
         char *volume, *machine_id;
@@ -86,10 +86,18 @@ bool picture_has_volume_elsewhere(const Picture *picture, const PictureUnit *uni
 bool schedule_is_tied(const Picture *picture, const PictureUnit *unit) {
         if (unit->requirements->volumes.length > 0)
                 return !unit->requirements->global;
+        if (unit->team && team_survey(picture, unit->team)->volume)
+                return true;
         for (size_t i = 0; unit->requirements->peers.length > 0 && i < picture->with_volumes.length; i++)
                 if (schedule_must_join(picture, unit, picture->with_volumes.items[i]))
                         return true;
         return false;
+}
+
+bool schedule_wants_volumes(const Picture *picture, const PictureUnit *unit) {
+        const TeamSurvey *survey = unit->team && unit->desired == UNIT_INACTIVE ? team_survey(picture, unit->team) : NULL;
+
+        return survey ? survey->wanted && !survey->place && !survey->home : unit->desired != UNIT_INACTIVE;
 }
 
 /* ---- groups ---- */
@@ -107,12 +115,34 @@ static bool is_user(const VolumeGroup *group, const PictureUnit *unit) {
         return false;
 }
 
+/* All members count as users. A team whose data is on several machines has no single home to offer. */
+static int add_team(const Picture *picture, VolumeGroup *group, PictureTeam *team) {
+        for (size_t i = 0; i < team->members.length; i++) {
+                PictureUnit *unit = team->members.items[i];
+                const StringList *own = &unit->requirements->volumes;
+
+                if (picture_units_add(&group->users, unit) < 0)
+                        return -ENOMEM;
+                for (size_t k = 0; k < own->length; k++)
+                        if ((schedule_wants_volumes(picture, unit) || picture_home(picture, own->items[k])) &&
+                            !string_list_contains(&group->volumes, own->items[k]) && string_list_add(&group->volumes, own->items[k]) < 0)
+                                return -ENOMEM;
+        }
+        return 0;
+}
+
+static int add_user(const Picture *picture, VolumeGroup *group, PictureUnit *unit) {
+        if (unit->team && !team_survey(picture, unit->team)->stray)
+                return add_team(picture, group, unit->team);
+        return picture_units_add(&group->users, unit);
+}
+
 /* Adds what the unit brings into the group by way of one of its volumes. */
-static int add_relations(VolumeGroup *group, PictureUnit *unit, const char *volume) {
+static int add_relations(const Picture *picture, VolumeGroup *group, PictureUnit *unit, const char *volume) {
         const StringList *own = &unit->requirements->volumes;
         bool uses = string_list_contains(own, volume);
 
-        if (uses && !is_user(group, unit) && picture_units_add(&group->users, unit) < 0)
+        if (uses && !is_user(group, unit) && add_user(picture, group, unit) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < own->length; i++) {
                 bool related = uses || volume_contains(volume, own->items[i]) || volume_contains(own->items[i], volume);
@@ -131,7 +161,7 @@ int schedule_group_volumes(const Picture *picture, const char *volume, VolumeGro
                 for (size_t k = 0; k < picture->with_volumes.length; k++) {
                         PictureUnit *unit = picture->with_volumes.items[k];
 
-                        if (unit->desired != UNIT_INACTIVE && add_relations(group, unit, group->volumes.items[i]) < 0)
+                        if (schedule_wants_volumes(picture, unit) && add_relations(picture, group, unit, group->volumes.items[i]) < 0)
                                 return -ENOMEM;
                 }
         return 0;

@@ -14,13 +14,16 @@ const char *picture_volume_lacking(const Picture *picture, const PictureUnit *un
 /* Whether one of them has another machine as its home. */
 bool picture_has_volume_elsewhere(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine);
 
-/* Whether volumes hold the unit on its machine: its own, or those of a unit that it must run beside. */
+/* Whether volumes hold the unit on its machine: its own, its team's, or those of a unit that it must run beside. */
 bool schedule_is_tied(const Picture *picture, const PictureUnit *unit);
 
-/* Volumes that belong on one machine, because wanted units share them or because one path lies in another. */
+/* Whether the unit's volumes need a home now: it is wanted, or its team cannot be placed before they have one. */
+bool schedule_wants_volumes(const Picture *picture, const PictureUnit *unit);
+
+/* Volumes that belong on one machine, because wanted units share them or are in one team, or because one path lies in another. */
 typedef struct VolumeGroup {
         StringList volumes;
-        PictureUnits users; /* wanted units; borrowed */
+        PictureUnits users; /* wanted units and their teams; borrowed */
 } VolumeGroup;
 
 void volume_group_deinit(VolumeGroup *group);

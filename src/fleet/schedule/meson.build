@@ -11,6 +11,7 @@ fleet_schedule_sources = files(
   'plan.c',
   'replaces.c',
   'schedule.c',
+        'teams.c',
 )
 libfleet_schedule = static_library('fleet-schedule', fleet_schedule_sources, dependencies: [fleet_unit_dep])
 fleet_schedule_dep = declare_dependency(link_with: libfleet_schedule, dependencies: [fleet_unit_dep])

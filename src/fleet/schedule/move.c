@@ -5,10 +5,31 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "fleet/schedule/teams.h"
 
 bool schedule_may_overlap(const PictureUnit *unit) {
-        return !unit->requirements->no_overlap && unit->requirements->volumes.length == 0 &&
+        return !unit->team && !unit->requirements->no_overlap && unit->requirements->volumes.length == 0 &&
                unit->requirements->peers.length == 0 && unit->name->followers.length == 0;
+}
+
+/* All leave before any arrives. If the engine ends in between, the next one finds the team on one machine or on none. */
+int schedule_move_team(Picture *picture, PictureTeam *team, const PictureMachine *to, const char *reason, Plan *plan) {
+        const PictureUnits *members = &team->members;
+
+        for (size_t i = 0; i < members->length; i++) {
+                const PictureUnit *unit = members->items[i];
+
+                if (unit->counted && unit->target != to && plan_add_step(plan, PLAN_UNSCHEDULE, unit, unit->target, strdup(reason)) < 0)
+                        return -ENOMEM;
+        }
+        for (size_t i = 0; i < members->length; i++) {
+                const PictureUnit *unit = members->items[i];
+
+                if (unit->counted && unit->target != to &&
+                    (plan_add_step(plan, PLAN_SCHEDULE, unit, to, strdup(reason)) < 0 || picture_set_target(picture, picture_unit_name(unit), to->id) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
 }
 
 int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to, const char *reason, Plan *plan) {
@@ -18,6 +39,8 @@ int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to,
         assert(unit->target != to && !unit->source); /* one move of a unit at a time */
         if (!from || !name || !id)
                 return -ENOMEM;
+        if (unit->team)
+                return schedule_move_team(picture, unit->team, to, reason, plan);
         if (schedule_may_overlap(unit)) {
                 r = plan_add_step(plan, PLAN_HAND_OVER, unit, to, strdup(reason));
                 if (r < 0)
@@ -32,10 +55,6 @@ int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to,
         return r < 0 ? r : picture_set_target(picture, name, id);
 }
 
-static bool is_older(const PictureUnit *a, const PictureUnit *b) {
-        return a->order != b->order ? a->order < b->order : strcmp(picture_unit_name(a), picture_unit_name(b)) < 0;
-}
-
 PictureUnit *schedule_next_drained(const Picture *picture, Decision *ret_decision) {
         PictureUnit *oldest = NULL;
 
@@ -48,7 +67,7 @@ PictureUnit *schedule_next_drained(const Picture *picture, Decision *ret_decisio
                         PictureUnit *unit = machine->occupants.items[i];
                         Decision decision;
 
-                        if (unit->requirements->global || unit->source || unit->target != machine || (oldest && is_older(oldest, unit)))
+                        if (unit->requirements->global || unit->source || unit->target != machine || (oldest && picture_is_older(oldest, unit)))
                                 continue;
                         decision = schedule_decide(picture, unit);
                         if (!decision.machine)
@@ -99,6 +118,14 @@ static int compare_load(const void *a, const void *b) {
 
 enum { MARK_MOVED = 4 };
 
+/* The oldest member stands for its team, whose move must leave the two machines closer than they were. */
+static bool team_may_be_moved(const Picture *picture, const PictureUnit *unit, const PictureMachine *from, const PictureMachine *to) {
+        const TeamSurvey *survey = team_survey(picture, unit->team);
+
+        return unit == survey->oldest && !(unit->planned & MARK_MOVED) && !unit->source && !survey->volume && !survey->split &&
+               picture_machine_load(from) > picture_machine_load(to) + survey->placed;
+}
+
 static bool may_be_moved(const PictureUnit *unit, const PictureMachine *from) {
         return !unit->requirements->global && !(unit->planned & MARK_MOVED) && unit->target == from && !unit->source &&
                unit->requirements->peers.length == 0 && unit->name->followers.length == 0;
@@ -111,12 +138,27 @@ static PictureUnit *choose_unit(const Picture *picture, const PictureMachine *fr
         for (size_t i = 0; i < from->occupants.length; i++) {
                 PictureUnit *unit = from->occupants.items[i];
 
-                if (!may_be_moved(unit, from) || (youngest && !is_older(youngest, unit)))
+                if (!(unit->team ? team_may_be_moved(picture, unit, from, to) : may_be_moved(unit, from)) || (youngest && !picture_is_older(youngest, unit)))
                         continue;
                 if (schedule_is_able(picture, unit, to, NULL) && schedule_is_no_worse(unit, to, from))
                         youngest = unit;
         }
         return youngest;
+}
+
+/* Of the unit, or of its whole team. */
+static int make_move(Picture *picture, PictureUnit *unit, const PictureMachine *from, const PictureMachine *to, Moves *moves) {
+        const PictureUnits units = unit->team ? unit->team->members : (PictureUnits){.items = &unit, .length = 1};
+        size_t first = moves->length;
+
+        unit->planned |= MARK_MOVED;
+        for (size_t i = 0; i < units.length; i++)
+                if (units.items[i]->counted && add_move(moves, units.items[i], from, to) < 0)
+                        return -ENOMEM;
+        for (size_t i = first; i < moves->length; i++)
+                if (picture_set_target(picture, moves->items[i].unit, to->id) < 0)
+                        return -ENOMEM;
+        return 0;
 }
 
 /* One move, by loads as they are now. 1: made; 0: none is left that helps. */
@@ -133,11 +175,7 @@ static int move_one(Picture *picture, PictureMachine **machines, size_t n, Moves
                         unit = choose_unit(picture, from, to);
                         if (!unit)
                                 continue;
-                        r = add_move(moves, unit, from, to);
-                        if (r < 0)
-                                return r;
-                        unit->planned |= MARK_MOVED;
-                        r = picture_set_target(picture, picture_unit_name(unit), to->id);
+                        r = make_move(picture, unit, from, to, moves);
                         return r < 0 ? r : 1;
                 }
         return 0;

@@ -13,6 +13,9 @@ bool schedule_may_overlap(const PictureUnit *unit);
  * there again. -ENOMEM. */
 int schedule_move(Picture *picture, PictureUnit *unit, const PictureMachine *to, const char *reason, Plan *plan);
 
+/* The same for all placed members of a team; schedule_move() of a member comes here. */
+int schedule_move_team(Picture *picture, PictureTeam *team, const PictureMachine *to, const char *reason, Plan *plan);
+
 /* The oldest unit on a machine that is being drained for which there is another; ret_decision says which. NULL: none. */
 PictureUnit *schedule_next_drained(const Picture *picture, Decision *ret_decision);
 

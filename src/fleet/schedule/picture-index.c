@@ -18,7 +18,10 @@ void picture_class_free(PictureClass *class) {
 static char *class_text(const UnitRequirements *requirements) {
         Buffer text = BUFFER_INIT;
 
-        (void)buffer_printf(&text, "%s\n", requirements->machine_id ?: "");
+        (void)buffer_printf(&text, "%s\n%d%d", requirements->machine_id ?: "", requirements->files.length > 0, !!requirements->fault);
+        for (size_t i = 0; i < requirements->machine_names.length; i++)
+                (void)buffer_printf(&text, " %s", requirements->machine_names.items[i]);
+        (void)buffer_append_byte(&text, '\n');
         for (size_t i = 0; i < requirements->n_metadata; i++) {
                 (void)buffer_printf(&text, "%s", requirements->metadata[i].key);
                 for (size_t j = 0; j < requirements->metadata[i].values.length; j++)

@@ -9,6 +9,8 @@ int picture_patterns_add(PicturePatterns *list, PicturePattern *pattern);
 bool picture_patterns_contain(const PicturePatterns *list, const PicturePattern *pattern);
 void picture_patterns_remove(PicturePatterns *list, const PicturePattern *pattern);
 
+bool picture_same_words(const StringList *a, const StringList *b);
+
 /* picture-pattern.c: the unit declares these globs; it occupies no machine meanwhile. */
 int picture_declare(Picture *picture, const StringList *globs, PicturePatterns *list);
 void picture_withdraw(Picture *picture, PicturePatterns *list);

@@ -226,6 +226,8 @@ static int copy_machine(const PictureMachine *machine, Picture *to) {
         if (r >= 0)
                 r = picture_set_traits(to, machine->id, machine->knows_volumes, machine->only_reboots);
         if (r >= 0)
+                r = picture_set_identity(to, machine->id, machine->hostname, machine->knows_keys, machine->has_secrets);
+        if (r >= 0)
                 r = picture_set_disk_full(to, machine->id, machine->disk_full);
         return r < 0 ? r : picture_set_cordon(to, machine->id, machine->cordon);
 }
@@ -238,8 +240,10 @@ static int copy_unit(const PictureUnit *unit, Picture *to) {
         if (r < 0)
                 return r;
         r = picture_put_unit(to, name, &requirements, unit->desired, unit->order);
-        if (r >= 0)
-                r = picture_set_placement(to, name, unit->target ? unit->target->id : NULL, unit->source ? unit->source->id : NULL);
+        if (r < 0)
+                return r;
+        picture_unit(to, name)->revised = unit->revised;
+        r = picture_set_placement(to, name, unit->target ? unit->target->id : NULL, unit->source ? unit->source->id : NULL);
         return r < 0 ? r : picture_set_bans(to, name, unit->bans, unit->n_bans);
 }
 

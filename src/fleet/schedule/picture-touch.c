@@ -5,8 +5,10 @@
 
 #include "base/array.h"
 #include "fleet/schedule/picture-internal.h"
+#include "fleet/schedule/teams.h"
 
 void picture_touch_machine(Picture *picture, PictureMachine *machine) {
+        picture->version++;
         if (machine->touched)
                 return;
         if (array_reserve(&picture->touched_machines, &picture->capacity_touched_machines, picture->n_touched_machines + 1) < 0) {
@@ -27,6 +29,9 @@ void picture_keep_touched(Picture *picture, PictureUnit *unit) {
 }
 
 void picture_touch_unit(Picture *picture, PictureUnit *unit) {
+        picture->version++;
+        if (unit->team)
+                unit->team->surveyed = false;
         picture_keep_touched(picture, unit);
         for (size_t i = 0; i < unit->name->followers.length; i++)
                 picture_keep_touched(picture, unit->name->followers.items[i]);

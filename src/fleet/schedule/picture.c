@@ -16,6 +16,8 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "fleet/schedule/teams.h"
+#include "fleet/unit/application-keys.h"
 #include "fleet/unit/glob.h"
 
 PictureMachine *picture_machine(const Picture *picture, const char *id) {
@@ -41,7 +43,27 @@ bool picture_occupies(const PictureUnit *unit, const PictureMachine *machine) {
         return unit->counted && (unit->target == machine || unit->source == machine);
 }
 
+const PictureUnit *picture_port_holder(const PictureUnit *unit, const PictureMachine *machine, uint64_t until) {
+        for (size_t i = 0; unit->requirements->n_ports > 0 && i < machine->occupants.length; i++) {
+                const PictureUnit *other = machine->occupants.items[i];
+
+                if (other != unit && other->revised <= until && unit_colliding_port(other->requirements, unit->requirements))
+                        return other;
+        }
+        return NULL;
+}
+
+bool picture_same_words(const StringList *a, const StringList *b) {
+        for (size_t i = 0; i < a->length && i < b->length; i++)
+                if (!str_equals(a->items[i], b->items[i]))
+                        return false;
+        return a->length == b->length;
+}
+
 bool picture_admits(const PictureMachine *machine, const UnitRequirements *requirements) {
+        if (requirements->fault || (requirements->files.length > 0 && !machine->has_secrets) ||
+            !machine_names_admit(&requirements->machine_names, machine->hostname ?: ""))
+                return false;
         if (requirements->machine_id && !machine_id_matches(machine->id, requirements->machine_id))
                 return false;
         for (size_t i = 0; i < requirements->n_metadata; i++) {
@@ -75,7 +97,7 @@ static int occupy(Picture *picture, PictureUnit *unit, PictureMachine *machine) 
                 return r;
         count(unit, machine, 1);
         picture_index_load(picture, machine, 1);
-        if (unit->matched.length > 0 || unit->conflicts.length > 0 || unit->replaces.length > 0)
+        if (unit->matched.length > 0 || unit->conflicts.length > 0 || unit->replaces.length > 0 || unit->requirements->n_ports > 0)
                 picture_touch_machine(picture, machine); /* others may have to leave */
         machine->memory_used += unit_resources_memory(&unit->resources, machine->memory);
         machine->cpu_used += unit->resources.cpu;
@@ -105,7 +127,7 @@ static bool has_conflict(const PictureUnit *unit, const PictureMachine *machine)
         for (size_t i = 0; i < unit->matched.length; i++)
                 if (unit->matched.items[i]->counts[machine->slot].conflicting > 0)
                         return true;
-        return false;
+        return picture_port_holder(unit, machine, UINT64_MAX);
 }
 
 /* Works out anew which globals run on a machine: all leave, then each in the order of names enters if it may. */
@@ -168,6 +190,7 @@ static void machine_free(PictureMachine *machine) {
         free(machine->id);
         free(machine->address);
         free(machine->disk_full);
+        free(machine->hostname);
         free(machine);
 }
 
@@ -304,6 +327,20 @@ int picture_put_machine(Picture *picture, const char *id, const char *address, c
         picture_index_drop(picture);
         picture_touch_machine(picture, machine);
         return settle_globals(picture, machine);
+}
+
+int picture_set_identity(Picture *picture, const char *id, const char *hostname, bool knows_keys, bool has_secrets) {
+        PictureMachine *machine = picture_machine(picture, id);
+
+        if (!machine)
+                return -ENOENT;
+        free(machine->hostname);
+        machine->hostname = hostname ? strdup(hostname) : NULL;
+        machine->knows_keys = knows_keys;
+        machine->has_secrets = has_secrets;
+        picture_index_drop(picture);
+        picture_touch_machine(picture, machine);
+        return hostname && !machine->hostname ? -ENOMEM : settle_globals(picture, machine);
 }
 
 int picture_remove_machine(Picture *picture, const char *id) {
@@ -473,6 +510,7 @@ static void unit_drop_requirements(Picture *picture, PictureUnit *unit) {
                 globals_remove(picture, unit);
         if (unit->requirements->volumes.length > 0)
                 picture_units_remove(&picture->with_volumes, unit);
+        picture->with_keys -= unit_application_key(unit->requirements) != NULL;
         unfollow_peers(picture, unit);
         picture_withdraw(picture, &unit->conflicts);
         picture_withdraw(picture, &unit->replaces);
@@ -494,6 +532,9 @@ static int unit_take_requirements(Picture *picture, PictureUnit *unit, UnitRequi
                         return r;
                 }
         }
+        picture->with_keys += unit_application_key(unit->requirements) != NULL;
+        if (picture_join_team(picture, unit) < 0)
+                return -ENOMEM;
         if (unit->requirements->volumes.length > 0 && !unit->requirements->global &&
             picture_units_add(&picture->with_volumes, unit) < 0)
                 return -ENOMEM;
@@ -581,6 +622,8 @@ int picture_put_unit(Picture *picture, const char *name, UnitRequirements *requi
         PictureMachine *left[] = {unit ? unit->target : NULL, unit ? unit->source : NULL};
         int r = 0;
 
+        if (unit && (requirements->global || !picture_same_words(&requirements->together, &unit->requirements->together)))
+                picture_leave_team(picture, unit);
         if (!unit)
                 r = add_unit(picture, name, &unit);
         else
@@ -614,6 +657,7 @@ void picture_remove_unit(Picture *picture, const char *name) {
         left[0] = unit->target;
         left[1] = unit->source;
         was_global = unit->requirements->global;
+        picture_leave_team(picture, unit);
         unit_drop_requirements(picture, unit);
         for (size_t i = 0; i < ARRAY_SIZE(left); i++)
                 unplace(left[i]);
@@ -691,6 +735,7 @@ int picture_set_target(Picture *picture, const char *name, const char *machine_i
 }
 
 void picture_deinit(Picture *picture) {
+        picture_clear_teams(picture);
         map_foreach(&picture->names, entry)
                 name_free(entry->value);
         map_foreach(&picture->machines, entry)

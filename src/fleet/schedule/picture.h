@@ -32,6 +32,7 @@ typedef struct PicturePattern PicturePattern;
 typedef struct PictureName PictureName;
 typedef struct PictureGroup PictureGroup;
 typedef struct PictureClass PictureClass;
+typedef struct PictureTeam PictureTeam; /* teams.h */
 
 /* Growing lists of borrowed pointers. */
 typedef struct PictureUnits {
@@ -65,6 +66,9 @@ struct PictureMachine {
         char *disk_full;    /* why its disk keeps new units away; NULL: it has room */
         bool only_reboots;  /* it drains itself for a moment: units with volumes run on until it goes down */
         bool knows_volumes; /* its release does */
+        bool knows_keys;    /* and those of application-keys.h */
+        bool has_secrets;   /* units with Files= may run there */
+        char *hostname;     /* NULL: it did not say */
         uint64_t memory, cpu;           /* for units: bytes, thousandths of a CPU; 0: not told */
         uint64_t memory_used, cpu_used; /* what its occupants take */
         bool present; /* false: units are placed there, but the machine is gone */
@@ -89,6 +93,8 @@ struct PictureUnit {
         PictureMachine *target; /* NULL: not placed */
         PictureMachine *source; /* while it moves: where it still runs until it does at the target; else NULL */
         uint64_t order;         /* placed in this order, the oldest first */
+        uint64_t revised;       /* when it got its text: of two that claim one port, the earlier keeps it */
+        PictureTeam *team;      /* of Together=; NULL without */
         PictureBan *bans;
         size_t n_bans;
         PictureGroup *group;    /* of Spread=; NULL without */
@@ -166,6 +172,10 @@ typedef struct Picture {
         PictureUnits with_volumes; /* units with Volume= that are not global, wanted or not, in no order */
         Map homes;               /* of volumes, see homes.h */
         Map groups;              /* → PictureGroup */
+        Map teams;               /* word of Together= → PictureTeam */
+        size_t with_keys;        /* units that use a key of application-keys.h */
+        uint64_t version;        /* counts the changes */
+        uint64_t passes;         /* of the planner */
         Map pattern_by_text;
         PicturePatterns patterns; /* in no order */
         Map classes;              /* → PictureClass */
@@ -184,6 +194,10 @@ static inline const char *picture_unit_name(const PictureUnit *unit) {
         return unit->name->text;
 }
 
+static inline bool picture_is_older(const PictureUnit *a, const PictureUnit *b) {
+        return a->order != b->order ? a->order < b->order : strcmp(picture_unit_name(a), picture_unit_name(b)) < 0;
+}
+
 static inline size_t picture_machine_load(const PictureMachine *machine) {
         return machine->occupants.length;
 }
@@ -198,7 +212,9 @@ const char *picture_machine_metadata(const PictureMachine *machine, const char *
 /* Whether a wanted unit is on the machine: placed, or global and running there. */
 bool picture_occupies(const PictureUnit *unit, const PictureMachine *machine);
 
-/* Whether a machine's MachineID= and MachineMetadata= admit the unit. */
+/* A unit on the machine whose Port= collides with this unit's, and that was revised no later than `until`. NULL: none. */
+const PictureUnit *picture_port_holder(const PictureUnit *unit, const PictureMachine *machine, uint64_t until);
+/* Whether the machine suits the unit's MachineID=, MachineMetadata=, MachineName= and Files=. */
 bool picture_admits(const PictureMachine *machine, const UnitRequirements *requirements);
 
 /*
@@ -220,6 +236,8 @@ int picture_set_disk_full(Picture *picture, const char *id, const char *why);
 /* Sets the fields of these names. -ENOENT: no such machine. */
 int picture_set_traits(Picture *picture, const char *id, bool knows_volumes, bool only_reboots);
 
+/* Likewise; copies `hostname`, which may be NULL. */
+int picture_set_identity(Picture *picture, const char *id, const char *hostname, bool knows_keys, bool has_secrets);
 /* The machine is gone. Units stay placed on it until the scheduler moves them. */
 int picture_remove_machine(Picture *picture, const char *id);
 

@@ -8,6 +8,7 @@
  *    it; both get in line again. That ends, as a unit can be driven away once in a pass.
  * 3. Units that have failed where they are move, if another machine takes them. That comes last: the failed place is better than
  *    none, and only now is known what is free.
+ *   4. A team moves as a whole if a member cannot be where the others are, and another machine suits them all.
  *
  * A pass looks at units that something has touched since the last one, and at those that were still waiting then; with the others
  * nothing can have changed.
@@ -17,9 +18,10 @@
 #include <stdlib.h>
 
 #include "base/array.h"
+#include "fleet/schedule/move.h"
 #include "fleet/schedule/picture-internal.h"
 #include "fleet/schedule/picture-touch.h"
-#include "fleet/schedule/schedule.h"
+#include "fleet/schedule/teams.h"
 
 /* Marks of a unit during a pass. */
 enum {
@@ -76,7 +78,7 @@ static int enqueue(Planner *planner, PictureUnit *unit) {
 
 static char *why_unable(const PictureUnit *unit, ObstacleKind kind) {
         if (kind == OBSTACLE_CORDONED)
-                return str_printf("machine %s is drained, and the unit's volume stays there", unit->target->id);
+                return str_printf("machine %s is drained, and the %s's volume stays there", unit->target->id, unit->team ? "group" : "unit");
         return str_printf("machine %s %s", unit->target->id, obstacle_phrase(kind));
 }
 
@@ -219,7 +221,7 @@ static int move_if_failed(Planner *planner, PictureUnit *unit) {
         const PictureBan *ban = unit->target && !unit->source && !unit->requirements->global ? picture_ban(unit, unit->target) : NULL;
         int r;
 
-        if (!ban || !schedule_decide(planner->picture, unit).machine)
+        if (!ban || unit->team || !schedule_decide(planner->picture, unit).machine)
                 return 0;
         r = plan_add_step(planner->plan, PLAN_UNSCHEDULE, unit, unit->target, str_printf("it failed there: "
                                                                                          "%s", ban->reason));
@@ -239,6 +241,92 @@ static int place_queued(Planner *planner) {
                 r = place(planner, unit);
                 if (r < 0)
                         return r;
+        }
+        return 0;
+}
+
+/* Why the team should be on another machine; NULL: it should not. *ret_member: whom that is about. */
+static const char *why_team_moves(const Picture *picture, PictureTeam *team, const PictureUnit **ret_member) {
+        const TeamSurvey *survey = team_survey(picture, team);
+
+        *ret_member = survey->oldest;
+        if (!survey->place || survey->stray)
+                return NULL;
+        for (size_t i = 0; i < team->members.length; i++) /* it may still run there */
+                if (team->members.items[i]->counted && !team->members.items[i]->target->present)
+                        return NULL;
+        if (survey->split || (survey->home && !str_equals(survey->home, survey->place->id)))
+                return "must join the rest of its group";
+        for (size_t i = 0; i < team->members.length; i++) {
+                const PictureUnit *unit = *ret_member = team->members.items[i];
+
+                if (unit->counted && picture_ban(unit, unit->target))
+                        return "has failed on the group's machine";
+                if (!unit->counted && unit->desired != UNIT_INACTIVE && !team_member_fits(picture, unit, survey->place))
+                        return "cannot run on the group's machine";
+        }
+        return NULL;
+}
+
+static int move_team(Planner *planner, PictureTeam *team) {
+        Picture *picture = planner->picture;
+        _cleanup_free_ char *reason = NULL;
+        const PictureUnit *member, *unused;
+        const PictureMachine *to, *place = team_survey(picture, team)->place;
+        const char *why = why_team_moves(picture, team, &member);
+        int r;
+
+        if (!why)
+                return 0;
+        /* of two teams that become one, the older stays if it can */
+        to = team_survey(picture, team)->split && team_obstacle(picture, team, place, &unused) == OBSTACLE_KINDS ? place : team_decide(picture, team).machine;
+        if (!to)
+                return 0;
+        reason = team_survey(picture, team)->split ? strdup("Together= has joined its group with one on another machine")
+                                                   : str_printf("its group moves as a whole: %s %s", picture_unit_name(member), why);
+        r = reason ? schedule_move_team(picture, team, to, reason, planner->plan) : -ENOMEM;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < team->members.length; i++) {
+                const PictureUnits *followers = &team->members.items[i]->name->followers;
+
+                for (size_t k = 0; k < followers->length; k++)
+                        if (leave_with_followers(planner, followers->items[k]) < 0)
+                                return -ENOMEM;
+                if (enqueue(planner, team->members.items[i]) < 0)
+                        return -ENOMEM;
+        }
+        return place_queued(planner);
+}
+
+/* A member's place depends on the others: whoever touches one has touched them all. */
+static void touch_teams(Picture *picture) {
+        picture->passes++;
+        for (size_t i = 0; picture->teams.length > 0 && i < picture->touched.length; i++) {
+                PictureTeam *team = picture->touched.items[i]->team;
+
+                if (!team || team->planned == picture->passes)
+                        continue;
+                team->planned = picture->passes;
+                for (size_t k = 0; k < team->members.length; k++)
+                        picture_keep_touched(picture, team->members.items[k]);
+        }
+}
+
+static int move_teams(Planner *planner, PictureUnit **units, size_t n) {
+        uint64_t pass = ++planner->picture->passes;
+
+        for (size_t i = 0; i < n; i++) {
+                PictureTeam *team = units[i]->team;
+                const PictureUnit *unused;
+
+                if (!team || team->planned == pass)
+                        continue;
+                team->planned = pass;
+                if (move_team(planner, team) < 0)
+                        return -ENOMEM;
+                if (why_team_moves(planner->picture, team, &unused)) /* room may turn up anywhere */
+                        picture_keep_touched(planner->picture, units[i]);
         }
         return 0;
 }
@@ -270,6 +358,9 @@ static int plan_all(Planner *planner, PictureUnit **units, size_t n) {
                 r = place_queued(planner);
         if (r < 0)
                 return r;
+        r = move_teams(planner, units, n);
+        if (r < 0)
+                return r;
         for (size_t i = 0; i < n; i++) {
                 if (units[i]->target || units[i]->desired == UNIT_INACTIVE || units[i]->requirements->global)
                         continue;
@@ -295,6 +386,7 @@ int schedule_plan(Picture *picture, Plan *ret) {
         int r;
 
         *ret = (Plan){0};
+        touch_teams(picture);
         r = picture_take_touched(picture, &units, &n);
         if (r < 0)
                 return r;

@@ -5,6 +5,7 @@
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/picture-touch.h"
 #include "fleet/schedule/silence.h"
+#include "fleet/unit/application-keys.h"
 
 typedef enum Question {
         MAY_COME,
@@ -19,6 +20,8 @@ static bool peers_are_here(const Picture *picture, const PictureUnit *unit, cons
 
                 if (question == MAY_SETTLE && peer && schedule_is_tied(picture, peer) && !picture_has_volume_elsewhere(picture, peer, machine))
                         continue; /* it may wait for the same volume */
+                if (question == MAY_SETTLE && peer && peer->team && peer->team == unit->team)
+                        continue; /* they come together */
                 if (!peer || !picture_occupies(peer, machine))
                         return false;
         }
@@ -92,23 +95,45 @@ static bool cpu_is_short(const PictureUnit *unit, const PictureMachine *machine)
         return wanted > 0 && machine->cpu > 0 && wanted > schedule_cpu_left(unit, machine);
 }
 
-/* The first in the order of the kinds, or OBSTACLE_KINDS. */
-static ObstacleKind first_obstacle(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, Question question) {
+/* Why picture_admits() says no. */
+static ObstacleKind why_not_admitted(const UnitRequirements *requirements, const PictureMachine *machine) {
+        if (requirements->fault)
+                return OBSTACLE_INVALID;
+        if (requirements->machine_id && !machine_id_matches(machine->id, requirements->machine_id))
+                return OBSTACLE_MACHINE;
+        if (!machine_names_admit(&requirements->machine_names, machine->hostname ?: ""))
+                return OBSTACLE_NAME;
+        return requirements->files.length > 0 && !machine->has_secrets ? OBSTACLE_SECRETS : OBSTACLE_METADATA;
+}
+
+/* A cordon keeps new teams away, but one that is there may grow. */
+static bool is_closed_to(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine) {
+        if (machine->cordon == CORDON_CLOSED && unit->team && !unit->counted)
+                return team_survey(picture, unit->team)->place != machine;
+        return machine->cordon != CORDON_NONE;
+}
+
+/* The first in the order of the kinds, or OBSTACLE_KINDS. Leaves aside where the unit's team is. */
+static ObstacleKind own_obstacle(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, Question question) {
         const UnitRequirements *requirements = unit->requirements;
         bool staying = question == MAY_STAY, has_volumes = requirements->volumes.length > 0 && !requirements->global;
 
+        if (staying && !machine->present && team_is_tied_to(picture, unit, machine) && !picture_has_volume_elsewhere(picture, unit, machine))
+                return OBSTACLE_KINDS;
         if (!machine->present)
                 return staying && has_volumes && !picture_volume_lacking(picture, unit, machine) ? OBSTACLE_KINDS : OBSTACLE_GONE;
-        if (requirements->machine_id && !machine_id_matches(machine->id, requirements->machine_id))
-                return OBSTACLE_MACHINE;
         if (!picture_admits(machine, requirements))
-                return OBSTACLE_METADATA;
+                return why_not_admitted(requirements, machine);
+        if (!machine->knows_keys && unit_application_key(requirements))
+                return OBSTACLE_RELEASE;
         if (has_volumes && (question == MAY_COME ? picture_volume_lacking(picture, unit, machine) != NULL
                                                  : picture_has_volume_elsewhere(picture, unit, machine)))
                 return OBSTACLE_VOLUME;
         if (has_volumes && !machine->knows_volumes)
                 return OBSTACLE_RELEASE;
-        if (staying ? has_volumes && machine->cordon == CORDON_DRAINING && !machine->only_reboots : machine->cordon != CORDON_NONE)
+        if (staying ? has_volumes && machine->cordon == CORDON_DRAINING && !machine->only_reboots : is_closed_to(picture, unit, machine))
+                return OBSTACLE_CORDONED;
+        if (staying && machine->cordon == CORDON_DRAINING && !machine->only_reboots && team_is_tied_to(picture, unit, machine))
                 return OBSTACLE_CORDONED;
         if (!staying && picture_ban(unit, machine))
                 return OBSTACLE_FAILED;
@@ -116,6 +141,8 @@ static ObstacleKind first_obstacle(const Picture *picture, const PictureUnit *un
                 return OBSTACLE_PEER;
         if (conflicts_here(unit, machine, picture_occupies(unit, machine)))
                 return OBSTACLE_CONFLICT;
+        if (picture_port_holder(unit, machine, staying ? unit->revised : UINT64_MAX))
+                return OBSTACLE_PORT;
         if (replacer_here(picture, unit, machine))
                 return OBSTACLE_REPLACED;
         if (!staying && memory_is_short(unit, machine))
@@ -125,6 +152,63 @@ static ObstacleKind first_obstacle(const Picture *picture, const PictureUnit *un
         if (!staying && machine->disk_full)
                 return OBSTACLE_DISK;
         return OBSTACLE_KINDS;
+}
+
+bool team_member_fits(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine) {
+        return own_obstacle(picture, unit, machine, MAY_SETTLE) == OBSTACLE_KINDS;
+}
+
+ObstacleKind team_obstacle(const Picture *picture, PictureTeam *team, const PictureMachine *machine, const PictureUnit **ret_member) {
+        uint64_t memory = 0, cpu = 0;
+        ObstacleKind first = OBSTACLE_KINDS;
+
+        *ret_member = NULL;
+        for (size_t i = 0; i < team->members.length; i++) {
+                const PictureUnit *unit = team->members.items[i];
+                ObstacleKind kind = own_obstacle(picture, unit, machine, MAY_SETTLE);
+
+                /* it may have data where it is, although its volume has no home yet */
+                if (unit->counted && unit->target != machine && picture_volume_lacking(picture, unit, machine))
+                        kind = min_of(kind, (ObstacleKind)OBSTACLE_VOLUME);
+                if (kind < first || (kind == first && *ret_member && picture_is_older(unit, *ret_member))) {
+                        first = kind;
+                        *ret_member = unit;
+                }
+                if (picture_occupies(unit, machine))
+                        continue;
+                memory += unit_resources_memory(&unit->resources, machine->memory);
+                cpu += unit->resources.cpu;
+        }
+        if (first != OBSTACLE_KINDS)
+                return first;
+        if (memory > 0 && machine->memory > 0 && memory > left_of(machine->memory, machine->memory_used, 0))
+                return OBSTACLE_MEMORY;
+        if (cpu > 0 && machine->cpu > 0 && cpu > left_of(machine->cpu, machine->cpu_used, 0))
+                return OBSTACLE_CPU;
+        return team_clash(picture, team) ? OBSTACLE_TOGETHER : OBSTACLE_KINDS;
+}
+
+static ObstacleKind first_obstacle(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine, Question question) {
+        const PictureUnit *member;
+        const char *anchor;
+        ObstacleKind kind;
+        bool torn;
+
+        if (unit->team && unit->counted && question == MAY_COME) /* it moves only with all the others */
+                return team_obstacle(picture, unit->team, machine, &member);
+        kind = own_obstacle(picture, unit, machine, question);
+        if (kind != OBSTACLE_KINDS || question == MAY_STAY || unit->requirements->together.length == 0)
+                return kind;
+        if (!unit->team)
+                return OBSTACLE_TOGETHER;
+        anchor = team_anchor(picture, unit, &torn);
+        if (anchor || torn)
+                return anchor && str_equals(anchor, machine->id) ? OBSTACLE_KINDS : OBSTACLE_TOGETHER;
+        if (question == MAY_SETTLE) /* the caller asks for each member */
+                return team_clash(picture, unit->team) ? OBSTACLE_TOGETHER : OBSTACLE_KINDS;
+        if (team_survey(picture, unit->team)->volume)
+                return OBSTACLE_VOLUME;
+        return team_obstacle(picture, unit->team, machine, &member) == OBSTACLE_KINDS ? OBSTACLE_KINDS : OBSTACLE_TOGETHER;
 }
 
 bool schedule_is_able(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine,
@@ -146,6 +230,8 @@ bool schedule_may_stay(const Picture *picture, const PictureUnit *unit, const Pi
 }
 
 bool schedule_could_host(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine) {
+        if (unit->team && unit->counted)
+                return unit->target == machine;
         return first_obstacle(picture, unit, machine, MAY_SETTLE) == OBSTACLE_KINDS;
 }
 
@@ -235,43 +321,131 @@ static void note_volumes(const Picture *picture, const PictureUnit *unit, Decisi
         decision->at_home = home ? first_obstacle(picture, unit, home, MAY_COME) : OBSTACLE_GONE;
 }
 
-static void note_refusal(Decision *decision, ObstacleKind kind, const PictureMachine *machine) {
+static void note_refusal(Decision *decision, ObstacleKind kind, const PictureMachine *machine, const PictureUnit *member) {
         Refusal *refusal = &decision->refusals[kind];
 
         refusal->count++;
-        if (!refusal->example || strcmp(machine->id, refusal->example->id) < 0)
-                refusal->example = machine;
+        if (refusal->example && strcmp(machine->id, refusal->example->id) > 0)
+                return;
+        refusal->example = machine;
+        refusal->member = member;
 }
 
-Decision schedule_decide(const Picture *picture, const PictureUnit *unit) {
-        Decision decision = {0};
+static Score score_of_team(const PictureTeam *team, const PictureMachine *machine) {
+        Score score = {.load = picture_machine_load(machine)};
+
+        for (size_t i = 0; i < team->members.length; i++) {
+                const PictureUnit *unit = team->members.items[i];
+
+                score.avoided += avoided_here(unit, machine);
+                score.spread = max_of(score.spread, spread_here(unit, machine));
+                score.load -= picture_occupies(unit, machine);
+        }
+        return score;
+}
+
+/* For the unit, or if that is NULL, for the whole team. */
+static Decision choose(const Picture *picture, const PictureUnit *unit, PictureTeam *team) {
+        Decision decision = {.unit = unit};
         Score best = {0};
 
         for (size_t slot = 0; slot < picture->n_slots; slot++) {
                 PictureMachine *machine = picture->slots[slot];
+                const PictureUnit *member = NULL;
                 ObstacleKind kind;
                 Score score;
 
                 if (!machine)
                         continue;
                 decision.machines++;
-                if (!schedule_is_able(picture, unit, machine, &kind)) {
-                        note_refusal(&decision, kind, machine);
+                kind = unit ? first_obstacle(picture, unit, machine, MAY_COME) : team_obstacle(picture, team, machine, &member);
+                if (kind != OBSTACLE_KINDS) {
+                        note_refusal(&decision, kind, machine, member);
                         continue;
                 }
                 decision.eligible++;
-                score = score_of(unit, machine);
+                score = unit ? score_of(unit, machine) : score_of_team(team, machine);
                 if (decision.machine && !score_is_better(&score, machine->id, &best, decision.machine->id))
                         continue;
                 decision.machine = machine;
                 best = score;
         }
-        note_volumes(picture, unit, &decision);
         decision.load = best.load;
         decision.avoided = best.avoided;
         decision.spread = best.spread;
-        decision.spreads = unit->group ? unit->requirements->spread : NULL;
+        decision.spreads = unit && unit->group ? unit->requirements->spread : NULL;
         return decision;
+}
+
+Decision team_decide(const Picture *picture, PictureTeam *team) {
+        if (team->decided != picture->version) {
+                team->decision = choose(picture, NULL, team);
+                team->decision.clash = team_clash(picture, team);
+                team->decided = picture->version;
+        }
+        return team->decision;
+}
+
+static Decision decide_member(const Picture *picture, const PictureUnit *unit) {
+        const TeamSurvey *survey = team_survey(picture, unit->team);
+        const PictureMachine *machine;
+        Decision decision;
+        bool torn;
+        const char *anchor = team_anchor(picture, unit, &torn);
+
+        if (unit->counted ? !survey->home : !anchor && !torn) {
+                decision = team_decide(picture, unit->team);
+                if (!decision.machine || unit->counted)
+                        return decision;
+                if (survey->volume) /* its data may turn up anywhere */
+                        return (Decision){.volume = survey->volume};
+                return own_obstacle(picture, unit, decision.machine, MAY_COME) == OBSTACLE_KINDS ? decision : choose(picture, unit, NULL);
+        }
+        if (unit->counted) {
+                decision = team_decide(picture, unit->team);
+                anchor = unit->target->id;
+        } else {
+                decision = choose(picture, unit, NULL);
+        }
+        machine = anchor ? picture_machine(picture, anchor) : NULL;
+        decision.unit = unit;
+        decision.anchor = anchor;
+        decision.anchor_machine = machine;
+        decision.torn = !anchor;
+        decision.at_home = machine ? own_obstacle(picture, unit, machine, MAY_SETTLE) : OBSTACLE_GONE;
+        decision.volume = survey->home && (!anchor || str_equals(anchor, survey->home)) ? survey->volume : NULL;
+        decision.home = survey->home;
+        decision.stray = survey->stray;
+        if (decision.machine || decision.at_home != OBSTACLE_KINDS)
+                return decision;
+        if (!picture_volume_lacking(picture, unit, machine))
+                decision.at_home = own_obstacle(picture, unit, machine, MAY_COME);
+        else
+                decision = (Decision){.volume = picture_volume_lacking(picture, unit, machine)};
+        return decision;
+}
+
+Decision schedule_decide(const Picture *picture, const PictureUnit *unit) {
+        Decision decision;
+
+        if (unit->team)
+                return decide_member(picture, unit);
+        decision = choose(picture, unit, NULL);
+        note_volumes(picture, unit, &decision);
+        decision.homeless = decision.volume && !decision.home;
+        for (size_t slot = 0; decision.homeless && slot < picture->n_slots; slot++)
+                decision.homeless = !picture->slots[slot] || !schedule_could_host(picture, unit, picture->slots[slot]);
+        return decision;
+}
+
+bool schedule_is_hopeless(const Decision *decision) {
+        if (decision->machine)
+                return false;
+        if (decision->torn || (decision->stray && !decision->anchor))
+                return true;
+        if (decision->anchor || decision->home)
+                return decision->at_home != OBSTACLE_GONE && decision->at_home != OBSTACLE_CORDONED && decision->at_home != OBSTACLE_KINDS;
+        return !decision->volume || decision->homeless;
 }
 
 static bool is_able(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine) {
@@ -279,9 +453,9 @@ static bool is_able(const Picture *picture, const PictureUnit *unit, const Pictu
 }
 
 Decision schedule_decide_quickly(Picture *picture, const PictureUnit *unit) {
-        Decision decision = {.quick = true};
+        Decision decision = {.quick = true, .unit = unit};
 
-        if (picture->machines.length < SCHEDULE_QUICK_MACHINES || unit->counted || unit->group || unit->avoids.length > 0 ||
+        if (picture->machines.length < SCHEDULE_QUICK_MACHINES || unit->counted || unit->group || unit->team || unit->avoids.length > 0 ||
             unit->requirements->volumes.length > 0)
                 return schedule_decide(picture, unit);
         decision.machine = picture_least_loaded(picture, unit, is_able, &decision.eligible);
@@ -307,10 +481,15 @@ static void describe_wishes(const Decision *decision, Buffer *to) {
 const char *obstacle_phrase(ObstacleKind kind) {
         static const char *const words[OBSTACLE_KINDS] = {
                 [OBSTACLE_GONE] = "is away",
+                [OBSTACLE_INVALID] = "cannot run a unit with an invalid key",
                 [OBSTACLE_MACHINE] = "does not match its MachineID",
+                [OBSTACLE_NAME] = "does not match its MachineName",
+                [OBSTACLE_SECRETS] = "may not have secrets (see \"faering machine allow-secrets\")",
+                [OBSTACLE_PORT] = "has a unit that uses one of its ports",
+                [OBSTACLE_TOGETHER] = "is not the machine of its group",
                 [OBSTACLE_METADATA] = "no longer has the metadata it needs",
                 [OBSTACLE_VOLUME] = "is not the home of its volumes",
-                [OBSTACLE_RELEASE] = "runs a release that does not know volumes",
+                [OBSTACLE_RELEASE] = "runs a release that does not know its keys",
                 [OBSTACLE_CORDONED] = "is cordoned",
                 [OBSTACLE_FAILED] = "is one where it failed",
                 [OBSTACLE_PEER] = "no longer has a unit that it must run beside",
@@ -332,14 +511,47 @@ static int describe_volumes(const Decision *decision, Buffer *to) {
         if (decision->stray)
                 return buffer_printf(to, "its volumes %s and %s are on different machines; copy one over, and then use "
                                          "\"faering volume adopt\"", decision->volume, decision->stray);
-        return buffer_printf(to, "it waits for volume %s on machine %s, which %s", decision->volume, decision->home,
-                             obstacle_phrase(decision->at_home));
+        (void)buffer_printf(to, "it waits for volume %s on machine %s, which %s", decision->volume, decision->home,
+                            decision->at_home == OBSTACLE_RELEASE && !unit_application_key(decision->unit->requirements)
+                                    ? "runs a release that does not know volumes"
+                                    : obstacle_phrase(decision->at_home));
+        return buffer_failed(to);
+}
+
+static void describe_port(const PictureUnit *unit, const PictureMachine *machine, Buffer *to) {
+        const PictureUnit *holder = picture_port_holder(unit, machine, UINT64_MAX);
+
+        (void)buffer_printf(to, ": %s has port ", picture_unit_name(holder));
+        unit_port_format(unit_colliding_port(holder->requirements, unit->requirements), to);
+}
+
+static int describe_team(const Decision *decision, Buffer *to) {
+        if (decision->torn && decision->stray)
+                return buffer_printf(to, "Together= joins it to the volumes %s and %s, which are on different machines; copy one "
+                                         "over, and then use \"faering volume adopt\"", decision->volume, decision->stray);
+        if (decision->torn)
+                return buffer_append_string(to, "Together= joins it to units on different machines, and no machine suits them all");
+        if (decision->at_home == OBSTACLE_KINDS)
+                return buffer_printf(to, "its group is on machine %s", decision->anchor);
+        if (decision->volume)
+                (void)buffer_printf(to, "its group stays with volume %s on machine %s, which ", decision->volume, decision->anchor);
+        else
+                (void)buffer_printf(to, "no machine suits its whole group, which is on machine %s; that ", decision->anchor);
+        (void)buffer_append_string(to, obstacle_phrase(decision->at_home));
+        if (decision->at_home == OBSTACLE_PORT)
+                describe_port(decision->unit, decision->anchor_machine, to);
+        return buffer_failed(to);
 }
 
 int schedule_describe(const Decision *decision, Buffer *to) {
         static const char *const words[OBSTACLE_KINDS] = {
                 [OBSTACLE_GONE] = "away",
+                [OBSTACLE_INVALID] = "that cannot run a unit with an invalid key",
                 [OBSTACLE_MACHINE] = "excluded by MachineID",
+                [OBSTACLE_NAME] = "excluded by MachineName",
+                [OBSTACLE_SECRETS] = "that \"faering machine allow-secrets\" has not allowed to have secrets",
+                [OBSTACLE_PORT] = "where a port is taken",
+                [OBSTACLE_TOGETHER] = "without its group",
                 [OBSTACLE_METADATA] = "excluded by MachineMetadata",
                 [OBSTACLE_VOLUME] = "without its volumes",
                 [OBSTACLE_RELEASE] = "of an older release",
@@ -354,8 +566,15 @@ int schedule_describe(const Decision *decision, Buffer *to) {
         };
         const char *separator;
 
+        if (decision->anchor || decision->torn)
+                return describe_team(decision, to);
         if (decision->volume)
                 return describe_volumes(decision, to);
+        if (decision->clash)
+                return buffer_printf(to, "%s and %s must run together, but their ports or Conflicts= forbid that",
+                                     picture_unit_name(decision->clash[0]), picture_unit_name(decision->clash[1]));
+        if (decision->unit && decision->unit->requirements->fault)
+                return buffer_printf(to, "its unit file is invalid: %s", decision->unit->requirements->fault);
         if (decision->quick && decision->machine)
                 (void)buffer_printf(to, "least loaded machine that can run it, of %zu machine%s that match its "
                                         "requirements (%zu unit%s)",
@@ -365,7 +584,7 @@ int schedule_describe(const Decision *decision, Buffer *to) {
                 (void)buffer_printf(to, "least loaded of %zu eligible machine%s (%zu unit%s)", decision->eligible,
                                     decision->eligible == 1 ? "" : "s", decision->load, decision->load == 1 ? "" : "s");
         else
-                (void)buffer_append_string(to, decision->machines ? "no machine can run it" : "there are no machines");
+                (void)buffer_append_string(to, !decision->machines ? "there are no machines" : decision->unit ? "no machine can run it" : "no machine can run its whole group");
         if (decision->machine)
                 describe_wishes(decision, to);
         separator = decision->machine ? "; not " : ": ";
@@ -374,8 +593,12 @@ int schedule_describe(const Decision *decision, Buffer *to) {
 
                 if (refusal->count == 0)
                         continue;
-                (void)buffer_printf(to, "%s%zu %s (such as %s)", separator, refusal->count, words[i],
-                                    refusal->example->id);
+                (void)buffer_printf(to, "%s%zu %s (such as %s", separator, refusal->count, words[i], refusal->example->id);
+                if (refusal->member)
+                        (void)buffer_printf(to, ", for %s", picture_unit_name(refusal->member));
+                if (i == OBSTACLE_PORT)
+                        describe_port(refusal->member ?: decision->unit, refusal->example, to);
+                (void)buffer_append_byte(to, ')');
                 separator = ", ";
         }
         return buffer_failed(to);

@@ -10,18 +10,23 @@
 /* What keeps a unit off a machine, in the order in which they are told. */
 typedef enum ObstacleKind {
         OBSTACLE_GONE,     /* the machine is not in the cluster */
+        OBSTACLE_INVALID,  /* the unit has a key with an invalid value */
         OBSTACLE_MACHINE,  /* MachineID= names another one */
+        OBSTACLE_NAME,     /* MachineName= names others */
+        OBSTACLE_SECRETS,  /* the unit has Files=, and the machine may have no secrets */
         OBSTACLE_METADATA, /* MachineMetadata= does not admit it */
         OBSTACLE_VOLUME,   /* a volume of Volume= is elsewhere, or has no home */
-        OBSTACLE_RELEASE,  /* the machine's release does not know volumes */
+        OBSTACLE_RELEASE,  /* the machine's release does not know one of the unit's keys */
         OBSTACLE_CORDONED, /* people keep new units off it */
         OBSTACLE_FAILED,   /* the unit has failed there lately */
         OBSTACLE_PEER,     /* a unit of MachineOf= is not there */
         OBSTACLE_CONFLICT, /* a unit there conflicts, either way */
+        OBSTACLE_PORT,     /* a unit there has one of its ports */
         OBSTACLE_REPLACED, /* a unit there replaces this one */
         OBSTACLE_MEMORY,   /* too little is left there */
         OBSTACLE_CPU,
         OBSTACLE_DISK,     /* its disk is nearly full */
+        OBSTACLE_TOGETHER, /* its team is elsewhere, or cannot be there as a whole */
         OBSTACLE_KINDS,
 } ObstacleKind;
 
@@ -29,6 +34,7 @@ typedef enum ObstacleKind {
 typedef struct Refusal {
         size_t count;
         const PictureMachine *example;
+        const PictureUnit *member; /* of a decision for a team: the one that the example refuses; may be NULL */
 } Refusal;
 
 typedef struct Decision {
@@ -46,6 +52,13 @@ typedef struct Decision {
         const char *home;        /* its machine's ID; NULL: it has none yet */
         const char *stray;       /* another of them that is elsewhere; NULL: none */
         ObstacleKind at_home;    /* why the home cannot run the unit */
+        /* Borrowed from the picture. */
+        const PictureUnit *unit;         /* that it is about; NULL: a whole team */
+        const PictureUnit *const *clash; /* two members of its team that exclude each other; NULL: none */
+        const char *anchor;              /* the ID of the machine that its team is on; at_home is about that. NULL: none */
+        const PictureMachine *anchor_machine; /* NULL: the picture lacks it */
+        bool torn;                       /* its team is on several machines, and it belongs to none of them */
+        bool homeless;                   /* its volume has no home, and no machine could become that */
 } Decision;
 
 #define SPREAD_NO_VALUE SIZE_MAX
@@ -77,6 +90,8 @@ bool schedule_may_stay(const Picture *picture, const PictureUnit *unit, const Pi
 /* Whether the unit could be on the machine if that were the home of its volumes, and of those of its peers. */
 bool schedule_could_host(const Picture *picture, const PictureUnit *unit, const PictureMachine *machine);
 
+/* Whether no machine can run the unit of this decision, and waiting for a machine or a volume will not change that. */
+bool schedule_is_hopeless(const Decision *decision);
 /* Whether schedule_decide() would rather take `a` than `b`, if both can run the unit. */
 bool schedule_prefers(const PictureUnit *unit, const PictureMachine *a, const PictureMachine *b);
 

@@ -309,6 +309,11 @@ static bool remove_obstacle(Picture *picture, const char *unit_name_, const char
                 return true;
         case OBSTACLE_VOLUME: /* these units have none */
         case OBSTACLE_RELEASE:
+        case OBSTACLE_INVALID:
+        case OBSTACLE_NAME:
+        case OBSTACLE_SECRETS:
+        case OBSTACLE_PORT:
+        case OBSTACLE_TOGETHER:
                 return false;
         case OBSTACLE_DISK:
                 assert_int_equal(picture_set_disk_full(picture, id, NULL), 0);

@@ -10,7 +10,7 @@
  *   capacity ID MEMORY CPU                what it has for units, as in unit files
  *   home VOLUME ID|-                      the volume's home
  *   choose VOLUME                         a first home for the volume's group, as the engine gives it
- *   traits ID old|reboots|usual           its release does not know volumes; its drain is for a reboot; neither
+ *   traits ID old|reboots|secrets|usual   its release is old; its drain is for a reboot; it may have secrets; none of these
  *   ban NAME ID                           it has failed there
  *   arrive NAME                           what is handed over runs at its target
  *   drain                                 moves one unit off machines that are being drained, as the engine does
@@ -40,7 +40,7 @@
 typedef struct Script {
         Picture picture;
         Buffer output;
-        uint64_t order;
+        uint64_t order, revised;
         const char *file;
         unsigned line;
 } Script;
@@ -74,6 +74,7 @@ static void run_machine(Script *script, const char *id, Slice rest) {
         }
         assert_int_equal(picture_put_machine(&script->picture, id, address, pairs, n), 0);
         assert_int_equal(picture_set_traits(&script->picture, id, true, false), 0);
+        assert_int_equal(picture_set_identity(&script->picture, id, id, true, false), 0);
         for (size_t i = 0; i < n; i++)
                 free(pairs[i].key);
 }
@@ -96,6 +97,7 @@ static void run_unit(Script *script, const char *name, Slice rest, const char *s
         assert_int_equal(unitfile_parse(&file, slice_from(section), NULL, NULL), 0);
         assert_int_equal(unit_requirements_read(&file, name, &requirements), 0);
         assert_int_equal(picture_put_unit(&script->picture, name, &requirements, state_of(state), number), 0);
+        picture_unit(&script->picture, name)->revised = ++script->revised;
 }
 
 static void print_steps(Script *script, const Plan *plan) {
@@ -183,6 +185,7 @@ static void run_traits(Script *script, const char *id, Slice rest) {
         _cleanup_free_ char *word = slice_word(&rest);
 
         assert_int_equal(picture_set_traits(&script->picture, id, !str_equals(word, "old"), str_equals(word, "reboots")), 0);
+        assert_int_equal(picture_set_identity(&script->picture, id, id, !str_equals(word, "old"), str_equals(word, "secrets")), 0);
 }
 
 static void run_plan(Script *script) {
