@@ -5,6 +5,7 @@
 #include "fleet/registry/disks.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/homes.h"
+#include "fleet/schedule/teams.h"
 
 /* Machines that are kept from one unit; of more, some are tried again. */
 enum { UNIT_BANS_MAX = 64 };
@@ -188,4 +189,29 @@ bool cluster_globals_have_changed(Cluster *cluster, const char *machine) {
 
         cluster->globals_seen = self ? self->globals_changed : GLOBALS_UNSEEN;
         return cluster->globals_seen != before;
+}
+
+static bool lingers_on(const RegistryMachine *machine, const PictureUnit *unit) {
+        const RegistryState *state = map_get(&machine->states, slice_from(picture_unit_name(unit)));
+
+        return state && !(unit->target && str_equals(unit->target->id, machine->id)) &&
+               !str_equals(state->record.active, "inactive") && !str_equals(state->record.active, "failed");
+}
+
+const char *cluster_lingering_member(Cluster *cluster, const char *machine, const char *unit) {
+        const Picture *picture = cluster_picture(cluster);
+        const PictureUnit *known = picture ? picture_unit(picture, unit) : NULL;
+
+        if (!known || !known->team)
+                return NULL;
+        map_foreach (registry_machines(cluster->registry), entry) {
+                const RegistryMachine *other = entry->value;
+
+                if (!other->present || str_equals(other->id, machine))
+                        continue;
+                for (size_t i = 0; other->states.length > 0 && i < known->team->members.length; i++)
+                        if (lingers_on(other, known->team->members.items[i]))
+                                return picture_unit_name(known->team->members.items[i]);
+        }
+        return NULL;
 }

@@ -25,5 +25,8 @@ bool cluster_runs_global(Cluster *cluster, const char *machine, const char *unit
 /* Whether other global units may run on the machine than when this was last asked: also because of what else runs there. */
 bool cluster_globals_have_changed(Cluster *cluster, const char *machine);
 
+/* See AgentEvents.lingers; `machine` is this daemon's own. */
+const char *cluster_lingering_member(Cluster *cluster, const char *machine, const char *unit);
+
 /* The unit's requirements from its text; -EBADMSG: it cannot be parsed. */
 int cluster_read_requirements(const RegistryUnit *unit, UnitRequirements *ret);

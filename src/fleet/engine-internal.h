@@ -58,11 +58,27 @@ struct Engine {
 
         uint64_t volume_changes; /* registry_volume_changes() when a pass last found nothing to write */
 
+        bool finishes;           /* a unit with Once= may have finished without a record */
+        uint64_t loads;          /* registry_loads() when it last looked */
+        Usec trials_next;        /* when a trial has to be looked at; 0: none has */
         EngineFigures figures;
 };
 
 /* What is written of a step or beside them: one of engine->writing. */
 void engine_step_done(void *userdata, const StoreReply *reply);
+
+/* `r` is that of sending a write whose reply goes to engine_step_done(). Returns it. */
+static inline int engine_count_write(Engine *engine, int r) {
+        engine->writing += r >= 0;
+        return min_of(r, 0);
+}
+
+/* engine-runs.c: records what has finished, and judges trials. -ENOMEM. */
+int engine_tend_runs(Engine *engine, const Picture *picture);
+/* The state of the unit has changed. */
+void engine_note_run(Engine *engine, const char *name);
+/* Whether the cluster uses what only releases of APPLICATIONS_KEYS know. */
+bool engine_has_applications(const Engine *engine);
 
 /* engine-move.c: what has become of the move under way, and the next one. Appends to the plan. -ENOMEM. */
 int engine_plan_moves(Engine *engine, Picture *picture);

@@ -14,14 +14,6 @@
 
 enum { TENDED, TENDED_A_GROUP };
 
-/* `r` is that of sending a write whose reply goes to engine_step_done(). */
-static int count_write(Engine *engine, int r) {
-        if (r < 0)
-                return r;
-        engine->writing++;
-        return 0;
-}
-
 static int write_record(Engine *engine, const VolumeCase *volume, const VolumeRecord *next) {
         static const char *const phrases[] = {
                 [VOLUME_CREATING] = "starts empty on",
@@ -35,7 +27,7 @@ static int write_record(Engine *engine, const VolumeCase *volume, const VolumeRe
         volume_describe_machine(volume, next->machine, &text);
         if (buffer_string(&text))
                 engine->events->note(engine->userdata, buffer_string(&text));
-        return count_write(engine, registry_put_volume(engine->registry, volume->name, next, engine_step_done, engine));
+        return engine_count_write(engine, registry_put_volume(engine->registry, volume->name, next, engine_step_done, engine));
 }
 
 /* ---- a first home ---- */
@@ -149,7 +141,7 @@ static int open_records(Engine *engine, const Picture *picture, Map *wanted) {
                         if (before || registry_volume(engine->registry, name) || volume_name_check(name, NULL) < 0 ||
                             engine->writing >= WRITES_AT_ONCE)
                                 continue;
-                        if (count_write(engine, registry_put_volume(engine->registry, name, &record, engine_step_done,
+                        if (engine_count_write(engine, registry_put_volume(engine->registry, name, &record, engine_step_done,
                                                                     engine)) < 0)
                                 return -ENOMEM;
                 }
@@ -164,7 +156,7 @@ static int guard_texts(Engine *engine, const Picture *picture) {
                         registry_unit(engine->registry, picture_unit_name(picture->with_volumes.items[i]));
 
                 if (unit && registry_unit_is_complete(unit) && !registry_text_is_guarded(unit) &&
-                    count_write(engine, registry_put_text(engine->registry, unit->hash, unit->text, engine_step_done,
+                    engine_count_write(engine, registry_put_text(engine->registry, unit->hash, unit->text, engine_step_done,
                                                           engine)) < 0)
                         return -ENOMEM;
         }
@@ -178,7 +170,7 @@ static int update_census(Engine *engine) {
 
         if (r <= 0)
                 return r;
-        r = count_write(engine, registry_put_census(engine->registry, &census, engine_step_done, engine));
+        r = engine_count_write(engine, registry_put_census(engine->registry, &census, engine_step_done, engine));
         return r < 0 ? r : 1;
 }
 
@@ -210,7 +202,7 @@ int engine_tend_volumes(Engine *engine, const Picture *picture) {
                 if (engine->writing >= WRITES_AT_ONCE)
                         return 0; /* these writes bring the next pass */
                 if (volume->record.state == VOLUME_OPEN && !map_get(&wanted, slice_from(volume->name)))
-                        r = count_write(engine,
+                        r = engine_count_write(engine,
                                         registry_drop_volume(engine->registry, volume, engine_step_done, engine));
                 else if (changed || volume->record.state != VOLUME_SETTLED)
                         r = tend_volume(engine, picture, volume, may_choose);

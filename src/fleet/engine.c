@@ -3,6 +3,8 @@
 #include <errno.h>
 
 #include "fleet/registry/roll.h"
+#include "fleet/registry/runs.h"
+#include "fleet/registry/volumes.h"
 #include "fleet/timing.h"
 
 enum {
@@ -92,13 +94,16 @@ static bool lease_is_free(const Engine *engine) {
         return !registry_leader(engine->registry) && registry_has_reached(engine->registry, engine->lease_refused);
 }
 
-/* An older engine gives volumes no homes, and would move their units to machines where they can only wait. */
+/* An older engine gives volumes no homes, and would move their units to machines where they can only wait. It would also
+ * split groups, and leave trials without a verdict. */
 static bool lease_is_outdated(const Engine *engine) {
         const char *leader = registry_leader(engine->registry);
         const RegistryMachine *machine = leader ? registry_machine(engine->registry, leader) : NULL;
 
-        return machine && machine->present && !machine->record.applications && !str_equals(leader, engine->config.machine) &&
-               registry_has_reached(engine->registry, engine->lease_refused) && engine_has_volumes(engine);
+        if (!machine || !machine->present || machine->record.applications >= APPLICATIONS_KEYS || str_equals(leader, engine->config.machine) ||
+            !registry_has_reached(engine->registry, engine->lease_refused))
+                return false;
+        return engine_has_applications(engine) || (!machine->record.applications && engine_has_volumes(engine));
 }
 
 /* The mirror names this machine, and it may have been this daemon that wrote that. The store decides by the lease's value. */
@@ -151,7 +156,7 @@ static void on_lease(void *userdata, const StoreReply *reply) {
                         engine->figures.leads_since = engine->lease_sent;
                         engine->events->note(engine->userdata, "this machine now schedules the cluster's units "
                                                                "(engine leader)");
-                        engine->dirty = engine->suspect_all = true;
+                        engine->dirty = engine->suspect_all = engine->finishes = true;
                         engine->events->wake(engine->userdata);
                 }
                 return;
@@ -179,7 +184,7 @@ static void on_seized(void *userdata, const StoreReply *reply) {
 
         if (reply->r >= 0) {
                 lease_wait_out(engine, (Usec)(reply->prev_node ? max_of(reply->prev_node->ttl, (int64_t)0) : 0) * USEC_PER_SEC);
-                engine->events->note(engine->userdata, "the engine leader runs a release that does not know volumes; taking its lease");
+                engine->events->note(engine->userdata, "the engine leader runs a release that does not know volumes or applications; taking its lease");
         } else if (!lease_is_lost(reply)) {
                 engine->lease_contested = true;
                 engine->lease_claims = LEASE_CLAIMS;
@@ -309,6 +314,8 @@ static void engine_make_plan(Engine *engine) {
                 r = engine_plan_moves(engine, picture);
         if (r >= 0)
                 r = engine_tend_volumes(engine, picture);
+        if (r >= 0)
+                r = engine_tend_runs(engine, picture);
         if (r < 0)
                 engine->cluster->stale = true;
         engine_clear_gone(engine);
@@ -359,6 +366,20 @@ static bool engine_sees(const Engine *engine) {
         return !engine->blind && registry_has_reached(engine->registry, engine->written);
 }
 
+/* An older release stores a unit file as it gets it. */
+static void engine_guard_texts(Engine *engine) {
+        size_t count = 0;
+
+        if (engine->cluster->picture.with_keys == 0)
+                return;
+        map_foreach(registry_units(engine->registry), entry) {
+                const RegistryUnit *unit = entry->value;
+
+                if (registry_text_has_keys(unit) && !registry_text_is_guarded(unit) && count++ < WRITES_AT_ONCE)
+                        (void)registry_put_text(engine->registry, unit->hash, unit->text, NULL, NULL);
+        }
+}
+
 /*
  * Seldom, and beside all else: what is left over hurts nobody. Runs when the lease is renewed, and so wakes nobody.
  *
@@ -381,6 +402,8 @@ static void engine_sweep(Engine *engine) {
         engine->sweep_sure = false;
         engine->sweep_next = engine->now + SWEEP_SEC * USEC_PER_SEC;
         (void)registry_sweep_rolls(engine->registry, WRITES_AT_ONCE);
+        registry_sweep_runs(engine->registry, WRITES_AT_ONCE);
+        engine_guard_texts(engine);
         if (texts > 0) {
                 _cleanup_free_ char *text = str_printf("removed %zu unused unit files from the "
                                                        "store", min_of(texts, most));
@@ -403,6 +426,8 @@ void engine_state_changed(Engine *engine, const char *name) {
 
         if (!unit)
                 return;
+        if (registry_all_runs(engine->registry)->length > 0 || picture->with_keys > 0)
+                engine_note_run(engine, name);
         if (unit->requirements->move_after > 0 && !string_list_contains(&engine->suspects, name) &&
             string_list_add(&engine->suspects, name) < 0)
                 engine->suspect_all = true;
@@ -423,11 +448,16 @@ void engine_run(Engine *engine, Usec now) {
                 engine->cluster->stale = true;
                 engine->dirty = true;
                 engine->figures.rounds_failed++;
+                engine->finishes = true;
                 plan_deinit(&engine->plan);
                 engine->next_step = 0;
         }
         if (engine->moving && now >= engine->moving_until)
                 engine->dirty = true;
+        if (engine->trials_next && now >= engine->trials_next) {
+                engine->trials_next = 0;
+                engine->dirty = true;
+        }
         if (engine->dirty && engine->writing == 0 && engine_sees(engine) && engine->next_step == engine->plan.length)
                 engine_make_plan(engine);
         engine_go_on(engine);
@@ -444,6 +474,8 @@ Usec engine_next(const Engine *engine) {
                 next = min_of(next, engine->lease_from);
         if (engine->lease_index && engine->dirty && engine->pulse_hold_until > engine->now)
                 next = min_of(next, engine->pulse_hold_until);
+        if (engine->trials_next && engine_leads(engine, engine->now))
+                next = min_of(next, engine->trials_next);
         if (engine->lease_index && engine->moving)
                 next = min_of(next, max_of(engine->moving_until, engine->now + WAIT_MSEC * USEC_PER_MSEC));
         if (engine->lease_index && engine->dirty && engine->hold_until > engine->now)

@@ -142,7 +142,13 @@ static bool rests(void *userdata, const RegistryUnit *unit) {
         return known && known->requirements->stop_on_partition;
 }
 
-static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests};
+static const char *lingers(void *userdata, const char *unit) {
+        FleetServer *server = userdata;
+
+        return cluster_lingering_member(&server->cluster, server->settings->machine.id, unit);
+}
+
+static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 static bool runs_global(void *userdata, const char *unit, bool is_here) {

@@ -302,12 +302,26 @@ int fleet_stop_for_restart(FleetGroup *group, json_t *unit, const FleetWaiting *
         return fleet_unit_is_global(unit) ? fleet_wait_stopped(group, name, waiting) : fleet_wait_state(&look, name, "loaded", "stop", waiting);
 }
 
+/* Or Once= would keep the unit from running. A 404 says that the value is false. */
+static int forget_run(FleetGroup *group, const char *name) {
+        _cleanup_free_ char *target = fleet_unit_target("/faering/v1/done", name);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = target ? fleet_request(group, "DELETE", target, NULL, &answer) : CLI_FAILED;
+
+        if (code != 0 || answer.status == 204 || answer.status == 404)
+                return code;
+        fleet_complain(group, "cannot run %s again: %s", name, cli_text(json_object_get(answer.json, "error"), "message"));
+        return CLI_FAILED;
+}
+
 static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *waiting) {
         _cleanup_fleet_look_ FleetLook look = fleet_look(group, 1);
         _cleanup_string_list_ StringList names = {0};
         const char *name = cli_text(unit, "name");
         int code = string_list_add(&names, name) < 0 ? CLI_FAILED : fleet_stop_for_restart(group, unit, waiting);
 
+        if (code == 0 && fleet_unit_has_key(unit, "Once"))
+                code = forget_run(group, name);
         if (code == 0)
                 code = fleet_set_desired(group, "Error restarting units", name, "launched");
         if (code == 0 && fleet_unit_has_volumes(unit))

@@ -25,6 +25,7 @@ typedef struct FleetGroup {
         const Verb *verbs;
         const char *about;    /* for the help */
         bool knows_volumes;   /* the daemon was asked, and does */
+        bool knows_keys;      /* likewise of the keys of applications */
         bool old;             /* speaks as fleetctl */
         uv_loop_t loop;
         HttpClient *http;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cli/confirm.h"
+#include "fleet/unit/application-keys.h"
 #include "cli/fleet/look.h"
 #include "cli/fleet/names.h"
 #include "fleet/unit/run-mounts.h"
@@ -58,9 +59,29 @@ int fleet_get_waiting(FleetGroup *group, json_t **ret) {
         return code;
 }
 
+static int check_knows_keys(FleetGroup *group, const UnitFile *file) {
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code;
+
+        if (group->knows_keys || unit_requirements_read(file, NULL, &requirements) < 0 ||
+            !unit_application_key(&requirements))
+                return 0;
+        code = fleet_request(group, "GET", "/faering/v1/instances?prefix=%20", NULL, &answer);
+        group->knows_keys = code == 0 && answer.status != 404;
+        if (code != 0 || group->knows_keys)
+                return code;
+        fleet_complain(group, "this faering-fleet is of a release that does not know %s; upgrade it first",
+                       unit_application_key(&requirements));
+        return CLI_FAILED;
+}
+
 int fleet_check_knows_volumes(FleetGroup *group, const UnitFile *file) {
         json_auto_t *all = NULL;
-        int code;
+        int code = check_knows_keys(group, file);
+
+        if (code != 0)
+                return code;
 
         if (group->knows_volumes || !unitfile_next(file, "X-Fleet", "Volume", NULL))
                 return 0;
@@ -69,15 +90,19 @@ int fleet_check_knows_volumes(FleetGroup *group, const UnitFile *file) {
         return code;
 }
 
-bool fleet_unit_has_volumes(json_t *unit) {
+bool fleet_unit_has_key(json_t *unit, const char *key) {
         json_t *option;
         size_t i;
 
         json_array_foreach (json_object_get(unit, "options"), i, option)
                 if (str_equals(cli_text(option, "section"), "X-Fleet") &&
-                    str_equals(cli_text(option, "name"), "Volume"))
+                    str_equals(cli_text(option, "name"), key))
                         return true;
         return false;
+}
+
+bool fleet_unit_has_volumes(json_t *unit) {
+        return fleet_unit_has_key(unit, "Volume") || fleet_unit_has_key(unit, "Together");
 }
 
 /* ---- orders ---- */

@@ -15,6 +15,8 @@ int fleet_get_waiting(FleetGroup *group, json_t **ret);
 int fleet_check_knows_volumes(FleetGroup *group, const UnitFile *file);
 
 bool fleet_unit_has_volumes(json_t *unit);
+/* Whether its [X-Fleet] section has that key. */
+bool fleet_unit_has_key(json_t *unit, const char *key);
 
 /* Append "m2", with its ID if the name is not enough, and the names of a volume's units. */
 void fleet_volume_machine(const char *id, const char *hostname, Buffer *to);

@@ -116,10 +116,11 @@ static void tell_why(Wait *wait, json_t *unit) {
         if (!wait->tell || clock_monotonic() < wait->tell)
                 return;
         wait->tell = 0;
-        if (*cli_text(unit, "machineID"))
+        if (*cli_text(unit, "machineID") && !fleet_unit_has_key(unit, "Needs"))
                 return;
         target = fleet_unit_target("/faering/v1/explain", wait->name);
-        if (target && fleet_request(group, "GET", target, NULL, &answer) == 0 && answer.status == 200)
+        if (target && fleet_request(group, "GET", target, NULL, &answer) == 0 && answer.status == 200 &&
+            (!*cli_text(unit, "machineID") || *cli_text(answer.json, "waitsForUnit")))
                 fleet_complain(group, "%s is waiting: %s; \"%s explain %s\" shows what to change", wait->name,
                                cli_text(answer.json, "summary"), group->program, wait->name);
 }

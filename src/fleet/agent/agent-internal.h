@@ -7,6 +7,17 @@
 
 typedef struct Attempt Attempt; /* attempt.h */
 
+/* Why a unit that is to be launched is not started: see agent-needs.c. */
+typedef struct AgentHold {
+        ListNode link;  /* in agent->waiting */
+        char *awaits;   /* the unit or template that it waits for; NULL: none */
+        char *progress; /* the same in words */
+        bool skipped;   /* it has Once=, and has finished before */
+        bool remains;   /* it has RemainAfterExit= */
+        bool finished;  /* it has Once=, and has finished here */
+        uint64_t round; /* of its DoneRecord, that its run here belongs to */
+} AgentHold;
+
 typedef struct AgentUnit {
         Agent *agent;
         char *name;
@@ -33,6 +44,7 @@ typedef struct AgentUnit {
         WallUsec started_at;  /* when the agent last started it */
         bool has_begun;       /* the supervisor has run it since then */
         char *ended;          /* why it last failed or was restarted since then, or NULL */
+        AgentHold hold;
 } AgentUnit;
 
 typedef struct AgentVolumes {
@@ -75,6 +87,7 @@ struct Agent {
         AgentVolumes volumes;
         AgentMachine *host; /* NULL: nothing is healed */
         AgentDisks disks;
+        List waiting;       /* AgentUnit, by hold.link */
         List attempts;      /* Attempt */
         Usec attempts_next; /* when one of them has something to do */
         void (*left)(void *userdata);
@@ -145,6 +158,17 @@ void agent_attempt_describe(const AgentUnit *unit, StateRecord *record);
 
 void agent_tend_attempts(Agent *agent);
 void agent_drop_attempt(AgentUnit *unit);
+
+/* agent-needs.c: keeps a unit from starting while it must not. `desired` NULL: it is not wanted here. */
+void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesired *desired);
+void agent_hold_describe(const AgentUnit *unit, StateRecord *record);
+void agent_release_hold(AgentUnit *unit);
+/* The unit is loaded or adopted: takes over what the store knows of its run. */
+void agent_recall_run(AgentUnit *unit);
+/* Something about the unit of that name (NULL: any) has changed in the registry. */
+void agent_hold_changed(Agent *agent, const char *name);
+/* Writes the states again that units on the machine wait for, if they are too old to count there. */
+void agent_answer_machine(Agent *agent, const RegistryMachine *machine);
 
 /* agent-disks.c: measures and reports, if a round is due. */
 void agent_tend_disks(Agent *agent);

@@ -1,5 +1,6 @@
 /* What the agent tells the store of its units, and what the store has of them. */
 #include "fleet/agent/agent-internal.h"
+#include "fleet/registry/runs.h"
 
 enum { STATE_RETRY_SEC = 1 };
 
@@ -47,6 +48,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
 
         unit_hash_to_hex(&unit->hash, hash);
         agent_attempt_describe(unit, &record);
+        agent_hold_describe(unit, &record);
         return record;
 }
 
@@ -157,9 +159,16 @@ static void agent_disown_state(Agent *agent, const char *name) {
         agent_touch_state(unit);
 }
 
+/* Readers take it for one from before a boot, or for one of an earlier time with the same text. */
+static bool state_is_outdated(const AgentUnit *unit) {
+        const RegistryUnit *wanted = registry_unit(unit->agent->registry, unit->name);
+
+        return wanted && !registry_live_state(unit->agent->registry, unit->agent->machine, wanted);
+}
+
 static void agent_correct_state(Agent *agent, AgentUnit *unit, const RegistryState *told) {
         if (!unit->loaded || unit->state_dirty || unit->state_writing ||
-            !registry_has_reached(agent->registry, unit->state_index) || state_is_told(unit, told))
+            !registry_has_reached(agent->registry, unit->state_index) || (state_is_told(unit, told) && !state_is_outdated(unit)))
                 return;
         agent_tell_anew(unit);
 }

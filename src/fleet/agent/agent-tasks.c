@@ -111,6 +111,7 @@ static void agent_load(Agent *agent, AgentUnit *unit, const RegistryUnit *wanted
         if (!text || unit_hash_from_hex(slice_from(hash), &unit->hash) < 0 ||
             unit_text_volumes(slice_from(text), unit->name, &unit->volumes) < 0)
                 return;
+        agent_recall_run(unit);
         unit->loaded = unit->start_known = true;
         unit->start_asked = false;
         if (!agent_is_retrying(unit))

@@ -20,6 +20,7 @@ AgentUnit *agent_unit_make(Agent *agent, const char *name) {
                 return NULL;
         unit->agent = agent;
         unit->in_flight = TASK_NONE;
+        list_init(&unit->hold.link);
         unit->state = (KeptState){.load = "", .active = "", .sub = "", .result = ""};
         unit->name = strdup(name);
         if (!unit->name || map_put(&agent->units, slice_from(unit->name), unit, NULL) < 0) {
@@ -39,6 +40,7 @@ const char *agent_unit_text(const AgentUnit *unit) {
 
 static void agent_unit_free(AgentUnit *unit) {
         agent_drop_attempt(unit);
+        agent_release_hold(unit);
         free(unit->ended);
         free(unit->name);
         kept_state_deinit(&unit->state);
@@ -153,11 +155,15 @@ static void add_desired(Agent *agent, const RegistryUnit *unit, Comparison *comp
 /* Adds what is wanted of the unit, unless it must wait for its next attempt. Either argument may be NULL. */
 static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *here, Comparison *comparison) {
         size_t at = comparison->n_desired;
+        ReconcileDesired *desired;
 
         if (wanted)
                 add_desired(agent, wanted, comparison);
-        if (here)
-                agent_attempt_steer(here, at < comparison->n_desired ? &comparison->desired[at] : NULL);
+        if (!here)
+                return;
+        desired = at < comparison->n_desired ? &comparison->desired[at] : NULL;
+        agent_hold_steer(here, wanted, desired);
+        agent_attempt_steer(here, desired);
 }
 
 static void add_current(const AgentUnit *unit, Comparison *comparison) {
@@ -348,7 +354,7 @@ static void agent_recall_start(AgentUnit *unit) {
         active = active_state(unit->state.active);
         unit->start_known = true;
         if (state)
-                unit->start_asked = state->record.launched;
+                unit->start_asked = state->record.launched && (!*state->record.awaits || active != ACTIVE_INACTIVE);
         else
                 unit->start_asked = wanted && wanted->desired == UNIT_LAUNCHED && active != ACTIVE_INACTIVE &&
                                     active != ACTIVE_FAILED;
@@ -362,12 +368,16 @@ static void agent_meet(Agent *agent) {
         map_foreach(&agent->units, entry)
                 agent_recall_start(entry->value);
         if (!agent->met)
-                map_foreach(&agent->units, entry)
+                map_foreach(&agent->units, entry) {
                         agent_attempt_adopt(entry->value);
+                        agent_recall_run(entry->value);
+                }
         agent->met = agent->volumes.changed = true;
         agent->volumes.written = 0; /* a rewound store counts from an earlier index */
         map_foreach(&agent->units, entry)
                 agent_meet_state(entry->value);
+        map_foreach(registry_machines(agent->registry), entry)
+                agent_answer_machine(agent, entry->value);
         agent_touch_all(agent);
 }
 
@@ -402,12 +412,15 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
                 agent->volumes.changed |= str_equals(subject, agent->machine);
                 if (str_equals(subject, agent->machine)) /* it may just have registered */
                         agent->disks.next = 0;
+                if (registry_machine(agent->registry, subject))
+                        agent_answer_machine(agent, registry_machine(agent->registry, subject));
                 agent_touch_all(agent);
                 break;
         case REGISTRY_UNIT:
         case REGISTRY_PLACEMENT:
         case REGISTRY_STATE:
                 touched_add(&agent->touched, subject);
+                agent_hold_changed(agent, subject);
                 break;
         case REGISTRY_LEASE:
                 break;
@@ -432,6 +445,7 @@ int agent_new(const char *machine, Registry *registry, const AgentEvents *events
                 .userdata = userdata,
         };
         list_init(&agent->attempts);
+        list_init(&agent->waiting);
         *ret_agent = agent;
         return 0;
 }

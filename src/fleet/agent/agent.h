@@ -22,6 +22,8 @@ typedef struct AgentEvents {
         /* May be NULL. Whether a unit that is to run here must rest now, as this machine has lost the store and the
          * unit does not want to run on two machines (OnPartition=stop). */
         bool (*rests)(void *userdata, const RegistryUnit *unit);
+        /* May be NULL. A member of the unit's group that still runs on a machine which it has left, or NULL. Borrowed. */
+        const char *(*lingers)(void *userdata, const char *unit);
 } AgentEvents;
 
 /* Failures of one unit that are remembered; MoveAfterFailures= counts no further. */

@@ -356,7 +356,8 @@ void agent_attempt_adopt(AgentUnit *unit) {
         Attempt *attempt;
         SupervisorState now;
 
-        if (!unit->agent->host || !unit->loaded || !state || !state->record.launched)
+        if (!unit->agent->host || !unit->loaded || !state || !state->record.launched ||
+            (*state->record.awaits && !unit->start_asked))
                 return;
         unit->has_begun = true;
         unit->ended = *state->record.ended ? strdup(state->record.ended) : NULL;

@@ -1,5 +1,6 @@
 /* Follows a unit from its start until its container runs, and says what it does meanwhile. */
 #include "fleet/agent/attempt.h"
+#include "fleet/registry/stage.h"
 
 enum {
         LOOK_MSEC_MIN = 100,
@@ -39,11 +40,11 @@ static void go_on(Attempt *attempt, char *progress) {
 }
 
 static char *describe_wait(void) {
-        return strdup("waiting for the container engine");
+        return strdup(PROGRESS_WAITING "the container engine");
 }
 
 static char *describe_pull(const char *image) {
-        return *image ? str_printf("pulling image %s", image) : NULL;
+        return *image ? str_printf(PROGRESS_PULLING "%s", image) : NULL;
 }
 
 /* No client was found, or none whose engine can be asked. */

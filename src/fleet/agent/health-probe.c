@@ -1,8 +1,11 @@
 #include "fleet/agent/health-probe.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <signal.h>
+#include <stdio.h>
 
+#include "fleet/agent/local-containers.h"
 #include "net/http-client.h"
 #include "os/process.h"
 
@@ -22,6 +25,7 @@ struct HealthProbe {
         bool ended;
 
         HttpCall *call;
+        bool asks_docker, missed; /* of a container: the second engine is asked; an engine does not have it */
         uv_getaddrinfo_t lookup;
         uv_tcp_t tcp;
         uv_connect_t connect;
@@ -69,7 +73,8 @@ static void probe_tell(HealthProbe *probe, const char *why) {
 static void on_timeout(uv_timer_t *timer) {
         HealthProbe *probe = timer->data;
 
-        probe_tell(probe, "no response in time");
+        /* an engine that is slow to answer says nothing about its containers */
+        probe_tell(probe, probe->check->kind == HEALTH_CONTAINER ? NULL : "no response in time");
 }
 
 /* ---- HTTP ---- */
@@ -100,6 +105,59 @@ static int start_http(HealthProbe *probe, Usec timeout) {
                 return -EINVAL;
         memcpy(url.host, probe->check->host, strlen(probe->check->host) + 1);
         return http_client_call(probe->prober->http, &spec, &http_ops, probe, &probe->call);
+}
+
+/* ---- containers ---- */
+
+/* The output of the container's check is left out: it could hold a secret, and this text goes into the store. */
+static void tell_container(HealthProbe *probe, const json_t *state) {
+        const json_t *health = json_object_get(state, "Health"), *log = json_object_get(health, "Log");
+        const json_t *code = json_object_get(json_array_get(log, json_array_size(log) - 1), "ExitCode");
+        const char *status = json_string_value(json_object_get(health, "Status")) ?: "";
+        char why[96] = "its container is unhealthy";
+
+        if (json_is_integer(code))
+                (void)snprintf(why, sizeof(why), "its container's health check ended with exit code %lld", (long long)json_integer_value(code));
+        if (!json_is_true(json_object_get(state, "Running")))
+                probe_tell(probe, HEALTH_WHY_ABSENT);
+        else
+                probe_tell(probe, str_equals(status, "starting") ? HEALTH_WHY_STARTING : str_equals(status, "unhealthy") ? why : "");
+}
+
+static int start_container(HealthProbe *probe, const char *socket);
+
+static void on_inspected(HttpCall *call, int r, const Error *error) {
+        HealthProbe *probe = http_call_userdata(call);
+        unsigned status = r < 0 ? 0 : http_call_status(call);
+        json_auto_t *answer = status == 200 ? json_loads(http_call_body(call).data ?: "", 0, NULL) : NULL;
+
+        (void)error;
+        probe->call = NULL;
+        probe->missed |= status == 404;
+        if (answer) {
+                tell_container(probe, json_object_get(answer, "State"));
+                return;
+        }
+        if (!probe->asks_docker) {
+                probe->asks_docker = true;
+                if (start_container(probe, DOCKER_SOCKET) >= 0)
+                        return;
+        }
+        probe_tell(probe, probe->missed ? HEALTH_WHY_ABSENT : NULL); /* containers outlive a restart of their engine */
+}
+
+static int start_container(HealthProbe *probe, const char *socket) {
+        static const HttpCallOps ops = {.done = on_inspected};
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        Url url = {.scheme = URL_UNIX};
+        HttpCallSpec spec = {.url = &url};
+
+        (void)snprintf(url.host, sizeof(url.host), "%s", socket);
+        (void)buffer_append_string(&target, "/containers/");
+        (void)url_encode(&target, URL_SEGMENT, slice_from(probe->check->what));
+        (void)buffer_append_string(&target, "/json");
+        spec.target = buffer_string(&target);
+        return spec.target ? http_client_call(probe->prober->http, &spec, &ops, probe, &probe->call) : -ENOMEM;
 }
 
 /* ---- TCP ---- */
@@ -214,6 +272,7 @@ static int probe_start(void *userdata, const HealthCheck *check, Usec timeout, H
                 r = start_command(probe);
                 break;
         case HEALTH_CONTAINER:
+                r = start_container(probe, OWN_SOCKET);
                 break;
         }
         if (r < 0) {

@@ -5,6 +5,13 @@
 #include "base/heap.h"
 #include "base/map.h"
 
+enum {
+        QUICK_MSEC_MIN = 25, /* between two looks at a container that is not healthy */
+        QUICK_MSEC_MAX = 200,
+        QUICK_SEC = 600,    /* after this time it is not expected at any moment */
+        NEW_SEC = 2,        /* so long the answer may be about an earlier container of that name */
+};
+
 typedef struct HealthUnit {
         Health *health;
         char *name;
@@ -107,15 +114,32 @@ void health_forget(Health *health, const char *name) {
                 unit_free(unit);
 }
 
+/* A look at a container runs no check, and so it is cheap. Still, all units together look at most once a millisecond. */
+static Usec unit_pause(const HealthUnit *unit, HealthState state) {
+        Usec age = unit->health->now - unit->begun;
+        Usec pause = min_of(max_of(age / 16, QUICK_MSEC_MIN * USEC_PER_MSEC), QUICK_MSEC_MAX * USEC_PER_MSEC);
+
+        if (unit->check.kind != HEALTH_CONTAINER || age > (state == HEALTH_PASSING ? NEW_SEC : QUICK_SEC) * USEC_PER_SEC)
+                return unit->interval;
+        return min_of(unit->interval, max_of(pause, unit->health->units.length * USEC_PER_MSEC));
+}
+
+static bool is_pending(const HealthUnit *unit, const char *why) {
+        return str_equals(why, HEALTH_WHY_STARTING) ||
+               (str_equals(why, HEALTH_WHY_ABSENT) && (!unit->passed || unit->health->now - unit->begun <= NEW_SEC * USEC_PER_SEC));
+}
+
 /* Tells only what is news: another state, or another reason. */
 static void unit_settle(HealthUnit *unit, const char *why) {
         Health *health = unit->health;
-        HealthState state = *why ? HEALTH_FAILING : HEALTH_PASSING;
+        HealthState state = is_pending(unit, why) ? HEALTH_PENDING : *why ? HEALTH_FAILING : HEALTH_PASSING;
 
         bool counts = unit->passed || health->now - unit->begun >= HEALTH_GRACE_SEC * USEC_PER_SEC;
 
-        (void)unit_put_off(unit, health->now + unit->interval);
-        unit->passed = unit->passed || state == HEALTH_PASSING;
+        (void)unit_put_off(unit, health->now + unit_pause(unit, state));
+        unit->passed = state != HEALTH_PENDING && (unit->passed || state == HEALTH_PASSING);
+        if (state == HEALTH_PENDING)
+                why = "";
         if (state != unit->state || !str_equals(why, unit->why ?: "")) {
                 free(unit->why);
                 unit->why = strdup(why);
@@ -130,7 +154,10 @@ static void on_probed(void *userdata, const char *why) {
         HealthUnit *unit = userdata;
 
         unit->probe = NULL;
-        unit_settle(unit, why);
+        if (why)
+                unit_settle(unit, why);
+        else
+                (void)unit_put_off(unit, unit->health->now + unit_pause(unit, unit->state));
 }
 
 void health_run(Health *health, Usec now) {

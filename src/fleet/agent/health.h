@@ -21,7 +21,11 @@ const char *health_state_to_string(HealthState state);
 
 typedef struct HealthProbe HealthProbe;
 
-/* The end of a probe: `why` is "" when the unit is well. */
+/* The `why` of a container that has no verdict yet, and of one that does not run. */
+#define HEALTH_WHY_STARTING "its container is starting"
+#define HEALTH_WHY_ABSENT "its container is not running"
+
+/* The end of a probe: `why` is "" when the unit is well, and NULL when nothing could be learned. */
 typedef void (*HealthProbed)(void *userdata, const char *why);
 
 typedef struct HealthProbeOps {

@@ -18,9 +18,6 @@
 #include "os/file.h"
 #include "unitfile/exec-line.h"
 
-#define OWN_SOCKET "/run/faering/containers.sock"
-#define DOCKER_SOCKET "/run/docker.sock"
-
 enum { PROCESSES_MAX = 64, QUESTIONS_MAX = 48, ANSWER_SEC = 2 };
 
 typedef struct Question {

@@ -5,7 +5,8 @@ fleet_reconcile_dep = declare_dependency(link_with: libfleet_reconcile, dependen
 fleet_agent_sources = files(
   'agent-disks.c',
   'agent-health.c',
-  'agent-states.c',
+  'agent-needs.c',
+        'agent-states.c',
   'agent-tasks.c',
   'agent-volumes.c',
   'agent.c',

@@ -24,6 +24,7 @@ static const struct {
         {HTTP_METHOD_PATCH, false, "/fleet/v1/machines", MIB, PATCH_VALUES},
         {HTTP_METHOD_PATCH, false, "/v1-alpha/machines", MIB, PATCH_VALUES},
         {HTTP_METHOD_PUT, false, "/faering/v1/rolls", UNIT_BYTES, UNIT_VALUES},
+        {HTTP_METHOD_PUT, false, "/faering/v1/trials", UNIT_BYTES, UNIT_VALUES},
         {HTTP_METHOD_PUT, false, "/faering/v1/applications/", MIB, UNIT_VALUES},
         {HTTP_METHOD_PUT, false, "/faering/v1/application-versions/", UNIT_BYTES, PLAN_VALUES},
         {HTTP_METHOD_POST, false, "/faering/v1/plan", UNIT_BYTES, PLAN_VALUES},

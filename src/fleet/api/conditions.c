@@ -23,6 +23,8 @@ Condition condition_of_state(const StateRecord *state, bool is_oneshot) {
 
         if (is_refused || str_equals(state->active, "failed") || str_starts_with(state->sub, "auto-restart"))
                 return CONDITION_FAILED;
+        if (*(state->awaits ?: ""))
+                return CONDITION_WAITING;
         if (*(state->progress ?: "")) /* its container does not run yet */
                 return state->retries > 0 || *(state->ended ?: "") ? CONDITION_FAILED : CONDITION_STARTING;
         if (str_equals(state->active, "active") || str_equals(state->active, "reloading"))
@@ -47,6 +49,8 @@ static void look_at_machine(const Registry *registry, const RegistryUnit *unit, 
         if (state && str_equals(state->record.hash, registry_unit_hash_on(registry, unit, machine)))
                 condition = condition_of_state(&state->record,
                                                str_equals(state->record.active, "inactive") && is_oneshot(unit));
+        if (state && *state->record.awaits) /* also while the earlier text runs on */
+                condition = CONDITION_WAITING;
         if (condition < found->condition)
                 return;
         found->machines = condition == found->condition ? found->machines + 1 : 1;
@@ -54,7 +58,8 @@ static void look_at_machine(const Registry *registry, const RegistryUnit *unit, 
                 return;
         found->condition = condition;
         found->machine = machine;
-        *why = condition < CONDITION_UNHEALTHY    ? NULL
+        *why = condition == CONDITION_WAITING     ? state->record.progress
+               : condition < CONDITION_UNHEALTHY  ? NULL
                : condition == CONDITION_UNHEALTHY ? state->record.health_text
                : *state->record.text              ? state->record.text
                                                   : state->record.ended;
@@ -82,6 +87,10 @@ int unit_condition_find(const Registry *registry, const Picture *picture, const 
 
         if (!pictured || unit->desired != UNIT_LAUNCHED) {
                 *ret = found;
+                return 0;
+        }
+        if (registry_is_done(registry, unit)) {
+                *ret = (UnitCondition){.condition = CONDITION_FINISHED};
                 return 0;
         }
         if (fleet_volume_wait(registry, picture, pictured, &wait) < 0)

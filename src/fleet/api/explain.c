@@ -28,6 +28,8 @@ void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path)
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
         const RegistryUnit *known = registry_unit(api->registry, path);
+        _cleanup_free_ char *held = NULL;
+        const RegistryState *state;
         Picture *picture = api->picture(api->userdata);
         const PictureUnit *unit = picture ? picture_unit(picture, path) : NULL;
 
@@ -47,7 +49,13 @@ void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path)
         json_begin_object(&json);
         json_field_string(&json, "name", path);
         json_field_string(&json, "desiredState", unit_state_to_string(known->desired));
-        json_field_string(&json, "summary", wait.why ?: explanation.summary);
+        state = registry_live_state(api->registry, known->machine, known);
+        held = state && *state->record.awaits           ? str_printf("%s, %s", explanation.summary, state->record.progress)
+               : registry_is_done(api->registry, known) ? str_printf("%s; it has finished, and Once= keeps it from running again", explanation.summary)
+                                                        : NULL;
+        json_field_string(&json, "summary", wait.why ?: held ?: explanation.summary);
+        if (state && *state->record.awaits)
+                json_field_string(&json, "waitsForUnit", state->record.awaits);
         if (wait.why)
                 json_field_string(&json, "waitsForVolume", wait.volume);
         if (known->machine) {

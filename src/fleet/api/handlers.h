@@ -4,6 +4,7 @@
 
 #include "base/json-write.h"
 #include "fleet/api/api.h"
+#include "fleet/registry/runs.h"
 #include "fleet/unit/validate.h"
 
 /* {"error":{"code":N,"message":…}} */
@@ -83,6 +84,8 @@ void fleet_write_unit(JsonWriter *json, const Registry *registry, const Registry
 /* How a unit does on the first of its machines; {}: on none. */
 void fleet_write_state(JsonWriter *json, const Registry *registry, const char *unit);
 
+void fleet_write_trial(JsonWriter *json, const TrialRecord *trial);
+
 /* The API's list of options as a unit file. -EINVAL with the reason. */
 int fleet_parse_options(json_t *options, UnitFile *file, Error *error);
 
@@ -106,6 +109,9 @@ void fleet_programs_handle(FleetApi *api, HttpRequest *request, const char *path
 void fleet_usage_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_own_states_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_rolls_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_trials_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_instances_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_volumes_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char *path);

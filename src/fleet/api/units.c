@@ -51,6 +51,8 @@ void fleet_write_unit(JsonWriter *json, const Registry *registry, const Registry
         if (!file_is_global(&file, unit->name))
                 json_field_string(json, "currentState", current ?: fleet_current_state(registry, unit));
         json_field_string(json, "desiredState", unit_state_to_string(unit->desired));
+        if (registry_is_done(registry, unit))
+                json_field_bool(json, "done", true);
         if (unit->machine)
                 json_field_string(json, "machineID", unit->machine);
         json_field_string(json, "name", unit->name);
@@ -164,6 +166,13 @@ static void on_created(void *userdata, const StoreReply *reply) {
         on_written(userdata, reply->code == STORE_KEY_EXISTS ? &fine : reply);
 }
 
+/* If a record of the unit's runs has changed or gone meanwhile, the engine's sweep removes what is left. */
+static void on_runs_dropped(void *userdata, const StoreReply *reply) {
+        static const StoreReply fine = {0};
+
+        on_written(userdata, reply->r < 0 ? &fine : reply);
+}
+
 /* Counts a write that was sent, or what kept it from being sent. */
 static void write_try(UnitWrite *write, int r) {
         Error error = ERROR_NONE;
@@ -223,9 +232,14 @@ static void write_desired(UnitWrite *write) {
 /* Nothing of it waits for the rest: who reads it in between takes a unit without text or without name for none. But the new text
  * of a unit that is there comes after what is wanted of it: otherwise it would be started, and stopped at once. */
 static void write_unit_parts(UnitWrite *write) {
+        const RegistryUnit *known = registry_unit(write->base.api->registry, write->base.name);
+
         write->text_is_known = registry_text_is_used(write->base.api->registry, write->hash);
         if (!write->text_is_known)
                 write_text(write);
+        /* they are of an earlier unit of this name */
+        if (!write->replace && !(known && known->hash))
+                write->pending += registry_drop_runs(write->base.api->registry, write->base.name, on_runs_dropped, write);
         if (!write->replace)
                 write_try(write, registry_create_unit(write->base.api->registry, write->base.name, write->hash, on_created, write));
         write_desired(write);
@@ -442,6 +456,8 @@ static void put_unit(FleetApi *api, HttpRequest *request, const char *name) {
 static void on_destroyed(void *userdata, const StoreReply *reply) {
         UnitWrite *write = userdata;
 
+        if (reply->r >= 0) /* not before: a unit without its record would run again */
+                write->pending += registry_drop_runs(write->base.api->registry, write->base.name, on_runs_dropped, write);
         if (reply->code != STORE_KEY_NOT_FOUND)
                 on_written(write, reply);
         else /* somebody else was faster */

@@ -20,6 +20,7 @@ struct Registry {
         Map bans;  /* "NAME/ID" → RegistryBan */
         Map moves; /* name → RegistryMove */
         Map rolls; /* name → RegistryRoll */
+        Map runs;  /* name → RegistryRuns */
         Map full_disks; /* a RegistryMachine's id → heap string */
         Map texts; /* hash → RegistryText */
         List lacking; /* RegistryUnit: they have a hash whose text is not here */
@@ -28,6 +29,7 @@ struct Registry {
         uint64_t census_index; /* of its last write; 0: there is none */
         char *epoch;           /* NULL: the store was never rewound */
         uint64_t volume_changes;
+        uint64_t loads; /* see registry_loads() */
         StoreCall *checking;   /* of the epoch; NULL: it is not read */
         bool unchecked;        /* the store was away since the epoch was last read */
         char *leader;
@@ -53,6 +55,7 @@ struct RegistryText {
         uint64_t index;    /* of its last write */
         Usec unused_since; /* 0: a unit has it, or nobody has looked */
         bool guarded;      /* the store has it with the lines of text-guard.h */
+        bool has_keys;     /* of application-keys.h */
         bool used;         /* of the sweep under way */
         size_t users;      /* units that have it; and the registry, until it is gone from there */
 };
@@ -104,6 +107,10 @@ void mirror_clear_orders(Registry *registry);
 /* disks.c: the mark of a listed machine. `value` NULL: it is gone, which cannot fail and is not told. */
 int mirror_disk_full(Registry *registry, const char *id, const char *value, bool quiet);
 void mirror_clear_disks(Registry *registry);
+
+/* runs.c: the key done/UNIT or trial/UNIT, by `kind`. `value` NULL: it is gone. */
+int mirror_runs(Registry *registry, const char *kind, const char *unit, const char *value, uint64_t index, bool quiet);
+void mirror_clear_runs(Registry *registry);
 
 /* roll.c: updates under way. */
 int mirror_roll(Registry *registry, const char *unit, const char *value);

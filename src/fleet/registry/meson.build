@@ -12,6 +12,8 @@ fleet_registry_sources = files(
   'registry-write.c',
   'registry.c',
   'roll.c',
+        'runs.c',
+        'stage.c',
   'sweep-parts.c',
   'sweep.c',
   'text-guard.c',

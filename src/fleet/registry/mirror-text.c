@@ -3,6 +3,7 @@
 
 #include "fleet/registry/internal.h"
 #include "fleet/registry/text-guard.h"
+#include "fleet/unit/application-keys.h"
 
 static void text_free(RegistryText *text) {
         free(text->hash);
@@ -26,6 +27,7 @@ static RegistryText *text_new(const char *hash, char *raw, uint64_t index) {
                 return NULL;
         }
         *text = (RegistryText){.hash = copy, .text = raw, .index = index, .users = 1, .guarded = text_guard_remove(raw)};
+        text->has_keys = unit_text_has_application_keys(slice_from(raw)) != 0; /* without memory, it may have */
         return text;
 }
 

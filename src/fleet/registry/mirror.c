@@ -174,7 +174,7 @@ static void cordon_gone(Registry *registry, const char *id, bool quiet) {
         mirror_tell(registry, quiet, REGISTRY_MACHINE, id);
 }
 
-static int mirror_state(Registry *registry, const char *id, const char *unit, const char *value, bool quiet) {
+static int mirror_state(Registry *registry, const char *id, const char *unit, const char *value, uint64_t index, bool quiet) {
         RegistryMachine *machine = machine_get(registry, id);
         RegistryState *state;
         StateRecord record;
@@ -199,6 +199,7 @@ static int mirror_state(Registry *registry, const char *id, const char *unit, co
         }
         state_record_deinit(&state->record);
         state->record = record;
+        state->index = index;
         mirror_tell(registry, quiet, REGISTRY_STATE, unit);
         return 0;
 }
@@ -337,6 +338,10 @@ static int mirror_order(Registry *registry, const KeyParts *key, const char *val
         return r;
 }
 
+static bool is_of_runs(const KeyParts *key) {
+        return key->length == 2 && (str_equals(key->parts[0], "done") || str_equals(key->parts[0], "trial"));
+}
+
 int mirror_node(Registry *registry, const char *text, const char *value, uint64_t created, uint64_t modified, bool quiet) {
         _cleanup_(key_parts_deinit) KeyParts key;
         char **part = key.parts;
@@ -366,7 +371,9 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
         if (str_equals(part[0], "schedule") && key.length == 3)
                 return mirror_placement(registry, part[1], part[2], value, created, quiet);
         if (str_equals(part[0], "states") && key.length == 3)
-                return mirror_state(registry, part[1], part[2], value, quiet);
+                return mirror_state(registry, part[1], part[2], value, modified, quiet);
+        if (is_of_runs(&key))
+                return mirror_runs(registry, part[0], part[1], value, modified, quiet);
         if (str_equals(part[0], "cordon") && key.length == 2)
                 return mirror_cordon(registry, part[1], value, quiet);
         if (str_equals(part[0], "secrets") && key.length == 2)
@@ -453,6 +460,8 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
                 return -ENOMEM;
         if (key.length < 2)
                 return 0;
+        if (is_of_runs(&key))
+                return mirror_runs(registry, part[0], part[1], NULL, 0, quiet);
         if (str_equals(part[0], "machines"))
                 machine_gone(registry, part[1], key.length > 2 ? part[2] : NULL, key.length > 3 ? part[3] : NULL, quiet);
         else if (str_equals(part[0], "unit"))
@@ -477,6 +486,7 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
 void mirror_clear(Registry *registry) {
         mirror_clear_orders(registry);
         mirror_clear_rolls(registry);
+        mirror_clear_runs(registry);
         mirror_clear_disks(registry);
         mirror_clear_volumes(registry);
         map_foreach(&registry->machines, entry)

@@ -94,6 +94,12 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_string(&json, "ended", record->ended);
         if (record->retries > 0)
                 json_field_u64(&json, "retries", record->retries);
+        if (record->awaits && *record->awaits)
+                json_field_string(&json, "awaits", record->awaits);
+        if (record->since > 0)
+                json_field_u64(&json, "since", record->since);
+        if (record->finished > 0)
+                json_field_u64(&json, "finished", record->finished);
         json_end_object(&json);
         return buffer_failed(to);
 }
@@ -255,7 +261,7 @@ static const struct {
         {"subState", offsetof(StateRecord, sub)},   {"unitHash", offsetof(StateRecord, hash)},
         {"text", offsetof(StateRecord, text)},      {"health", offsetof(StateRecord, health)},
         {"healthText", offsetof(StateRecord, health_text)}, {"progress", offsetof(StateRecord, progress)},
-        {"ended", offsetof(StateRecord, ended)},
+        {"ended", offsetof(StateRecord, ended)}, {"awaits", offsetof(StateRecord, awaits)},
 };
 
 static Slice state_string(json_t *object, size_t i) {
@@ -290,6 +296,8 @@ int state_record_read(const char *text, StateRecord *ret) {
         if (r >= 0) {
                 record.failures = read_amount(object, "failures");
                 record.retries = read_amount(object, "retries");
+                record.since = read_amount(object, "since");
+                record.finished = read_amount(object, "finished");
                 record.launched = json_is_true(json_object_get(object, "launched"));
                 *ret = record;
         }

@@ -23,6 +23,9 @@ typedef struct MachineRecord {
 /* The progress of a unit that has failed, while its agent looks for the reason. */
 #define PROGRESS_READING_LOG "reading its log"
 
+/* The sub-state of a unit that is "activating" while its agent holds its start back. */
+#define SUB_WAITING "waiting"
+
 /* A unit as an agent sees it on its machine. */
 typedef struct StateRecord {
         const char *load, *active, *sub;
@@ -35,6 +38,10 @@ typedef struct StateRecord {
         const char *progress; /* what it does while it is not known yet whether its start has worked; "" or NULL: that is known */
         const char *ended;    /* why it last failed or was restarted since fleet started it; may be "" or NULL */
         uint64_t retries;     /* attempts in a row that failed for want of an image or the engine; fleet makes another */
+        /* Only of units with application keys: */
+        const char *awaits;   /* the unit that its start waits for; may be "" or NULL */
+        uint64_t since;       /* seconds since 1970 at which it became active; 0: not known, or it is not */
+        uint64_t finished;    /* Once=: it has finished in round `finished` - 1 of its DoneRecord; 0: it has not */
         char *room; /* what was read, and the strings lie in; NULL: they are somebody else's */
 } StateRecord;
 

@@ -19,7 +19,7 @@
  *     states/ID/NAME               how it does there                               by the machine's agent, when it changes
  *     lease/engine-leader          whose engine decides, with a TTL                by the engine
  *
- * volumes.h has the keys of volumes.
+ * volumes.h has the keys of volumes, and runs.h those of Once= and of trials.
  *
  * Pure but for the StoreClient and the clock it is given; all callbacks come from the loop.
  */
@@ -64,6 +64,7 @@ int registry_mirror_pulse(Registry *registry, const char *id, bool quiet);
 typedef struct RegistryState {
         char *unit;
         StateRecord record;
+        uint64_t index; /* of its last write */
 } RegistryState;
 
 /* One of schedule/ID/NAME. The newest of a unit counts; another may be the one that it is handed over from. */

@@ -1,6 +1,7 @@
 /* Texts of unit files that no unit has any more: old fleet never removed them. */
 #include "fleet/registry/internal.h"
 #include "fleet/registry/roll.h"
+#include "fleet/registry/runs.h"
 
 static void mark(Registry *registry, const char *hash) {
         RegistryText *text = map_get(&registry->texts, slice_from(hash));
@@ -24,6 +25,14 @@ static void mark_used(Registry *registry, Usec now) {
 
                 mark(registry, roll->record.from);
                 mark(registry, roll->record.to);
+        }
+        map_foreach (&registry->runs, entry) {
+                const RegistryRuns *runs = entry->value;
+
+                if (!runs->trial_index || !trial_is_under_way(&runs->trial))
+                        continue;
+                mark(registry, runs->trial.from);
+                mark(registry, runs->trial.to);
         }
         map_foreach (&registry->texts, entry) {
                 RegistryText *text = entry->value;

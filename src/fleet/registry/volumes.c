@@ -45,7 +45,7 @@ static bool census_is_incomplete(const Registry *registry) {
         return registry->census_index ? registry->census.incomplete : *registry_epoch(registry) != '\0';
 }
 
-static const char *hostname_of(const Registry *registry, const RegistryMachine *machine) {
+const char *registry_hostname(const Registry *registry, const RegistryMachine *machine) {
         const CensusEntry *entry = census_find(&registry->census, machine->id);
 
         return machine->record.hostname ?: entry ? entry->hostname : "";
@@ -88,7 +88,7 @@ int registry_take_census(const Registry *registry, Census *ret) {
                 const RegistryMachine *machine = entry->value;
 
                 if (machine->listed &&
-                    census_put(&census, machine->id, hostname_of(registry, machine), epoch_of(registry, machine)) < 0)
+                    census_put(&census, machine->id, registry_hostname(registry, machine), epoch_of(registry, machine)) < 0)
                         return -ENOMEM;
         }
         *ret = census;
@@ -110,7 +110,7 @@ const VolumeReport *registry_answer(const Registry *registry, const RegistryMach
 
 static VolumeWitness witness_of(const Registry *registry, const RegistryMachine *machine,
                                 const RegistryVolume *volume) {
-        VolumeWitness witness = {machine->id, hostname_of(registry, machine), WITNESS_PENDING, {0}, ""};
+        VolumeWitness witness = {machine->id, registry_hostname(registry, machine), WITNESS_PENDING, {0}, ""};
         const VolumeReport *report = registry_answer(registry, machine, volume);
 
         if (!machine->present) {

@@ -27,6 +27,8 @@ typedef struct RegistryReport {
 const Map *registry_volumes(const Registry *registry); /* name → RegistryVolume */
 const RegistryVolume *registry_volume(const Registry *registry, const char *name);
 const char *registry_epoch(const Registry *registry);
+/* Also of a machine that is away; "" if it is not known. */
+const char *registry_hostname(const Registry *registry, const RegistryMachine *machine);
 
 /* Counts the changes that can alter a verdict. */
 uint64_t registry_volume_changes(const Registry *registry);

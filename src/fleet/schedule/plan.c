@@ -268,6 +268,12 @@ static const char *why_team_moves(const Picture *picture, PictureTeam *team, con
         return NULL;
 }
 
+bool schedule_team_will_move(const Picture *picture, const PictureUnit *unit) {
+        const PictureUnit *unused;
+
+        return unit->team && why_team_moves(picture, unit->team, &unused) && team_decide(picture, unit->team).machine;
+}
+
 static int move_team(Planner *planner, PictureTeam *team) {
         Picture *picture = planner->picture;
         _cleanup_free_ char *reason = NULL;

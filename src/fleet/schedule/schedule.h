@@ -92,6 +92,8 @@ bool schedule_could_host(const Picture *picture, const PictureUnit *unit, const 
 
 /* Whether no machine can run the unit of this decision, and waiting for a machine or a volume will not change that. */
 bool schedule_is_hopeless(const Decision *decision);
+/* Whether the next pass will move the unit's team to another machine. */
+bool schedule_team_will_move(const Picture *picture, const PictureUnit *unit);
 /* Whether schedule_decide() would rather take `a` than `b`, if both can run the unit. */
 bool schedule_prefers(const PictureUnit *unit, const PictureMachine *a, const PictureMachine *b);
 

@@ -1,0 +1,115 @@
+/* instances: all that is known of many units in one answer, for those who follow an application. */
+
+#include <errno.h>
+
+#include "fleet/api/volume-waits.h"
+#include "fleet/registry/runs.h"
+#include "net/url.h"
+
+static void write_state(JsonWriter *json, const RegistryState *state) {
+        const StateRecord *record = state ? &state->record : &(const StateRecord){0};
+
+        json_field_string(json, "stateHash", record->hash ?: "");
+        json_field_bool(json, "launched", record->launched);
+        json_field_string(json, "active", record->active ?: "");
+        json_field_string(json, "sub", record->sub ?: "");
+        json_field_string(json, "why", record->text ?: "");
+        json_field_string(json, "health", record->health ?: "");
+        json_field_string(json, "healthText", record->health_text ?: "");
+        json_field_string(json, "progress", record->progress ?: "");
+        json_field_string(json, "ended", record->ended ?: "");
+        json_field_u64(json, "retries", record->retries);
+        json_field_u64(json, "since", record->since);
+}
+
+static int write_wait(JsonWriter *json, const Registry *registry, const Picture *picture, const PictureUnit *unit) {
+        bool wanted = unit && unit->desired != UNIT_INACTIVE && !unit->requirements->global, hopeless = false;
+        _cleanup_volume_wait_ VolumeWait wait = {0};
+        _cleanup_buffer_ Buffer why = BUFFER_INIT;
+
+        if (wanted && fleet_volume_wait(registry, picture, unit, &wait) < 0)
+                return -ENOMEM;
+        if (wanted && !unit->target) {
+                Decision decision = schedule_decide(picture, unit);
+
+                /* the engine may be about to move its group to a machine that suits it */
+                hopeless = schedule_is_hopeless(&decision) && !schedule_team_will_move(picture, unit);
+                if (!decision.machine)
+                        (void)schedule_describe(&decision, &why);
+        } else if (wanted && !unit->target->present) {
+                (void)buffer_printf(&why, "machine %s is away", unit->target->id);
+        }
+        json_field_string(json, "waiting", wait.why ?: buffer_string(&why) ?: "");
+        json_field_bool(json, "needsDecision", wait.why && volume_verdict_needs_person(wait.kind));
+        json_field_bool(json, "unplaceable", hopeless);
+        return buffer_failed(&why);
+}
+
+static int write_instance(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit, bool with_text) {
+        const RegistryMachine *machine = unit->machine ? registry_machine(registry, unit->machine) : NULL;
+        const TrialRecord *trial = registry_trial(registry, unit->name);
+
+        json_begin_object(json);
+        json_field_string(json, "name", unit->name);
+        json_field_string(json, "hash", unit->hash);
+        if (with_text)
+                json_field_string(json, "text", unit->text);
+        json_field_string(json, "desired", unit_state_to_string(unit->desired));
+        json_field_string(json, "machine", unit->machine ?: "");
+        json_field_string(json, "hostname", machine ? registry_hostname(registry, machine) : "");
+        json_field_string(json, "address", machine ? machine->record.address ?: "" : "");
+        json_field_bool(json, "present", machine && machine->present);
+        write_state(json, registry_live_state(registry, unit->machine, unit));
+        json_field_bool(json, "done", registry_is_done(registry, unit));
+        if (write_wait(json, registry, picture, picture_unit(picture, unit->name)) < 0)
+                return -ENOMEM;
+        if (trial) {
+                json_key(json, "trial");
+                fleet_write_trial(json, trial);
+        }
+        json_end_object(json);
+        return 0;
+}
+
+static int write_instances(const FleetApi *api, const char *prefix, bool with_text, Buffer *body) {
+        const Picture *picture = api->picture(api->userdata);
+        _cleanup_string_list_ StringList names = {0};
+        JsonWriter json = json_writer(body);
+
+        if (!picture)
+                return -ENOMEM;
+        map_foreach (registry_units(api->registry), entry) {
+                const RegistryUnit *unit = entry->value;
+
+                if (registry_unit_is_complete(unit) && str_starts_with(unit->name, prefix) && string_list_add(&names, unit->name) < 0)
+                        return -ENOMEM;
+        }
+        string_list_sort(&names);
+        json_begin_object(&json);
+        json_field_u64(&json, "changes", api->changes);
+        json_key(&json, "units");
+        json_begin_array(&json);
+        for (size_t i = 0; i < names.length; i++)
+                if (write_instance(&json, api->registry, picture, registry_unit(api->registry, names.items[i]), with_text) < 0)
+                        return -ENOMEM;
+        json_end_array(&json);
+        json_end_object(&json);
+        return 0;
+}
+
+void fleet_instances_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        _cleanup_buffer_ Buffer body = BUFFER_INIT, prefix = BUFFER_INIT, text = BUFFER_INIT;
+        bool with_text = false;
+
+        if (*path)
+                fleet_fail(request, 404, "");
+        else if (http_request_method(request) != HTTP_METHOD_GET)
+                fleet_fail(request, 405, "only GET supported against this resource");
+        else if (url_query_get(http_request_query(request), "prefix", &prefix) < 0 ||
+                 (url_query_get(http_request_query(request), "text", &text) > 0 && str_parse_bool(buffer_slice(&text), &with_text) < 0))
+                fleet_fail(request, 400, "prefix must be percent-encoded, and text must be true or false");
+        else if (write_instances(api, buffer_string(&prefix) ?: "", with_text, &body) < 0)
+                fleet_fail(request, 500, "out of memory");
+        else
+                fleet_respond_json(request, &body);
+}

@@ -1,0 +1,225 @@
+/* trials: a new text that the engine takes back if it fails; done: another run of a unit with Once=. See
+ * docs/formats/fleet-applications.md. */
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "fleet/api/volume-waits.h"
+#include "fleet/api/write.h"
+#include "fleet/registry/runs.h"
+
+enum { STEADY_MSEC = 3000, TIMEOUT_MSEC = 120000 };
+
+typedef struct TrialWrite {
+        FleetWrite base;
+        TrialRecord record;
+        char *text, *hash;
+        uint64_t revised; /* of the unit when the request came */
+} TrialWrite;
+
+static void write_release(FleetWrite *base) {
+        TrialWrite *write = container_of(base, TrialWrite, base);
+
+        free(write->text);
+        free(write->hash);
+        free(write);
+}
+
+/* NULL after it was answered. */
+static TrialWrite *write_new(FleetApi *api, HttpRequest *request, const char *name) {
+        TrialWrite *write = calloc(1, sizeof(*write));
+
+        if (!write || fleet_write_begin(&write->base, api, request, name, 204) < 0) {
+                free(write);
+                fleet_fail(request, 500, "out of memory");
+                return NULL;
+        }
+        write->base.release = write_release;
+        return write;
+}
+
+static void check_sent(TrialWrite *write, int r) {
+        if (r < 0)
+                fleet_write_refuse(&write->base, 500, "out of memory");
+}
+
+static void on_mirrored(void *userdata, int r) {
+        (void)r; /* at the registry's end the request is gone long since */
+        fleet_write_end(&((TrialWrite *)userdata)->base, NULL);
+}
+
+static void finish(TrialWrite *write) {
+        check_sent(write, registry_reach(write->base.api->registry, write->base.index, on_mirrored, write));
+}
+
+/* False after it was answered. */
+static bool was_taken(TrialWrite *write, const StoreReply *reply) {
+        fleet_write_note(&write->base, reply);
+        if (reply->code == STORE_KEY_EXISTS || reply->code == STORE_COMPARE_FAILED || reply->code == STORE_KEY_NOT_FOUND)
+                fleet_write_refuse(&write->base, 409, "somebody else changed the unit at the same time; try again");
+        else if (reply->r < 0)
+                fleet_write_end(&write->base, reply);
+        return reply->r >= 0;
+}
+
+/* ---- PUT: the text, the record, and then the unit ---- */
+
+/* Once the record stands, the trial is the engine's: if this write has failed, the engine makes it, or says why not. */
+static void on_swapped(void *userdata, const StoreReply *reply) {
+        TrialWrite *write = userdata;
+
+        fleet_write_note(&write->base, reply);
+        finish(write);
+}
+
+static void on_recorded(void *userdata, const StoreReply *reply) {
+        TrialWrite *write = userdata;
+
+        if (!was_taken(write, reply))
+                return;
+        if (str_equals(write->record.from, write->record.to) ||
+            registry_swap_text(write->base.api->registry, write->base.name, write->revised, write->hash, on_swapped, write) < 0)
+                finish(write);
+}
+
+/* The record is swapped against what the mirror has when it is sent, so this is asked right before that. */
+static int check_unit(const FleetApi *api, const char *name, Error *error) {
+        const RegistryUnit *unit = fleet_find_unit(api, name);
+        const TrialRecord *before = registry_trial(api->registry, name);
+
+        if (!unit)
+                return error_set(error, -ENOENT, "unit does not exist");
+        if (before && before->state == TRIAL_UNREADABLE)
+                return error_set(error, -EBUSY, "a later release wrote the record trial/%s; upgrade this machine", name);
+        if (before && trial_is_under_way(before))
+                return error_set(error, -EBUSY, "another trial of %s is under way; wait for its verdict, or stop the unit", name);
+        if (unit->desired != UNIT_LAUNCHED)
+                return error_set(error, -EINVAL, "%s is not launched, so no trial could tell whether it works", name);
+        return fleet_unit_is_global(unit) ? error_set(error, -EINVAL, "a global unit cannot be on trial; use \"faering fleet update\"") : 0;
+}
+
+static void refuse(TrialWrite *write, int r, const Error *error) {
+        fleet_write_refuse(&write->base, r == -ENOMEM ? 500 : r == -ENOENT ? 404 : r == -EBUSY ? 409 : 400, r == -ENOMEM ? "out of memory" : error->text);
+}
+
+static void on_text(void *userdata, const StoreReply *reply) {
+        TrialWrite *write = userdata;
+        const FleetApi *api = write->base.api;
+        const RegistryUnit *unit;
+        Error error = ERROR_NONE;
+        int r;
+
+        if (!was_taken(write, reply))
+                return;
+        r = check_unit(api, write->base.name, &error);
+        if (r < 0) {
+                refuse(write, r, &error);
+                return;
+        }
+        unit = fleet_find_unit(api, write->base.name);
+        write->revised = unit->revised;
+        (void)snprintf(write->record.from, sizeof(write->record.from), "%s", unit->hash);
+        (void)snprintf(write->record.to, sizeof(write->record.to), "%s", write->hash);
+        check_sent(write, registry_put_trial(api->registry, write->base.name, &write->record, on_recorded, write));
+}
+
+static int read_time(const json_t *body, const char *key, json_int_t otherwise, Usec *ret, Error *error) {
+        const json_t *field = json_object_get(body, key);
+        json_int_t value = field ? json_integer_value(field) : otherwise;
+
+        if ((field && !json_is_integer(field)) || value < 0 || value > UINT32_MAX)
+                return error_set(error, -EINVAL, "%s must be a whole number of milliseconds from 0 to %u", key, UINT32_MAX);
+        *ret = (Usec)value * USEC_PER_MSEC;
+        return 0;
+}
+
+static int read_body(TrialWrite *write, Slice text, Error *error) {
+        const Registry *registry = write->base.api->registry;
+        const RegistryMachine *old = fleet_machine_below(registry, APPLICATIONS_KEYS);
+        json_auto_t *body = json_loadb(text.data, text.length, 0, NULL);
+        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
+        _cleanup_unitfile_ UnitFile file = {0};
+        int r;
+
+        if (json_array_size(json_object_get(body, "options")) == 0)
+                return error_set(error, -EINVAL, "the body must be a JSON object with options, and optionally steadyMsec and timeoutMsec");
+        if (old)
+                return error_set(error, -EINVAL, "machine %.8s (%s) runs a release that does not know trials. Upgrade all machines first", old->id, old->record.address);
+        if ((r = read_time(body, "steadyMsec", STEADY_MSEC, &write->record.steady, error)) < 0 ||
+            (r = read_time(body, "timeoutMsec", TIMEOUT_MSEC, &write->record.timeout, error)) < 0 ||
+            (r = fleet_parse_options(json_object_get(body, "options"), &file, error)) < 0 ||
+            (r = unit_validate_options(&file, error)) < 0 || (r = fleet_admit_keys(registry, &file, write->base.name, error)) < 0 ||
+            (r = unit_requirements_read(&file, write->base.name, &requirements)) < 0)
+                return r;
+        if (requirements.global)
+                return error_set(error, -EINVAL, "a trial cannot make a unit global: destroy it and start the new one");
+        return fleet_write_text(&file, &write->text, &write->hash, error);
+}
+
+static void put_trial(FleetApi *api, HttpRequest *request, const char *name) {
+        TrialWrite *write = write_new(api, request, name);
+        Error error = ERROR_NONE;
+        int r;
+
+        if (!write)
+                return;
+        r = check_unit(api, name, &error) ?: read_body(write, http_request_body(request), &error);
+        if (r < 0)
+                refuse(write, r, &error);
+        else
+                check_sent(write, registry_put_text(api->registry, write->hash, write->text, on_text, write));
+}
+
+/* ---- GET ---- */
+
+void fleet_write_trial(JsonWriter *json, const TrialRecord *trial) {
+        json_begin_object(json);
+        json_field_string(json, "state", trial_is_under_way(trial) ? "running" : trial->state == TRIAL_PASSED ? "passed" : "undone");
+        json_field_string(json, "why", trial->state == TRIAL_UNREADABLE ? "a later release wrote its record; upgrade this machine" : trial->why);
+        json_field_string(json, "from", trial->from);
+        json_field_string(json, "to", trial->to);
+        json_field_string(json, "machine", trial->machine);
+        json_end_object(json);
+}
+
+void fleet_trials_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const TrialRecord *trial = fleet_find_unit(api, path) ? registry_trial(api->registry, path) : NULL;
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        JsonWriter json = json_writer(&body);
+
+        if (http_request_method(request) == HTTP_METHOD_PUT) {
+                put_trial(api, request, path);
+        } else if (http_request_method(request) != HTTP_METHOD_GET) {
+                fleet_fail(request, 405, "only GET and PUT supported against this resource");
+        } else if (!trial) {
+                fleet_fail(request, 404, "the unit has had no trial");
+        } else {
+                fleet_write_trial(&json, trial);
+                fleet_respond_json(request, &body);
+        }
+}
+
+/* ---- done ---- */
+
+static void on_undone(void *userdata, const StoreReply *reply) {
+        if (was_taken(userdata, reply))
+                finish(userdata);
+}
+
+void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const RegistryUnit *unit = fleet_find_unit(api, path);
+        const Picture *picture = api->picture(api->userdata);
+        const PictureUnit *pictured = unit && picture ? picture_unit(picture, path) : NULL;
+        TrialWrite *write;
+
+        if (http_request_method(request) != HTTP_METHOD_DELETE)
+                fleet_fail(request, 405, "only DELETE supported against this resource");
+        else if (!picture)
+                fleet_fail(request, 500, "out of memory");
+        else if (!pictured || !pictured->requirements->once)
+                fleet_fail(request, 404, pictured ? "the unit does not have Once=" : "unit does not exist");
+        else if (registry_done(api->registry, path)->unreadable)
+                fleet_fail(request, 409, "a later release wrote the unit's record in done/; upgrade this machine");
+        else if ((write = write_new(api, request, path)))
+                check_sent(write, registry_undo_done(api->registry, path, unit->hash, on_undone, write));
+}
