@@ -1,4 +1,3 @@
-yaml = dependency('yaml-0.1')
 zlib = dependency('zlib')
 expat = dependency('expat')
 
@@ -58,7 +57,6 @@ boot_config_sources = files(
   'record.c',
   'report.c',
   'run-now.c',
-  'scalar.c',
   'scripts.c',
   'sections.c',
   'shell.c',
@@ -68,7 +66,6 @@ boot_config_sources = files(
   'step.c',
   'time-and-language.c',
   'top-keys.c',
-  'typography.c',
   'units.c',
   'unused.c',
   'update.c',
@@ -80,8 +77,8 @@ boot_config_sources = files(
   'write-files.c',
   'yaml.c',
 )
-libboot_config = static_library('boot-config', boot_config_sources, dependencies: [unitfile_dep, invitation_dep, jansson, yaml, zlib, expat])
-boot_config_dep = declare_dependency(link_with: libboot_config, dependencies: [unitfile_dep, invitation_dep, jansson, yaml, zlib, expat])
+libboot_config = static_library('boot-config', boot_config_sources, dependencies: [unitfile_dep, invitation_dep, jansson, yaml_dep, zlib, expat])
+boot_config_dep = declare_dependency(link_with: libboot_config, dependencies: [unitfile_dep, invitation_dep, jansson, yaml_dep, zlib, expat])
 
 unit_tests += [{'folder': 'boot/config', 'dependencies': [boot_config_dep], 'names': ['cloud-init', 'identify', 'metadata', 'multipart', 'network', 'network-cloud-init', 'once', 'parts', 'plan', 'report', 'user-data', 'values', 'yaml']}]
 unit_tests += [{'folder': 'boot/config', 'dependencies': [boot_config_dep], 'names': ['users']}]

@@ -1,124 +1,21 @@
 #pragma once
 /*
- * The tree of a YAML text: each node knows the line and column it came from. Keys of mappings carry the name that
- * cloud-configs mean, with '_' for '-'. Scalars know what type YAML 1.1 gives them; their text stays as written,
- * because a string field takes `off` or 0644 as text.
- *
- * A ConfigTree owns all nodes and texts. Nodes may stand in several places (aliases, merges), never below themselves,
- * and the tree counts a node each time it can be reached: whoever walks it needs at most CONFIG_NODES_MAX steps, and a
- * depth of CONFIG_DEPTH_MAX.
+ * YAML as a cloud-config means it: one document, the types of YAML 1.1, and keys with '_' for '-'. Readers mark the keys
+ * that they have used, so that the others can be reported (unused.h).
  */
-#include "base/error.h"
-#include "base/str.h"
+#include "yaml/tree.h"
 
 #define CONFIG_TEXT_MAX ((size_t)2 * 1024 * 1024)
 #define CONFIG_NODES_MAX ((size_t)200000)
-#define CONFIG_DEPTH_MAX 32
 #define CONFIG_KEYS_MAX ((size_t)512) /* of one mapping */
 
-typedef enum ConfigKind {
-        CONFIG_SCALAR,
-        CONFIG_SEQUENCE,
-        CONFIG_MAP,
-} ConfigKind;
-
-typedef enum ScalarType {
-        SCALAR_STRING,
-        SCALAR_NULL,
-        SCALAR_BOOL,
-        SCALAR_INT,
-        SCALAR_FLOAT,
-} ScalarType;
-
-typedef struct ConfigNode ConfigNode;
-
-typedef struct ConfigEntry {
-        const char *name;      /* of a mapping: the key, normalised; of a sequence: NULL */
-        const char *written;   /* the same, as it stands in the text */
-        unsigned line, column; /* of the key, or of the sequence's element */
-        bool merged;           /* came by a merge key: gives way to a key of the mapping itself */
-        bool hidden;           /* an entry of the same name behind it counts instead */
-        bool used;             /* of a mapping: a reader has carried it out, or reported it (unused.h) */
-        ConfigNode *value;
-} ConfigEntry;
-
-struct ConfigNode {
-        ConfigKind kind;
-        ScalarType type; /* of a scalar */
-        unsigned line, column;
-        Slice text; /* of a scalar, NUL-terminated; a !!binary one is decoded */
-        ConfigEntry *entries;
-        size_t length, capacity;
-        size_t weight; /* nodes that can be reached from here, itself included */
-        size_t height; /* of the tree below; 1 for a scalar */
-        bool complete; /* while reading: its end has been seen */
-};
-
-#define CONFIG_ODDITIES_MAX 16
-
-/* A character that YAML takes for text, and its author did not. */
-typedef struct ConfigOddity {
-        unsigned line;
-        const char *text; /* static */
-} ConfigOddity;
-
-typedef struct ConfigTree {
-        ConfigNode *root; /* NULL: an empty text */
-        ConfigNode **nodes;
-        size_t length, capacity;
-        void **memory; /* names and texts */
-        size_t n_memory, memory_capacity;
-        ConfigOddity oddities[CONFIG_ODDITIES_MAX]; /* the first of them */
-        size_t n_oddities;
-} ConfigTree;
-
-/* Where and why a text is no YAML. */
-typedef struct YamlProblem {
-        const char *text; /* static */
-        size_t line;      /* from 0; libyaml's place of the problem */
-        size_t column;    /* from 0 */
-        const char *cause; /* static: a character that people do not see, or NULL */
-        size_t cause_line; /* from 1 */
-} YamlProblem;
-
-/*
- * Reads one document into a zeroed tree. -EINVAL: no YAML, ret_problem (may be NULL) has the facts. -EMSGSIZE: above a
- * limit. -ENOMEM. On failure the tree stays empty.
- */
+/* config_tree_read() with these rules. */
 int config_tree_parse(Slice text, ConfigTree *tree, YamlProblem *ret_problem, Error *error);
-void config_tree_deinit(ConfigTree *tree);
-#define _cleanup_config_tree_ _cleanup_(config_tree_deinit)
 
-/* For trees that are merged: a new empty node, and memory that the tree frees (NULL is -ENOMEM). */
-int config_tree_add_node(ConfigTree *tree, ConfigKind kind, unsigned line, ConfigNode **ret);
-int config_tree_keep(ConfigTree *tree, void *memory);
-
-/* Adds `lines` to every line number. */
-void config_tree_shift(ConfigTree *tree, unsigned lines);
-
-/* The entry that counts under `name`, or NULL; NULL also when `map` is NULL or no mapping. */
-const ConfigEntry *config_peek(const ConfigNode *map, const char *name);
-
-/* The same, and the entry is marked as used: the caller carries it out, or reports it. The keys below it are not marked. */
+/* As config_peek(), and the entry is marked as used: the caller carries it out, or reports it. The keys below it are not marked. */
 const ConfigEntry *config_entry(const ConfigNode *map, const char *name);
 const ConfigNode *config_child(const ConfigNode *map, const char *name);
 
 /* Marks one entry as used, or all keys at every depth of a node. Both take NULL. */
 void config_use(const ConfigEntry *entry);
 void config_use_all(const ConfigNode *node);
-
-/* Whether the node is missing or has no value, as in "key:". */
-static inline bool config_is_null(const ConfigNode *node) {
-        return !node || (node->kind == CONFIG_SCALAR && node->type == SCALAR_NULL);
-}
-
-/* The type that YAML 1.1, as Go's yaml package reads it, gives a plain scalar. */
-ScalarType scalar_type_of(Slice text);
-
-/* Value of a scalar of type SCALAR_BOOL. */
-bool scalar_is_true(Slice text);
-
-/* Value of a scalar of type SCALAR_INT: decimal, 0x, 0b, or octal with a leading 0; '_' may stand between digits.
- * -ERANGE. */
-int scalar_parse_int(Slice text, int64_t *ret);
-int scalar_parse_float(Slice text, double *ret);

@@ -3,7 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 
-#include "boot/config/node.h"
+#include "yaml/tree.h"
 
 enum { NUMBER_MAX = 64 };
 
@@ -53,17 +53,19 @@ static bool copy_number(Slice text, char number[static NUMBER_MAX]) {
         return length > 0;
 }
 
-static int digits_base(const char **digits) {
+static int digits_base(const char **digits, bool v4) {
         if ((*digits)[0] != '0' || (*digits)[1] == '\0')
                 return 10;
         if ((*digits)[1] == 'x' || (*digits)[1] == 'X')
                 return *digits += 2, 16;
-        if ((*digits)[1] == 'b')
+        if ((*digits)[1] == 'b' || (v4 && (*digits)[1] == 'B'))
                 return *digits += 2, 2;
+        if (v4 && ((*digits)[1] == 'o' || (*digits)[1] == 'O'))
+                return *digits += 2, 8;
         return *digits += 1, 8;
 }
 
-int scalar_parse_int(Slice text, int64_t *ret) {
+static int parse_int(Slice text, bool v4, int64_t *ret) {
         char number[NUMBER_MAX], *end;
         const char *digits = number;
         bool negative;
@@ -75,7 +77,7 @@ int scalar_parse_int(Slice text, int64_t *ret) {
         negative = *digits == '-';
         if (*digits == '-' || *digits == '+')
                 digits++;
-        base = digits_base(&digits);
+        base = digits_base(&digits, v4);
         if (!strchr("0123456789abcdefABCDEF", *digits) || *digits == '\0')
                 return -EINVAL;
         errno = 0;
@@ -86,6 +88,14 @@ int scalar_parse_int(Slice text, int64_t *ret) {
                 return -ERANGE;
         *ret = negative ? (int64_t)(0 - value) : (int64_t)value;
         return 0;
+}
+
+int scalar_parse_int(Slice text, int64_t *ret) {
+        return parse_int(text, false, ret);
+}
+
+int scalar_parse_int_v4(Slice text, int64_t *ret) {
+        return parse_int(text, true, ret);
 }
 
 int scalar_parse_float(Slice text, double *ret) {
@@ -112,4 +122,18 @@ ScalarType scalar_type_of(Slice text) {
         if (scalar_parse_float(text, &number) >= 0)
                 return SCALAR_FLOAT;
         return SCALAR_STRING;
+}
+
+ScalarType scalar_type_of_v4(Slice text) {
+        const Word *word = text.length <= strlen("false") ? find_word(text) : NULL;
+        int64_t whole;
+        double number;
+
+        if (word)
+                return word->type == SCALAR_NULL || text.length >= strlen("true") ? word->type : SCALAR_STRING;
+        if (!strchr("0123456789+-.", text.data[0]))
+                return SCALAR_STRING;
+        if (scalar_parse_int_v4(text, &whole) >= 0)
+                return SCALAR_INT;
+        return scalar_parse_float(text, &number) >= 0 ? SCALAR_FLOAT : SCALAR_STRING;
 }

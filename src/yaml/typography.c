@@ -1,4 +1,4 @@
-#include "boot/config/typography.h"
+#include "yaml/typography.h"
 
 #include "base/encode.h"
 
