@@ -19,6 +19,7 @@ base_sources = files(
   'rate.c',
   'str.c',
   'suggest.c',
+  'utf16.c',
   'wire.c',
   'words.c',
 )

@@ -4,44 +4,10 @@
 #include <errno.h>
 #include <jansson.h>
 
-#include "base/buffer.h"
+#include "base/utf16.h"
 
 #define BLANKS " \t"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-
-static void append_utf8(Buffer *to, uint32_t code) {
-        static const uint8_t first[] = {0, 0xc0, 0xe0, 0xf0};
-        unsigned more = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-
-        (void)buffer_append_byte(to, (char)(first[more] | code >> 6 * more));
-        while (more-- > 0)
-                (void)buffer_append_byte(to, (char)(0x80 | (code >> 6 * more & 0x3f)));
-}
-
-static uint32_t unit_at(const uint8_t *bytes, bool big_endian) {
-        return (uint32_t)bytes[big_endian] | (uint32_t)bytes[!big_endian] << 8;
-}
-
-/* UTF-16 begins with its mark, or with a character of ASCII. Half a surrogate pair becomes invalid UTF-8. */
-static int decode(Slice bytes, Buffer *to, Error *error) {
-        const uint8_t *data = (const uint8_t *)bytes.data;
-        const bool big_endian = bytes.length >= 2 && (data[0] == 0 || unit_at(data, true) == 0xfeff);
-
-        if (bytes.length < 2 || (!big_endian && data[1] != 0 && unit_at(data, false) != 0xfeff))
-                return buffer_append(to, bytes.data, bytes.length);
-        if (bytes.length % 2)
-                return error_set(error, -EINVAL, "it begins as UTF-16, but has an odd length: save it as UTF-8");
-        for (size_t i = 0; i < bytes.length; i += 2) {
-                uint32_t code = unit_at(data + i, big_endian);
-
-                if (code >> 10 == 0x36 && i + 2 < bytes.length && unit_at(data + i + 2, big_endian) >> 10 == 0x37) {
-                        i += 2;
-                        code = 0x10000 + ((code & 0x3ff) << 10 | (unit_at(data + i, big_endian) & 0x3ff));
-                }
-                append_utf8(to, code);
-        }
-        return buffer_failed(to);
-}
 
 /* `line` begins with no blank. Returns why it is refused, or NULL. */
 static const char *read_line(const char *line, char **ret) {
@@ -74,7 +40,7 @@ static const char *read_line(const char *line, char **ret) {
 
 int env_file_parse(Slice bytes, StringList *variables, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        int r = decode(bytes, &text, error);
+        int r = utf16_decode_file(bytes, &text, error);
         Slice rest = buffer_slice(&text), part;
 
         if (r < 0)
