@@ -27,10 +27,12 @@ typedef struct ComposePlaces ComposePlaces;
 
 typedef struct ComposeProject {
         char *name, *directory;
-        json_t *model;       /* services of inactive profiles are left out */
-        json_t *variables;   /* name → value: the shell's and those of .env */
-        StringList disabled; /* names of the services of inactive profiles */
-        StringList warnings; /* each "FILE:LINE:COLUMN: text" */
+        json_t *model;           /* services of inactive profiles are left out */
+        json_t *variables;       /* name → value: the shell's and those of .env */
+        StringList disabled;     /* names of the services of inactive profiles */
+        StringList warnings;     /* each "FILE:LINE:COLUMN: text" */
+        json_t *container_names; /* container_name → service */
+        json_t *link_aliases;    /* service → an object whose keys are the names that `links` give it */
         ComposePlaces *places;
 } ComposeProject;
 

@@ -1,1 +1,16 @@
-compose_dep = declare_dependency(dependencies: [base_dep, jansson])
+compose_sources = files(
+  'container.c',
+  'document.c',
+  'forms.c',
+  'load.c',
+  'places.c',
+  'project.c',
+  'schema.c',
+  'shape.c',
+  'support.c',
+  'values.c',
+  'variables.c',
+)
+compose_dependencies = [base_dep, yaml_dep, dockerfile_dep, jansson]
+libcompose = static_library('compose', compose_sources, dependencies: compose_dependencies)
+compose_dep = declare_dependency(link_with: libcompose, dependencies: compose_dependencies)

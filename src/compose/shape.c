@@ -1,0 +1,384 @@
+/* The three walks over a model by the tables of schema.c: check and expand one file, merge two, and finish the result. */
+#include <assert.h>
+#include <ctype.h>
+
+#include "base/suggest.h"
+#include "compose/loader.h"
+
+enum { KEYS_MAX = 128 };
+
+static const Field any = {.kind = FIELD_ANY, .flags = FIELD_NULLABLE | FIELD_KEPT};
+static const Field argument = {.kind = FIELD_TEXT};
+static const Field arguments = {.kind = FIELD_LIST, .below = &argument};
+static const Field amount = {.kind = FIELD_INTEGER};
+
+/* What describes the member `key` of a value that `field` describes. NULL: the key is unknown. */
+static const Field *find_field(const Field *field, const char *key) {
+        if (field->kind == FIELD_NAMED)
+                return field->below;
+        if (field->kind == FIELD_ANY || str_starts_with(key, "x-"))
+                return &any;
+        for (const Field *row = field->below; row->name; row++)
+                if (row->name[0] == key[0] && str_equals(row->name, key))
+                        return row;
+        return NULL;
+}
+
+static json_t *refuse_key(Loader *l, const Field *field, const char *name, const char *key, const json_t *value) {
+        const char *names[KEYS_MAX], *nearest;
+        size_t n = 0;
+
+        for (; field->below[n].name; n++) {
+                assert(n < KEYS_MAX);
+                names[n] = field->below[n].name;
+        }
+        nearest = suggest_nearest(key, names, n);
+        if (nearest)
+                return loader_fail(l, value, "unknown key \"%.64s\" in %s: did you mean \"%s\"?", key, name, nearest);
+        if (field == &schema_project && json_object_get(value, "image"))
+                return loader_fail(l, value, "unknown key \"%.64s\" in %s: a service belongs under \"services:\"", key,
+                                   name);
+        return loader_fail(l, value, "unknown key \"%.64s\" in %s: check its spelling and indentation", key, name);
+}
+
+static bool is_name(const char *text) {
+        const char *at = text;
+
+        while (isalnum((unsigned char)*at) || (*at && strchr("._-", *at)))
+                at++;
+        return at > text && !*at;
+}
+
+static json_t *expand_object(Loader *l, const Field *field, const char *name, json_t *object) {
+        const char *key;
+        json_t *value;
+
+        if (!json_is_object(object))
+                return loader_fail(l, object, "%s must be a mapping", name);
+        json_object_foreach (object, key, value) {
+                const Field *below = find_field(field, key);
+                json_t *expanded;
+
+                if (!below)
+                        return refuse_key(l, field, name, key, value);
+                if (field->kind == FIELD_NAMED && !is_name(key))
+                        return loader_fail(l, value, "a name in %s may only have letters, digits and \"._-\"", name);
+                expanded = shape_expand(l, below, key, value);
+                if (expanded != value)
+                        node_put(l, object, key, expanded);
+        }
+        return object;
+}
+
+/* Appends `items` to `list`. `seen` maps the identities to their positions. */
+static void add_items(Loader *l, const Field *field, json_t *list, json_t *seen, const json_t *items) {
+        _cleanup_buffer_ Buffer identity = BUFFER_INIT;
+        json_t *item;
+        size_t i;
+
+        json_array_foreach (items, i, item) {
+                const json_t *position = NULL;
+
+                if (seen) {
+                        buffer_clear(&identity);
+                        field->identify(item, &identity);
+                        loader_check(l, buffer_string(&identity) ? buffer_failed(&identity) : -ENOMEM);
+                        if (l->r < 0)
+                                return;
+                        position = json_object_get(seen, buffer_string(&identity));
+                }
+                if (position) {
+                        (void)json_array_set(list, (size_t)json_integer_value(position), item);
+                        continue;
+                }
+                if (seen)
+                        node_put(l, seen, buffer_string(&identity),
+                                 node_new(l, item, json_integer((json_int_t)json_array_size(list))));
+                node_append(l, list, item);
+        }
+}
+
+static json_t *join_lists(Loader *l, const Field *field, const json_t *first, const json_t *second) {
+        json_t *list = node_new(l, first, json_array());
+        json_t *seen = field->identify && json_array_size(first) + json_array_size(second) > 1
+                               ? node_new(l, first, json_object())
+                               : NULL;
+
+        l->values += json_array_size(first) + json_array_size(second);
+        add_items(l, field, list, seen, first);
+        add_items(l, field, list, seen, second);
+        return list;
+}
+
+static json_t *expand_list(Loader *l, const Field *field, const char *name, json_t *items) {
+        json_t *list = node_new(l, items, json_array()), *item;
+        char what[80];
+        size_t i;
+
+        if (json_is_string(items) && field->flags & FIELD_SINGLE)
+                items = node_append(l, node_new(l, items, json_array()), items);
+        if (!json_is_array(items))
+                return loader_fail(l, items, "%s must be a list", name);
+        (void)snprintf(what, sizeof(what), "an item of %.64s", name);
+        json_array_foreach (items, i, item) {
+                json_t *expanded;
+
+                if (node_is_null(l, item) || json_is_array(item))
+                        return loader_fail(l, item, "%s must not be %s", what,
+                                           json_is_array(item) ? "a list" : "empty");
+                expanded = shape_expand(l, field->below, what, item);
+                if (json_is_array(expanded))
+                        loader_check(l, json_array_extend(list, expanded) < 0 ? -ENOMEM : 0);
+                else
+                        node_append(l, list, expanded);
+        }
+        return field->identify ? join_lists(l, field, list, NULL) : list;
+}
+
+static json_t *expand_pairs(Loader *l, const Field *field, const char *name, json_t *written) {
+        json_t *pairs = written, *item;
+        const char *key;
+        size_t i;
+
+        if (json_is_string(written))
+                return loader_fail(l, written, "%s must be a mapping, or a list of NAME=VALUE", name);
+        if (json_is_array(written)) {
+                pairs = node_new(l, written, json_object());
+                node_place(l, pairs)->listed = true;
+        }
+        json_array_foreach (written, i, item) {
+                Slice value = slice_from(text_of(item)), variable;
+
+                (void)slice_split(&value, '=', &variable);
+                if (!json_is_string(item) || node_place(l, item)->type != SCALAR_STRING)
+                        return loader_fail(l, item, "an item of %s must be text such as NAME=VALUE: put it in quotes",
+                                           name);
+                if (field->flags & FIELD_NULLABLE && variable.length > 0 &&
+                    isspace((unsigned char)variable.data[variable.length - 1]))
+                        return loader_fail(l, item, "the name of this variable ends in a blank");
+                node_place(l, item)->plain = false;
+                node_put(l, pairs, text_of(node_text(l, item, variable)),
+                         value.data ? node_text(l, item, value) : node_null(l, item));
+        }
+        json_object_foreach (pairs, key, item) {
+                if (!json_is_string(item))
+                        return loader_fail(l, item, "a value in %s must be text or a number: put it in quotes", name);
+                node_put(l, pairs, key, field->below ? field->below->expand(l, item) : value_spell_date(l, item));
+        }
+        return pairs;
+}
+
+json_t *shape_expand(Loader *l, const Field *field, const char *name, json_t *value) {
+        if (l->r < 0 || node_is_null(l, value))
+                return value;
+        if (field->expand) {
+                json_t *written = value;
+
+                value = field->expand(l, written);
+                if (json_is_array(value) && !json_is_array(written) && field->kind != FIELD_LIST)
+                        return value; /* the items that it stands for */
+        }
+        switch (field->kind) {
+        case FIELD_ANY:
+                return value;
+        case FIELD_OBJECT:
+        case FIELD_NAMED:
+                return expand_object(l, field, name, value);
+        case FIELD_LIST:
+                return expand_list(l, field, name, value);
+        case FIELD_PAIRS:
+                return expand_pairs(l, field, name, value);
+        default:
+                break;
+        }
+        if (field->kind == FIELD_LIMIT && json_is_object(value))
+                return expand_object(l, field, name, value);
+        if (field->kind == FIELD_COMMAND && json_is_array(value))
+                return expand_list(l, &arguments, name, value);
+        if (!json_is_string(value))
+                return loader_fail(l, value, "%s must be a single value, not a %s", name,
+                                   json_is_array(value) ? "list" : "mapping: text with \": \" in it needs quotes");
+        if ((field->kind == FIELD_TEXT || field->kind == FIELD_COMMAND) && node_place(l, value)->type != SCALAR_STRING)
+                return loader_fail(l, value, "%s must be text: put it in quotes", name);
+        return value;
+}
+
+/* ---- merging ---- */
+
+static json_t *merge_members(Loader *l, const Field *field, json_t *base, json_t *over) {
+        const char *key;
+        json_t *value;
+
+        json_object_foreach (over, key, value)
+                if (field->kind == FIELD_PAIRS)
+                        node_put(l, base, key, value);
+                else
+                        node_put(l, base, key,
+                                 shape_merge(l, find_field(field, key), json_object_get(base, key), value));
+        /* Compose merges most pairs as lists. */
+        node_place(l, base)->listed = field->kind == FIELD_PAIRS && !(field->flags & FIELD_DISTINCT);
+        return base;
+}
+
+json_t *shape_merge(Loader *l, const Field *field, json_t *base, json_t *over) {
+        if (l->r < 0 || node_is_null(l, base) || field->flags & FIELD_REPLACED)
+                return over;
+        if (node_is_null(l, over))
+                return base;
+        if (json_is_string(base))
+                return over;
+        if (json_typeof(base) != json_typeof(over))
+                return loader_fail(l, over,
+                                   "this cannot be merged with the %s that it overrides: write !override before it",
+                                   json_is_array(base) ? "list" : "mapping");
+        if (field->merge)
+                return field->merge(l, field, base, over);
+        return json_is_array(base) ? join_lists(l, field, base, over) : merge_members(l, field, base, over);
+}
+
+/* The options of one driver mean nothing to another. */
+json_t *shape_merge_logging(Loader *l, const Field *field, json_t *base, json_t *over) {
+        const json_t *before = json_object_get(base, "driver"), *after = json_object_get(over, "driver");
+
+        return before && after && !json_equal(before, after) ? over : merge_members(l, field, base, over);
+}
+
+/* The later list counts, and each of its pools takes up the earlier one with the same subnet. */
+json_t *shape_merge_subnets(Loader *l, const Field *field, json_t *base, json_t *over) {
+        json_t *earlier = node_new(l, base, json_object()), *pool;
+        size_t i;
+
+        json_array_foreach (base, i, pool)
+                node_put(l, earlier, text_at(pool, "subnet"), pool);
+        json_array_foreach (over, i, pool) {
+                json_t *same = json_object_get(earlier, text_at(pool, "subnet"));
+
+                (void)json_object_del(earlier, text_at(pool, "subnet"));
+                if (same)
+                        (void)json_array_set(over, i, merge_members(l, field->below, same, pool));
+        }
+        return over;
+}
+
+/* ---- finishing ---- */
+
+static bool is_left_out(const Field *field, const json_t *value) {
+        if (field->flags & FIELD_OPT_OUT)
+                return json_is_true(value);
+        if (field->flags & (FIELD_KEPT | FIELD_ALWAYS))
+                return false;
+        switch (json_typeof(value)) {
+        case JSON_OBJECT:
+                return field->kind != FIELD_OBJECT && json_object_size(value) == 0;
+        case JSON_ARRAY:
+                return json_array_size(value) == 0;
+        case JSON_STRING:
+                return str_equals(text_of(value), field->kind == FIELD_BYTES      ? "0"
+                                                  : field->kind == FIELD_DURATION ? "0s"
+                                                                                  : "");
+        default:
+                return !json_is_true(value) && json_number_value(value) == 0;
+        }
+}
+
+static void add_defaults(Loader *l, const Field *field, const char *name, json_t *object) {
+        for (const Field *row = field->below; row->name; row++) {
+                if (!(row->fallback || row->flags & (FIELD_REQUIRED | FIELD_ALWAYS)) ||
+                    json_object_get(object, row->name))
+                        continue;
+                if (row->flags & FIELD_REQUIRED)
+                        loader_fail(l, object, "%s needs the key \"%s\"", name, row->name);
+                else if (row->fallback)
+                        node_put(l, object, row->name, node_text(l, object, slice_from(row->fallback)));
+                else if (row->kind == FIELD_COMMAND)
+                        node_put(l, object, row->name, node_null(l, object));
+                else
+                        (void)node_member(l, object, row->name);
+        }
+}
+
+static json_t *finish_object(Loader *l, const Field *field, const char *name, json_t *object) {
+        const bool fixed = field->kind == FIELD_OBJECT || field->kind == FIELD_LIMIT;
+        Place *place = node_place(l, object);
+        const char *key;
+        json_t *value;
+        void *next;
+
+        if (fixed)
+                add_defaults(l, field, name, object);
+        json_object_foreach_safe(object, next, key, value) {
+                const Field *below = field->kind == FIELD_PAIRS ? NULL : find_field(field, key);
+                json_t *result = value;
+
+                if (below)
+                        result = shape_finish(l, below, key, value);
+                else if (field->flags & FIELD_NULLABLE && node_is_null(l, value))
+                        result = json_null();
+                if (l->r < 0)
+                        return NULL;
+                if (fixed && below && is_left_out(below, result)) {
+                        (void)json_object_del(object, key);
+                        continue;
+                }
+                if (json_is_boolean(result) || json_is_null(result)) {
+                        place->keys = place->keys ?: json_object();
+                        node_put(l, place->keys, key, value);
+                }
+                if (result != value)
+                        node_put(l, object, key, result);
+        }
+        return object;
+}
+
+static json_t *finish_list(Loader *l, const Field *field, const char *name, json_t *list) {
+        json_t *seen = field->flags & FIELD_DISTINCT ? node_new(l, list, json_object()) : NULL, *item;
+        size_t i;
+
+        json_array_foreach (list, i, item) {
+                if (json_object_get(seen, text_of(item)))
+                        return loader_fail(l, item, "%s has this item twice", name);
+                if (seen)
+                        node_put(l, seen, text_of(item), item);
+                (void)json_array_set(list, i,
+                                     shape_finish(l, field->kind == FIELD_ANY ? &any : field->below, name, item));
+        }
+        if (field->flags & FIELD_SORTED)
+                loader_check(l, value_sort(list));
+        return list;
+}
+
+/* A scalar below an x- key has the type that YAML gave it. */
+static json_t *finish_any(Loader *l, json_t *value) {
+        switch (node_place(l, value)->type) {
+        case SCALAR_BOOL:
+                return json_boolean(value_is_true(value));
+        case SCALAR_INT:
+                return node_new(l, value, json_integer(strtoll(text_of(value), NULL, 10)));
+        case SCALAR_FLOAT:
+                return node_new(l, value, json_real(strtod(text_of(value), NULL)));
+        default:
+                return value;
+        }
+}
+
+json_t *shape_finish(Loader *l, const Field *field, const char *name, json_t *value) {
+        if (l->r < 0)
+                return NULL;
+        if (node_is_null(l, value)) {
+                if (!(field->flags & FIELD_NULLABLE) || field->kind == FIELD_PAIRS)
+                        return loader_fail(l, value, "%s has no value: give it one, or remove the key", name);
+                if (!(field->flags & FIELD_ALWAYS) || field->kind != FIELD_OBJECT)
+                        return json_null();
+                value = node_new(l, value, json_object());
+        }
+        if (json_is_object(value))
+                return finish_object(l, field, name, value);
+        if (json_is_array(value))
+                return field->kind == FIELD_COMMAND ? value : finish_list(l, field, name, value);
+        if (field->kind == FIELD_LIMIT) {
+                json_t *limit = value_convert(l, &amount, name, value);
+
+                return json_integer_value(limit) != 0 ? limit : node_new(l, value, json_object());
+        }
+        return field->kind == FIELD_ANY ? finish_any(l, value) : value_convert(l, field, name, value);
+}

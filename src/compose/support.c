@@ -1,0 +1,361 @@
+/* What Faering's engine does not carry out: each such key is refused or reported with its place. docs/compose.md lists them. */
+#include "compose/support.h"
+
+#include <ctype.h>
+
+#define SWARM "it is for Swarm"
+#define WINDOWS "it is for Windows"
+#define HOOK "Faering runs no hooks: use the entrypoint, or a service that others depend on"
+#define GPU "Faering's engine has no drivers for GPUs: name the device files under \"devices\""
+
+typedef struct Limitation {
+        const char *path;
+        bool refused;
+        const char *reason;
+        const char *allowed; /* values that are carried out */
+} Limitation;
+
+static const Limitation of_service[] = {
+        {"attach", false, "logs are read with \"faering app logs\"", NULL},
+        {"cpu_count", false, WINDOWS, NULL},
+        {"cpu_percent", false, WINDOWS, NULL},
+        {"cpu_rt_period", false, "Faering's engine does not schedule in real time", NULL},
+        {"cpu_rt_runtime", false, "Faering's engine does not schedule in real time", NULL},
+        {"credential_spec", true, WINDOWS, NULL},
+        {"deploy.endpoint_mode", false, SWARM, NULL},
+        {"deploy.labels", false, SWARM, NULL},
+        {"deploy.mode", false, SWARM, "replicated"},
+        {"deploy.placement.constraints", false, SWARM ": choose machines under x-faering", NULL},
+        {"deploy.placement.max_replicas_per_node", false, SWARM, NULL},
+        {"deploy.placement.preferences", false, SWARM, NULL},
+        {"deploy.resources.reservations.devices", true, GPU, NULL},
+        {"deploy.resources.reservations.generic_resources", false, SWARM, NULL},
+        {"deploy.rollback_config", false, SWARM, NULL},
+        {"deploy.update_config", false, SWARM, NULL},
+        {"develop", false, "it is for \"docker compose watch\"", NULL},
+        {"gpus", true, GPU, NULL},
+        {"isolation", true, WINDOWS, "default"},
+        {"models", true, "Faering runs no models", NULL},
+        {"post_start", true, HOOK, NULL},
+        {"pre_start", true, HOOK, NULL},
+        {"pre_stop", true, HOOK, NULL},
+        {"provider", true, "Faering runs no provider plugins", NULL},
+        {"runtime", true, "Faering's engine runs all containers with crun", "crun runc io.containerd.runc.v2"},
+        {"storage_opt", true, "Faering's engine cannot limit a container's file system", NULL},
+        {"use_api_socket", true, "mount /var/run/docker.sock instead", NULL},
+        {"userns_mode", true, "Faering's engine has no user namespaces", "host"},
+        {"uts", true, "it can only be host", "host"},
+        {0},
+};
+
+static const Limitation of_port[] = {
+        {"app_protocol", false, "it only describes the port", NULL},
+        {"mode", false, "a port is published on the machine that runs the service", "ingress host"},
+        {"name", false, "it only describes the port", NULL},
+        {"protocol", true, "use tcp, udp or sctp", "tcp udp sctp"},
+        {0},
+};
+
+static const Limitation of_mount[] = {
+        {"bind.propagation", true, "use shared, slave or private, with or without an r before it",
+         "private rprivate shared rshared slave rslave"},
+        {"consistency", false, "it is for Docker Desktop", NULL},
+        {"type", true, "use bind, volume or tmpfs", "bind volume tmpfs"},
+        {0},
+};
+
+static const Limitation of_endpoint[] = {
+        {"gw_priority", false, "Faering's engine chooses the default route", NULL},
+        {"interface_name", true, "Faering's engine names the interfaces", NULL},
+        {0},
+};
+
+static const Limitation of_network[] = {
+        {"driver", true, "Faering's networks are bridges", "bridge default overlay"},
+        {"driver", false, "the network is a bridge on the application's machine", "bridge default"},
+        {"ipam.driver", true, "Faering's engine assigns the addresses itself", "default"},
+        {"ipam.options", false, "Faering's engine assigns the addresses itself", NULL},
+        {0},
+};
+
+static const Limitation of_volume[] = {
+        {"driver", true, "Faering's engine has no volume plugins: the driver \"local\" can mount NFS and CIFS",
+         "local"},
+        {0},
+};
+
+static const char capabilities[] = "ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE "
+                                   "CHOWN DAC_OVERRIDE DAC_READ_SEARCH "
+                                   "FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE "
+                                   "MKNOD NET_ADMIN NET_BIND_SERVICE "
+                                   "NET_BROADCAST NET_RAW PERFMON SETFCAP SETGID SETPCAP SETUID SYSLOG SYS_ADMIN "
+                                   "SYS_BOOT SYS_CHROOT SYS_MODULE SYS_NICE "
+                                   "SYS_PACCT SYS_PTRACE SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM";
+
+static void apply(Loader *l, const json_t *object, const Limitation *rows) {
+        for (const Limitation *row = rows; row->path; row++) {
+                const json_t *value = value_at(object, row->path);
+                const json_t *where = json_is_boolean(value) ? node_of_key(l->project, object, row->path) : value;
+
+                if (!value || (row->allowed && is_one_of(text_of(value), row->allowed)))
+                        continue;
+                if (row->refused)
+                        loader_fail(l, where, "%s%s is not supported: %s", row->allowed ? "this " : "", row->path,
+                                    row->reason);
+                else
+                        loader_warn(l, where, "%s has no effect: %s", row->path, row->reason);
+        }
+}
+
+static void require(Loader *l, bool holds, const json_t *where, const char *text) {
+        if (!holds)
+                loader_fail(l, where, "%s", text);
+}
+
+static void check_address(Loader *l, const json_t *value) {
+        require(l, !value || value_is_address(text_of(value)), value, "this is not an IP address");
+}
+
+static void check_ports(Loader *l, const json_t *service) {
+        const json_t *port;
+        uint64_t first, last;
+        size_t i;
+
+        json_array_foreach (json_object_get(service, "ports"), i, port) {
+                const json_t *published = json_object_get(port, "published");
+                const json_int_t target = json_integer_value(json_object_get(port, "target"));
+
+                apply(l, port, of_port);
+                require(l, target > 0 && target <= UINT16_MAX, port, "the target must be a port from 1 to 65535");
+                require(l, !published || value_parse_ports(slice_from(text_of(published)), &first, &last) >= 0,
+                        published, "published must be a port or a range of ports, up to 65535");
+        }
+        if (value_at(service, "ports") && is_one_of(text_at(service, "network_mode"), "host none"))
+                loader_warn(l, value_at(service, "ports"), "ports has no effect with this network_mode");
+}
+
+static void check_mounts(Loader *l, const json_t *service) {
+        static const char *const types[] = {"bind", "volume", "tmpfs", "image"};
+        const json_t *mount;
+        size_t i;
+
+        json_array_foreach (json_object_get(service, "volumes"), i, mount) {
+                const char *type = text_at(mount, "type"), *target = text_at(mount, "target"),
+                           *source = text_at(mount, "source");
+
+                apply(l, mount, of_mount);
+                require(l, target[0] == '/' && target[1], mount,
+                        source[0] && source[1] == ':'
+                                ? "a single letter before a colon is read as a drive of Windows: give the volume a "
+                                  "longer name"
+                                : "the target of a volume must be an absolute path other than \"/\"");
+                require(l, !str_equals(type, "bind") || source[0] == '/', mount,
+                        "the source is a path of Windows: write it relative to the project");
+                require(l, !str_equals(type, "tmpfs") || !source[0], mount, "a tmpfs has no source");
+                require(l,
+                        !str_equals(text_of(value_at(mount, "bind.recursive")), "readonly") ||
+                                value_at(mount, "read_only"),
+                        mount, "\"recursive: readonly\" needs read_only");
+                for (size_t k = 0; k < ARRAY_SIZE(types); k++)
+                        if (json_object_get(mount, types[k]) && !str_equals(type, types[k]) &&
+                            !value_at(mount, "bind.selinux"))
+                                loader_warn(l, json_object_get(mount, types[k]),
+                                            "options of a %s have no effect on a %s", types[k], type);
+        }
+        json_array_foreach (json_object_get(service, "tmpfs"), i, mount)
+                require(l, text_of(mount)[0] == '/', mount, "a tmpfs must be at an absolute path");
+        json_array_foreach (json_object_get(service, "devices"), i, mount)
+                require(l, text_at(mount, "source")[0] == '/', mount,
+                        "a device must be an absolute path: CDI names are not supported");
+}
+
+static void check_networking(Loader *l, const json_t *service) {
+        static const char *const own[] = {"hostname", "dns",   "extra_hosts",   "ports",
+                                          "expose",   "links", "external_links"};
+        static const char *const namespaces[][2] = {{"ipc", "host private shareable none"}, {"pid", "host"}};
+        const char *mode = text_at(service, "network_mode"), *key, *option;
+        json_t *item, *value;
+        size_t i;
+
+        for (i = 0; i < ARRAY_SIZE(own) && (text_after(mode, "service:") || text_after(mode, "container:")); i++)
+                if (json_object_get(service, own[i]))
+                        loader_fail(l, json_object_get(service, own[i]),
+                                    "%s belongs in the service whose network this one shares", own[i]);
+        for (i = 0; i < ARRAY_SIZE(namespaces); i++) {
+                const char *text = text_at(service, namespaces[i][0]);
+
+                if (text[0] && !is_one_of(text, namespaces[i][1]) && !text_after(text, "service:") &&
+                    !text_after(text, "container:"))
+                        loader_fail(l, json_object_get(service, namespaces[i][0]),
+                                    "%s must be service:NAME, container:NAME or one of these: %s", namespaces[i][0],
+                                    namespaces[i][1]);
+        }
+        require(l, !value_at(service, "uts") || !value_at(service, "hostname"), value_at(service, "uts"),
+                "uts and hostname exclude each other");
+        require(l, !str_equals(mode, "host") || !value_at(service, "external_links"),
+                value_at(service, "external_links"), "external_links cannot be used in the network of the host");
+        if (mode[0] && value_at(service, "links"))
+                loader_warn(l, value_at(service, "links"),
+                            "with a network_mode, links only sets the order of starting");
+        if (mode[0] && value_at(service, "mac_address"))
+                loader_warn(l, value_at(service, "mac_address"), "mac_address has no effect with a network_mode");
+        json_array_foreach (json_object_get(service, "dns"), i, item)
+                check_address(l, item);
+        json_array_foreach (json_object_get(service, "extra_hosts"), i, item) {
+                const char *address = strchr(text_of(item), '=') + 1;
+
+                require(l, str_equals(address, "host-gateway") || value_is_address(address), item,
+                        "an extra host needs an IP address, or host-gateway");
+        }
+        json_object_foreach (json_object_get(service, "networks"), key, item) {
+                apply(l, item, of_endpoint);
+                check_address(l, json_object_get(item, "ipv4_address"));
+                check_address(l, json_object_get(item, "ipv6_address"));
+                json_array_foreach (json_object_get(item, "link_local_ips"), i, value)
+                        require(l, text_after(text_of(value), "169.254.") && value_is_address(text_of(value)), value,
+                                "a link-local address must begin with 169.254.");
+                json_object_foreach (json_object_get(item, "driver_opts"), option, value)
+                        require(l, !text_after(option, "com.docker.network."), value,
+                                "this option is not supported by Faering's engine");
+        }
+}
+
+static void check_names(Loader *l, const json_t *service) {
+        static const char *const lists[] = {"cap_add", "cap_drop"};
+        const char *key;
+        json_t *item;
+        size_t i;
+
+        for (size_t k = 0; k < ARRAY_SIZE(lists); k++)
+                json_array_foreach (json_object_get(service, lists[k]), i, item) {
+                        char upper[32] = "";
+
+                        for (size_t n = 0; text_of(item)[n] && n + 1 < sizeof(upper); n++)
+                                upper[n] = (char)toupper((unsigned char)text_of(item)[n]);
+                        require(l, is_one_of(text_after(upper, "CAP_") ?: upper, capabilities), item,
+                                "this is not a capability of Linux");
+                }
+        json_object_foreach (json_object_get(service, "ulimits"), key, item)
+                require(l,
+                        is_one_of(key, "as core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio "
+                                       "rttime sigpending stack"),
+                        item, "this is not a limit of Linux, such as nofile, nproc or memlock");
+        require(l, !json_object_get(json_object_get(service, "environment"), ""),
+                json_object_get(json_object_get(service, "environment"), ""), "this variable has no name");
+}
+
+void support_check_service(Loader *l, const json_t *service) {
+        apply(l, service, of_service);
+        check_ports(l, service);
+        check_mounts(l, service);
+        check_networking(l, service);
+        check_names(l, service);
+}
+
+void support_check_limits(Loader *l, const json_t *service, const json_t *host) {
+        enum { MEMORY_MIN = 6 * 1024 * 1024, CFS_MIN = 1000, CFS_MAX = 1000000 };
+        const json_int_t memory = json_integer_value(value_at(host, "Memory")),
+                         swap = json_integer_value(value_at(host, "MemorySwap"));
+        const json_int_t reserved = json_integer_value(value_at(host, "MemoryReservation"));
+        const json_int_t period = json_integer_value(value_at(host, "CpuPeriod")),
+                         quota = json_integer_value(value_at(host, "CpuQuota"));
+        const json_t *limit = value_at(service, "deploy.resources.limits.memory") ?: value_at(service, "mem_limit");
+        const json_t *reservation =
+                value_at(service, "deploy.resources.reservations.memory") ?: value_at(service, "mem_reservation");
+
+        require(l, memory <= 0 || memory >= MEMORY_MIN, limit,
+                "a memory limit must be at least 6m: without a unit it counts bytes");
+        require(l, reserved <= 0 || reserved >= MEMORY_MIN, reservation,
+                "a memory reservation must be at least 6m: without a unit it counts bytes");
+        require(l, memory <= 0 || reserved <= memory, reservation, "the reservation is larger than the memory limit");
+        require(l, swap <= 0 || (memory > 0 && swap >= memory), value_at(service, "memswap_limit"),
+                "memswap_limit needs a memory limit that is not larger");
+        require(l, !value_at(host, "NanoCpus") || (period <= 0 && quota <= 0),
+                value_at(service, period > 0 ? "cpu_period" : "cpu_quota"), "cpus excludes cpu_period and cpu_quota");
+        require(l, period == 0 || (period >= CFS_MIN && period <= CFS_MAX), value_at(service, "cpu_period"),
+                "cpu_period must be from 1000 to 1000000 microseconds");
+        require(l, quota <= 0 || quota >= CFS_MIN, value_at(service, "cpu_quota"),
+                "cpu_quota must be at least 1000 microseconds");
+        require(l, json_integer_value(value_at(host, "ShmSize")) >= 0, value_at(service, "shm_size"),
+                "shm_size must not be negative");
+}
+
+bool support_has_log_driver(Loader *l, const json_t *driver) {
+        if (!driver || is_one_of(text_of(driver), "json-file local journald syslog none"))
+                return true;
+        loader_warn(l, driver,
+                    "Faering's engine lacks this logging driver, so the default one is used, without the options");
+        return false;
+}
+
+bool support_has_log_option(Loader *l, const char *driver, const char *key, const json_t *value) {
+        if (is_one_of(key, "max-size max-file compress tag labels labels-regex env env-regex mode max-buffer-size") ||
+            (str_equals(driver, "syslog") && is_one_of(key, "syslog-address syslog-facility syslog-format")))
+                return true;
+        loader_warn(l, value, "the logging option %s has no effect: Faering's engine lacks it", key);
+        return false;
+}
+
+bool support_has_network_option(Loader *l, const char *key, const json_t *value) {
+        const char *option = text_after(key, "com.docker.network.");
+
+        if (!option) {
+                loader_warn(l, value, "the option %s has no effect on a bridge", key);
+                return false;
+        }
+        require(l,
+                is_one_of(option,
+                          "bridge.name container_iface_prefix driver.mtu bridge.enable_icc bridge.enable_ip_masquerade "
+                          "host_ipv4 bridge.host_binding_ipv4 enable_ipv6 bridge.default_bridge") ||
+                        (str_equals(option, "bridge.gateway_mode_ipv4") && str_equals(text_of(value), "nat")) ||
+                        (str_equals(option, "bridge.inhibit_ipv4") && str_equals(text_of(value), "false")),
+                value, "this option is not supported by Faering's engine");
+        return true;
+}
+
+static void check_subnet(Loader *l, const json_t *value) {
+        Slice bits = slice_from(text_of(value)), address;
+
+        (void)slice_split(&bits, '/', &address);
+        require(l,
+                !value ||
+                        (bits.data && str_parse_u64(bits, strchr(address.data, ':') ? 128 : 32, &(uint64_t){0}) >= 0 &&
+                         value_is_address(text_of(node_text(l, value, address)))),
+                value, "this must be an address with a prefix length, such as 172.20.0.0/24");
+}
+
+void support_check_network(Loader *l, const json_t *network) {
+        const json_t *pool;
+        size_t i, ipv4 = 0;
+
+        apply(l, network, of_network);
+        require(l, !json_is_false(value_at(network, "enable_ipv4")), node_of_key(l->project, network, "enable_ipv4"),
+                "a network without IPv4 is not supported");
+        json_array_foreach (value_at(network, "ipam.config"), i, pool) {
+                const bool ipv6 = strchr(text_at(pool, "subnet"), ':') != NULL;
+
+                check_subnet(l, json_object_get(pool, "subnet"));
+                check_subnet(l, json_object_get(pool, "ip_range"));
+                check_address(l, json_object_get(pool, "gateway"));
+                ipv4 += !ipv6 && json_object_get(pool, "subnet");
+                require(l, json_object_get(pool, "subnet") || json_object_size(pool) == 0, pool,
+                        "this pool needs a subnet");
+                require(l, ipv4 <= 1, pool, "only one IPv4 subnet per network is supported");
+                require(l, !ipv6 || !json_object_get(pool, "aux_addresses"), pool,
+                        "aux_addresses is not supported for IPv6");
+        }
+}
+
+void support_check_volume(Loader *l, const json_t *volume) {
+        json_t *options = json_object_get(volume, "driver_opts"), *value;
+        const char *key;
+
+        apply(l, volume, of_volume);
+        json_object_foreach (options, key, value)
+                require(l, is_one_of(key, "type device o"), value, "the options of a volume are type, device and o");
+        require(l, !options || (text_at(options, "type")[0] && text_at(options, "device")[0]), options,
+                "driver_opts needs type and device");
+        if (node_place(l, json_object_get(options, "device"))->relative)
+                loader_warn(l, json_object_get(options, "device"),
+                            "this folder is not copied: it must exist at the same path on the application's machine");
+}

@@ -1,0 +1,14 @@
+#pragma once
+/* Which keys of the model Faering's engine carries out. Each function refuses or reports the others through the Loader. */
+#include "compose/loader.h"
+
+void support_check_service(Loader *l, const json_t *service);
+/* `host` is the HostConfig that was made from the service. */
+void support_check_limits(Loader *l, const json_t *service, const json_t *host);
+void support_check_network(Loader *l, const json_t *network);
+void support_check_volume(Loader *l, const json_t *volume);
+
+/* False: it has been reported, and must be left out of the request. */
+bool support_has_log_driver(Loader *l, const json_t *driver);
+bool support_has_log_option(Loader *l, const char *driver, const char *key, const json_t *value);
+bool support_has_network_option(Loader *l, const char *key, const json_t *value);
