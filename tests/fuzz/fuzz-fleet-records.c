@@ -4,6 +4,7 @@
 
 #include "fleet/registry/records.h"
 #include "fleet/registry/roll.h"
+#include "fleet/registry/runs.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 
@@ -29,6 +30,15 @@ REWRITE(rewrite_ban, BanRecord, ban_read, ban_write, ban_record_deinit)
 REWRITE(rewrite_move, MoveRecord, move_read, move_write, move_record_deinit)
 REWRITE(rewrite_roll, RollRecord, roll_read, roll_write, roll_record_deinit)
 
+/* Only the engine writes a record of done/, and only as a change of the one before. */
+static int rewrite_runs(const char *json, Buffer *to) {
+        _cleanup_(done_record_deinit) DoneRecord done = {0};
+        _cleanup_(trial_record_deinit) TrialRecord trial = {0};
+
+        assert(done_record_read(json, &done) == 0 && trial_record_read(json, &trial) == 0);
+        return trial_record_write(&trial, to);
+}
+
 static int rewrite_cordon(const char *json, Buffer *to) {
         PictureCordon cordon;
         int r = cordon_read(json, &cordon);
@@ -52,7 +62,7 @@ static int rewrite_lease(const char *json, Buffer *to) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         static const Rewrite rewrites[] = {rewrite_machine, rewrite_state, rewrite_placement, rewrite_ban,  rewrite_move,
-                                           rewrite_roll,    rewrite_cordon, rewrite_text,     rewrite_lease};
+                                           rewrite_roll,    rewrite_cordon, rewrite_text,     rewrite_lease, rewrite_runs};
         _cleanup_buffer_ Buffer once = BUFFER_INIT, twice = BUFFER_INIT, thrice = BUFFER_INIT;
         _cleanup_free_ char *json = NULL;
         Rewrite rewrite;

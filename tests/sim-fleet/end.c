@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "fleet/schedule/move.h"
+#include "applications.h"
 #include "volumes.h"
 
 #define SAY(...) ((void)snprintf(ret, size, __VA_ARGS__), false)
@@ -171,7 +172,8 @@ bool end_is_reached(World *world, char *ret, size_t size) {
         store_run(world);
         if (!people_rest(world))
                 return SAY("somebody's order is not over");
-        if (!machines_are_there(world, ret, size) || !volumes_are_settled(world, ret, size))
+        if (!machines_are_there(world, ret, size) ||
+            !(world->plan.applications ? applications_are_settled : volumes_are_settled)(world, ret, size))
                 return false;
         for (size_t i = 0; i < world->plan.units; i++)
                 if (!unit_is_placed(world, i, ret, size))

@@ -3,6 +3,7 @@
 
 #include "fleet/registry/text-guard.h"
 #include "fleet/timing.h"
+#include "applications.h"
 #include "volumes.h"
 
 enum { TURNS_AT_ONCE_MAX = 2000, LEAVE_SEC = 60 };
@@ -96,9 +97,15 @@ static bool runs_global(void *userdata, const char *unit, bool is_here) {
         return cluster_runs_global(&machine->cluster, machine->id, unit, is_here);
 }
 
+static const char *lingers(void *userdata, const char *unit) {
+        Machine *machine = userdata;
+
+        return cluster_lingering_member(&machine->cluster, machine->id, unit);
+}
+
 static const RegistryEvents registry_events = {on_changed, on_reachable};
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};
-static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests};
+static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 /* ---- turns ---- */
@@ -226,6 +233,7 @@ static void watched_load(Supervisor *supervisor, const char *name, Slice text, c
                 machine->guarded[unit] = text_guard_is_in(text);
         }
         world_tell(machine->world, machine, "loads %s (%.6s)", name, tag);
+        applications_watch_load(machine, name, text);
         plain_ops->load(supervisor, name, text, tag, done, userdata);
 }
 
@@ -235,6 +243,7 @@ static void watched_start(Supervisor *supervisor, const char *name, SupervisorDo
 
         world_count(machine->world, COUNT_STARTS);
         world_tell(machine->world, machine, "starts %s", name);
+        applications_watch_start(machine, name);
         if (unit != NOBODY)
                 volumes_watch_start(machine, (size_t)unit);
         (void)fake_supervisor_script_delay(machine->fake, name, random_below(&machine->world->chance, machine->world->plan.start + 1));
@@ -268,6 +277,7 @@ static void on_unit_changed(void *userdata, const char *name, const SupervisorSt
 
         if (unit != NOBODY)
                 watch_unit_changed(machine, (size_t)unit, state);
+        applications_watch_unit(machine, name, state);
         if (machine->alive)
                 agent_supervisor_events.changed(machine->agent, name, state);
 }
@@ -384,6 +394,13 @@ void machine_power_on(Machine *machine) {
         machine->blind = 0; /* nothing runs, whatever it does not know */
         machine_make_supervisor(machine);
         machine_start_daemon(machine);
+}
+
+void machine_power_on_slowly(Machine *machine, Usec boot) {
+        machine->up = true;
+        machine->blind = 0;
+        machine_make_supervisor(machine);
+        world_schedule(machine->world, &machine->start, machine->world->now + boot);
 }
 
 /* It comes back some time. */

@@ -1,5 +1,6 @@
 sim_fleet_sources = files(
-  'end.c',
+  'applications.c',
+        'end.c',
   'failover.c',
   'faults.c',
   'link-stream.c',

@@ -1,6 +1,7 @@
 /* What must hold at every moment: units run where they may, stop and move only for a reason that can be named. */
 #include <stdio.h>
 
+#include "applications.h"
 #include "volumes.h"
 
 /* Until what has happened is judged: what belongs together has been written by then. */
@@ -203,6 +204,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
         int index;
 
         (void)cluster_update(&world->cluster, change, subject);
+        applications_watch_store(world);
         switch (change) {
         case REGISTRY_MACHINE:
                 index = world_machine(world, subject);

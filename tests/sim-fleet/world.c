@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "applications.h"
 #include "fleet/timing.h"
 #include "volumes.h"
 
@@ -42,6 +43,7 @@ const char *count_name(Count count) {
                 [COUNT_REINSTALLS] = "machines reinstalled",
                 [COUNT_DOWNGRADES] = "releases changed",
                 [COUNT_REWINDS] = "rewinds of the store",
+                [COUNT_TRIALS] = "trials of new texts",
         };
 
         return names[count];
@@ -180,6 +182,13 @@ static void world_draw_plan(World *world) {
                 world->plan.fault_interval *= 8;
                 world->plan.think = 2 * USEC_PER_SEC;
         }
+        if (seed % APPLICATION_SEEDS == 9) {
+                world->plan.applications = true;
+                world->plan.loses_machine = false; /* it might be the one with the data */
+                world->plan.busy = 0;
+                world->plan.faulty = 300 * USEC_PER_SEC;
+                world->plan.fault_interval *= 4;
+        }
         if (world->plan.ttl == AGENT_TTL_DEFAULT && seed % 3 > 0) /* on all machines, or on some */
                 world->plan.quick = seed % 3 == 1 ? UINT32_MAX : (uint32_t)random_u64(&world->chance);
 }
@@ -278,7 +287,7 @@ static void check_is_quiet(World *world) {
         uint64_t writes = world->writes, turns = world->turns, machines = world->plan.machines;
         Usec lease = min_of(world->plan.ttl, world->plan.quick ? PULSE_TTL : LEASE_TTL_MAX);
         uint64_t renewals = machines * (TIME_OF_QUIET / (world->plan.ttl / 2) + 1), leases = TIME_OF_QUIET / (lease / 3) + 1;
-        uint64_t rounds = world->plan.volumes ? machines * (TIME_OF_QUIET / AGENT_VOLUME_ROUND + 1) : 0;
+        uint64_t rounds = world->plan.volumes || world->plan.applications ? machines * (TIME_OF_QUIET / AGENT_VOLUME_ROUND + 1) : 0;
         char text[VIOLATION_MAX / 2];
         bool banned = registry_bans(world->seen)->length > 0; /* a ban's beginning or end is a reason to do something */
 
@@ -304,6 +313,8 @@ void world_run(World *world, uint64_t seed, bool verbose) {
                 return;
         }
         world_init(world, seed, verbose, NULL);
+        if (world->plan.applications)
+                applications_begin(world);
         for (size_t i = 0; i < world->plan.machines; i++)
                 machine_power_on(&world->machines[i]);
         faults_init(world);

@@ -22,6 +22,8 @@ enum {
         SPECS_MAX = 512,
         PEOPLE = 2,
         VOLUMES = 3,
+        APPLICATION_UNITS = 9,
+        APPLICATION_SEEDS = 20, /* one of so many is for applications.c */
         VOLUME_ORDERS_MAX = 256,
         NOBODY = -1, /* no machine */
         VIOLATION_MAX = 1024,
@@ -71,6 +73,7 @@ typedef enum Count {
         COUNT_REINSTALLS,
         COUNT_DOWNGRADES,
         COUNT_REWINDS,
+        COUNT_TRIALS,
         COUNT_KINDS,
 } Count;
 
@@ -103,6 +106,7 @@ typedef struct FleetPlan {
         uint32_t loss;       /* of requests and of replies, out of a million */
         size_t history;      /* events that the store keeps */
         bool volumes;        /* some units have them */
+        bool applications;   /* applications.c gives the orders */
         Usec start, stop;    /* most that a unit takes */
         Usec stop_least;
 } FleetPlan;
@@ -243,6 +247,12 @@ typedef struct Volumes {
         Volume each[VOLUMES];
 } Volumes;
 
+typedef struct Applications {
+        Timer order;
+        bool rests;                      /* the last order was given */
+        bool has_run[APPLICATION_UNITS]; /* since all machines last lost their power */
+} Applications;
+
 typedef enum StoreState {
         STORE_WELL,
         STORE_REFUSES,   /* no leader: it says so */
@@ -276,6 +286,7 @@ struct World {
         Registry *people_registry;
         Person people[PEOPLE];
         Volumes volumes;
+        Applications applications;
         Timer fault, look;
         uint64_t writes, turns; /* that reached the store; of all daemons */
         char leader[33];
@@ -326,6 +337,7 @@ void store_run(World *world);
 void machine_init(Machine *machine, World *world, int index);
 void machine_deinit(Machine *machine);
 void machine_power_on(Machine *machine);
+void machine_power_on_slowly(Machine *machine, Usec boot); /* its daemon starts after that time */
 void machine_power_off(Machine *machine);
 void machine_crash(Machine *machine); /* the daemon alone */
 void machine_leave(Machine *machine); /* the daemon ends in order, and takes its units with it */

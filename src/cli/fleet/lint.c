@@ -70,6 +70,7 @@ static bool cluster_add(Cluster *cluster, json_t *machine) {
         }
         cluster->items[cluster->view.length++] = (LintMachine){
                 .id = cli_text(machine, "id"),
+                .hostname = json_string_value(json_object_get(amounts, "hostname")),
                 .metadata = pairs,
                 .memory = amount_of(amounts, "memory"),
                 .cpu = amount_of(amounts, "milliCPU"),

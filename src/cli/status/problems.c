@@ -218,6 +218,7 @@ static void judge_unit(Judge *judge, const json_t *trouble) {
                 {"unhealthy", "is unhealthy", "\"faering fleet status %s\" shows its last log lines."},
                 {"unplaced", "is not placed", "\"faering fleet explain %s\" shows what to change."},
                 {"waiting", "waits for its data", "\"faering fleet status %s\" and \"faering volume list\" say more."},
+                {"held", "has not been started", "\"faering fleet status %s\" shows what it needs."},
         };
         const char *unit = cli_text(trouble, "unit"), *machine = cli_text(trouble, "machine"),
                    *why = cli_text(trouble, "why");

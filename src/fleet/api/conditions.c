@@ -11,7 +11,7 @@ const char *condition_name(Condition condition) {
                 [CONDITION_RUNNING] = "running",     [CONDITION_STARTING] = "starting",
                 [CONDITION_WAITING] = "waiting",     [CONDITION_UNPLACED] = "unplaced",
                 [CONDITION_UNHEALTHY] = "unhealthy", [CONDITION_ENDED] = "ended",
-                [CONDITION_FAILED] = "failed",
+                [CONDITION_FAILED] = "failed",       [CONDITION_HELD] = "held",
         };
 
         return names[condition];
@@ -24,7 +24,7 @@ Condition condition_of_state(const StateRecord *state, bool is_oneshot) {
         if (is_refused || str_equals(state->active, "failed") || str_starts_with(state->sub, "auto-restart"))
                 return CONDITION_FAILED;
         if (*(state->awaits ?: ""))
-                return CONDITION_WAITING;
+                return CONDITION_HELD;
         if (*(state->progress ?: "")) /* its container does not run yet */
                 return state->retries > 0 || *(state->ended ?: "") ? CONDITION_FAILED : CONDITION_STARTING;
         if (str_equals(state->active, "active") || str_equals(state->active, "reloading"))
@@ -50,7 +50,7 @@ static void look_at_machine(const Registry *registry, const RegistryUnit *unit, 
                 condition = condition_of_state(&state->record,
                                                str_equals(state->record.active, "inactive") && is_oneshot(unit));
         if (state && *state->record.awaits) /* also while the earlier text runs on */
-                condition = CONDITION_WAITING;
+                condition = CONDITION_HELD;
         if (condition < found->condition)
                 return;
         found->machines = condition == found->condition ? found->machines + 1 : 1;
@@ -58,7 +58,7 @@ static void look_at_machine(const Registry *registry, const RegistryUnit *unit, 
                 return;
         found->condition = condition;
         found->machine = machine;
-        *why = condition == CONDITION_WAITING     ? state->record.progress
+        *why = condition == CONDITION_HELD        ? state->record.progress
                : condition < CONDITION_UNHEALTHY  ? NULL
                : condition == CONDITION_UNHEALTHY ? state->record.health_text
                : *state->record.text              ? state->record.text

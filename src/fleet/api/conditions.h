@@ -9,6 +9,7 @@ typedef enum Condition {
         CONDITION_RUNNING,
         CONDITION_STARTING,
         CONDITION_WAITING,   /* for a volume */
+        CONDITION_HELD,      /* it waits for another unit */
         CONDITION_UNPLACED,  /* no machine may run it */
         CONDITION_UNHEALTHY, /* its HealthCheck= fails */
         CONDITION_ENDED,     /* it has ended without an error, though it is to run */

@@ -24,3 +24,4 @@ libfleet_registry = static_library('fleet-registry', fleet_registry_sources, inc
 fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_volume_dep])
 fuzzers += [{'name': 'fleet-records', 'dependencies': [fleet_registry_dep]}]
 fuzzers += [{'name': 'volume-records', 'dependencies': [fleet_registry_dep]}]
+unit_tests += [{'folder': 'fleet/registry', 'dependencies': [fleet_registry_dep], 'names': ['stage']}]

@@ -536,7 +536,7 @@ static int describe_team(const Decision *decision, Buffer *to) {
         if (decision->volume)
                 (void)buffer_printf(to, "its group stays with volume %s on machine %s, which ", decision->volume, decision->anchor);
         else
-                (void)buffer_printf(to, "no machine suits its whole group, which is on machine %s; that ", decision->anchor);
+                (void)buffer_printf(to, "no machine suits its whole group, which is on %s; that machine ", decision->anchor);
         (void)buffer_append_string(to, obstacle_phrase(decision->at_home));
         if (decision->at_home == OBSTACLE_PORT)
                 describe_port(decision->unit, decision->anchor_machine, to);
@@ -549,7 +549,7 @@ int schedule_describe(const Decision *decision, Buffer *to) {
                 [OBSTACLE_INVALID] = "that cannot run a unit with an invalid key",
                 [OBSTACLE_MACHINE] = "excluded by MachineID",
                 [OBSTACLE_NAME] = "excluded by MachineName",
-                [OBSTACLE_SECRETS] = "that \"faering machine allow-secrets\" has not allowed to have secrets",
+                [OBSTACLE_SECRETS] = "without \"faering machine allow-secrets\"",
                 [OBSTACLE_PORT] = "where a port is taken",
                 [OBSTACLE_TOGETHER] = "without its group",
                 [OBSTACLE_METADATA] = "excluded by MachineMetadata",

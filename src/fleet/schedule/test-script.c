@@ -322,9 +322,10 @@ static void check_output(Script *script, Slice *rest) {
                 assert_int_equal(buffer_printf(&expected, "%.*s\n", (int)line.length, line.data), 0);
         }
         script->line++;
-        if (!str_equals(buffer_string(&expected), buffer_string(&script->output)))
-                fail_msg("%s:%u: expected\n%sgot\n%s", script->file, at, buffer_string(&expected),
-                         buffer_string(&script->output));
+        if (!str_equals(buffer_string(&expected), buffer_string(&script->output))) { /* cmocka would cut a long message */
+                printf("%s:%u: expected\n%sgot\n%s\n", script->file, at, buffer_string(&expected), buffer_string(&script->output));
+                fail();
+        }
         buffer_clear(&script->output);
 }
 

@@ -43,7 +43,7 @@ static bool runs_global(void *userdata, const char *unit, bool is_here) {
 }
 
 static const RegistryEvents events = {on_changed, on_reachable};
-static const AgentEvents agent_events = {on_note, on_wake, NULL};
+static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = NULL};
 
 /* As the program's loop, in steps of a second, for as long as anything happens. */
 static void seat_run(Seat *seat) {

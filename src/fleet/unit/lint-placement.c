@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/suggest.h"
+#include "fleet/unit/application-keys.h"
 #include "fleet/unit/lint-internal.h"
 #include "fleet/unit/resources.h"
 
@@ -58,6 +59,14 @@ static int check_machine(const UnitFile *file, const char *wanted, const LintClu
         text = str_printf("no machine in the cluster has the ID %s, in full or as its first %d characters",
                           wanted, MACHINE_ID_SHORT);
         return text ? complain(find_option(file, keys, ""), report, text) : -ENOMEM;
+}
+
+static int check_names(const UnitFile *file, const StringList *names, const LintCluster *cluster, LintReport *report) {
+        for (size_t i = 0; i < cluster->length; i++)
+                if (!cluster->machines[i].hostname || machine_names_admit(names, cluster->machines[i].hostname))
+                        return 0;
+        return complain(find_option(file, (const char *const[]){"MachineName", NULL}, ""), report,
+                        "no machine in the cluster has one of these host names");
 }
 
 /* Another value of the same key, or another key, that machines have. */
@@ -156,6 +165,8 @@ int lint_placement(const UnitFile *file, const char *name, const LintCluster *cl
         r = unit_requirements_read(file, name, &requirements);
         if (r >= 0 && requirements.machine_id)
                 r = check_machine(file, requirements.machine_id, cluster, report);
+        if (r >= 0)
+                r = check_names(file, &requirements.machine_names, cluster, report);
         if (r >= 0)
                 r = check_rules(file, &requirements, cluster, report);
         for (size_t i = 0; i < cluster->length; i++) {

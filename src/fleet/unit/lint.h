@@ -37,6 +37,7 @@ void lint_report_deinit(LintReport *report);
 /* A machine, as far as placements depend on it. Owns nothing. */
 typedef struct LintMachine {
         const char *id;
+        const char *hostname;        /* NULL: not known */
         const char *const *metadata; /* key, value, key, value, …, NULL */
         uint64_t memory;             /* bytes that units may have in all; 0: not known */
         uint64_t cpu;                /* thousandths */

@@ -26,8 +26,9 @@ fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'container-use', 'glob', 'health-check', 'lint', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
+  'application-keys', 'container-use', 'glob', 'health-check', 'lint', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
 ]}]
 
 fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},
+            {'name': 'application-keys', 'dependencies': [fleet_unit_dep]},
             {'name': 'run-mounts', 'dependencies': [fleet_unit_dep]}]
