@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/log.h"
+#include "machine/certificates.h"
 #include "machine/disk.h"
 #include "machine/groups.h"
 #include "machine/programs.h"
@@ -65,10 +66,22 @@ List *machines_waits(Machines *machines) {
 /* ---- going down ---- */
 
 /* What we made beside the machines. The socket goes last: while it is there, somebody may ask. */
-static void remove_own(const char *directory) {
-        static const char *const names[] = {"programs", "machines.log", "control.sock"};
+static bool has_disks(const char *directory) {
+        for (unsigned i = 1; i <= PLAN_MACHINES_MAX; i++) {
+                char name[PLAN_NAME_MAX];
 
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+                plan_name(i, name);
+                if (disk_exists(directory, name))
+                        return true;
+        }
+        return false;
+}
+
+static void remove_own(const char *directory) {
+        static const char *const names[] = {"programs", "machines.log", "control.sock", CERTIFICATES_AUTHORITY};
+        const size_t count = ARRAY_SIZE(names) - has_disks(directory); /* machines that are added later need the CA */
+
+        for (size_t i = 0; i < count; i++) {
                 _cleanup_free_ char *path = str_printf("%s/%s", directory, names[i]);
 
                 if (path)
@@ -180,7 +193,8 @@ int machines_power_on(Machines *machines, Machine *machine, Error *error) {
                                  machine->name);
         if (machine->power != MACHINE_OFF)
                 return 0;
-        r = disk_put_programs(machines->directory, machine->name, machines->programs, error);
+        r = disk_put_programs(machines->directory, machine->name, machines->programs, error)
+                    ?: certificates_put(machines->directory, machine->name, machine->address, error);
         return r < 0 ? r : machine_power_on(machine, error);
 }
 

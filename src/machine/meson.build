@@ -1,5 +1,6 @@
 machine_sources = files(
   'answer.c',
+  'certificates.c',
   'console.c',
   'disk.c',
   'enter-dev.c',
@@ -21,8 +22,8 @@ machine_arguments = [
   '-DFAERING_UNITDIR="@0@"'.format(unit_folder),
 ]
 libmachine = static_library('machine', machine_sources, include_directories: source_root, c_args: machine_arguments,
-                            dependencies: [supervisor_dep, daemon_dep])
-machine_dep = declare_dependency(link_with: libmachine, dependencies: [supervisor_dep, daemon_dep])
+                            dependencies: [supervisor_dep, daemon_dep, cluster_dep])
+machine_dep = declare_dependency(link_with: libmachine, dependencies: [supervisor_dep, daemon_dep, cluster_dep])
 
 # The first process of a machine.
 init_sources = files(
