@@ -18,6 +18,9 @@
 void backup_head_deinit(BackupHead *head) {
         if (head->authority_key)
                 explicit_bzero(head->authority_key, strlen(head->authority_key));
+        if (head->files_keys)
+                explicit_bzero(head->files_keys, strlen(head->files_keys));
+        free(head->files_keys);
         free(head->cluster);
         free(head->machine);
         free(head->authority);
@@ -36,6 +39,8 @@ int backup_head_format(const BackupHead *head, Buffer *to) {
         json_field_string(&json, "authority", head->authority ?: "");
         json_field_string(&json, "authorityKey", head->authority_key ?: "");
         json_field_bool(&json, "withoutUsers", head->without_users);
+        if (head->files_keys && *head->files_keys)
+                json_field_string(&json, "filesKeys", head->files_keys);
         json_end_object(&json);
         wire_put_u32(to, (uint32_t)buffer_length(&text));
         r = buffer_append(to, buffer_data(&text), buffer_length(&text));
@@ -59,10 +64,11 @@ static int parse_head(Slice text, BackupHead *ret, Error *error) {
                 .machine = copy_text(json, "machine"),
                 .authority = copy_text(json, "authority"),
                 .authority_key = copy_text(json, "authorityKey"),
+                .files_keys = copy_text(json, "filesKeys"),
                 .without_users = json_is_true(json_object_get(json, "withoutUsers")),
         };
         *ret = head;
-        return head.cluster && head.machine && head.authority && head.authority_key ? 0 : -ENOMEM;
+        return head.cluster && head.machine && head.authority && head.authority_key && head.files_keys ? 0 : -ENOMEM;
 }
 
 /* ---- reading ---- */
@@ -150,7 +156,7 @@ static int apply(Tree *tree, Command command, const char *path) {
 /* What fleet keeps of machines; units, what is wanted of them, and updates under way stay. */
 static int drop_machines(Tree *tree, Slice prefix, WallUsec now) {
         static const char *const names[] = {"machines", "states", "state", "schedule",
-                                            "cordon",   "ban",    "move",  "lease"};
+                                            "cordon",   "ban",    "move",  "lease", "secrets"};
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(names); i++) {

@@ -11,6 +11,7 @@
 typedef struct BackupHead {
         char *cluster, *machine;
         char *authority, *authority_key; /* PEM; the key only with the certificate */
+        char *files_keys;                /* the keys of the sealed files, as a voter has them on its disk */
         bool without_users;              /* whoever made it may not read users and roles */
 } BackupHead;
 

@@ -8,6 +8,7 @@
 #include "cli/cluster/cluster.h"
 #include "cli/containers/containers.h"
 #include "cli/context/context.h"
+#include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/host/host.h"
 #include "cli/machine/machine.h"
@@ -45,6 +46,10 @@ static const TopCommand commands[] = {
          machine_group_main, machine_group_verbs, false},
         {"volume", "faering volume", NULL, "manage the data that ties units to a machine",
          volume_group_main, volume_verbs, false},
+        {"files", "faering files", NULL, "keep secrets and other files for units, encrypted",
+         files_group_main, files_verbs, false},
+        {"registry", "faering registry", NULL, "log all machines in to a registry of images",
+         registry_group_main, registry_verbs, false},
         {"containers", "faering containers", "docker", "manage containers and images on this machine",
          containers_group_main, containers_verbs, true},
         {"store", "faering store", "etcdctl", "read and write the keys that all machines share",

@@ -2,6 +2,7 @@ subdir('unit')
 subdir('volume')
 subdir('schedule')
 subdir('registry')
+subdir('files')
 subdir('agent')
 subdir('api')
 

@@ -2,12 +2,14 @@
 
 #include <errno.h>
 
+#include "base/files-paths.h"
 #include "base/log.h"
 #include "daemon/worker-check.h"
 #include "fleet/api/handlers.h"
 #include "fleet/agent/agent.h"
 #include "fleet/agent/health-probe.h"
 #include "fleet/agent/local-machine.h"
+#include "fleet/agent/sealing.h"
 #include "fleet/agent/volume-disk.h"
 #include "fleet/api/api.h"
 #include "fleet/api/body-limits.h"
@@ -40,6 +42,8 @@ struct FleetServer {
         HealthProber *prober; /* of the agent */
         LocalVolumes volumes; /* of the agent */
         LocalMachine host;    /* of the agent */
+        Sealing *sealing;     /* of the agent and the API */
+        char *files_dir, *prefix; /* for that */
         Supervisor *supervisor;
         HttpServer *http;
         HttpClient *others;   /* asks other machines' daemons */
@@ -99,6 +103,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
         if (cluster_update(&server->cluster, change, subject) < 0) /* it is done anew by cluster_picture() */
                 agent_touch_all(server->agent);
         agent_registry_changed(server->agent, change, subject);
+        sealing_registry_changed(server->sealing, server->client, change, subject);
         if (change == REGISTRY_STATE)
                 engine_state_changed(server->engine, subject);
         else
@@ -196,7 +201,8 @@ static void on_timer(uv_timer_t *timer) {
 }
 
 static bool server_runs_agent(const FleetServer *server) {
-        return presence_has_arrived(server->presence) || (server->stopping && !server->yielded);
+        return (presence_has_arrived(server->presence) && !sealing_is_starting(server->sealing)) ||
+               (server->stopping && !server->yielded);
 }
 
 static Usec server_next(const FleetServer *server) {
@@ -294,6 +300,37 @@ static int server_open_store(FleetServer *server) {
         return r;
 }
 
+/* Daemons beside one another have their own sockets and run directories, and so do not meet in /run. */
+static int server_open_sealing(FleetServer *server) {
+        const FleetSettings *settings = server->settings;
+        const char *prefix = settings->etcd_key_prefix + (settings->etcd_key_prefix[0] == '/');
+        const bool is_usual = str_equals(settings->listen, "unix:///run/faering/fleet.sock") ||
+                              str_equals(settings->run_dir, "/run/faering/fleet");
+
+        server->files_dir = is_usual ? strdup(FILES_DIRECTORY) : str_printf("%s/files", settings->run_dir);
+        server->prefix = str_printf("/%s%s", prefix, !*prefix || str_ends_with(prefix, "/") ? "" : "/");
+        if (!server->files_dir || !server->prefix)
+                return -ENOMEM;
+        server->sealing = sealing_new(server->loop, server->registry, &(SealingConfig){
+                .machine = settings->machine.id,
+                .state_dir = settings->state_dir,
+                .files_dir = server->files_dir,
+                .prefix = server->prefix,
+                .servers = settings->servers,
+                .server_count = settings->server_count,
+                .user = settings->etcd_username,
+                .password = settings->etcd_password,
+                .store_tls = &settings->store_tls,
+                .store_tls_names = &fleet_store_tls_names,
+                .api_tls = &settings->api_tls,
+                .is_worker = server->api_tls && tls_context_is_of_worker(server->api_tls),
+                .wake = on_wake,
+                .userdata = server,
+        });
+        agent_enable_files(server->agent, server->sealing);
+        return server->sealing ? 0 : -ENOMEM;
+}
+
 int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer **ret_server, Error *error) {
         FleetServer *server = calloc(1, sizeof(*server));
         const EngineConfig engine = {
@@ -333,6 +370,8 @@ int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer
                 r = server->prober ? agent_enable_health(server->agent, &health_prober_ops, server->prober) : -ENOMEM;
         }
         if (r >= 0)
+                r = server_open_sealing(server);
+        if (r >= 0)
                 r = presence_new(&settings->machine, &settings->timing.partition, server->registry, &presence_events, server,
                                  &server->presence);
         return r < 0 ? error_set_errno(error, r, "cannot start") : 0;
@@ -358,6 +397,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 .state_dir = server->settings->state_dir,
                 .supervisor = supervisor,
                 .store = server->client,
+                .sealing = server->sealing,
                 .http = server->others,
                 .picture = api_picture,
                 .registered = api_registered,
@@ -373,6 +413,8 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         if (!server->http)
                 return error_set(error, -ENOMEM, "out of memory");
         http_server_set_tls(server->http, server->api_tls);
+        if (server->api_tls) /* machines know each other by TLS, also where logs are served without it */
+                http_server_accept_both(server->http);
         r = fleet_listeners_open(server->http, server->settings, error);
         if (r < 0)
                 return r;
@@ -410,6 +452,7 @@ static void server_close(FleetServer *server) {
                 agent_disable_health(server->agent);
         if (server->agent)
                 agent_disable_healing(server->agent);
+        sealing_close(server->sealing);
         health_prober_close(server->prober);
         server->prober = NULL;
         if (server->others) /* after the server: its requests end their calls themselves */
@@ -501,6 +544,9 @@ FleetServer *fleet_server_free(FleetServer *server) {
         (void)uv_run(server->loop, UV_RUN_DEFAULT);
         engine_free(server->engine);
         agent_free(server->agent);
+        sealing_free(server->sealing);
+        free(server->files_dir);
+        free(server->prefix);
         presence_free(server->presence);
         cluster_deinit(&server->cluster);
         (void)tls_context_free(server->store_tls);

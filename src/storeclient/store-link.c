@@ -29,16 +29,19 @@ static HttpStore *link_store(StoreLink *link) {
 
 int store_link_open(StoreLink *link, const char *url, TlsContext *tls, Error *error) {
         Url endpoint;
+        const int r = url_parse(url, CLIENT_PORT, &endpoint, error);
+
+        return r < 0 ? r : store_link_open_urls(link, &endpoint, 1, tls, error);
+}
+
+int store_link_open_urls(StoreLink *link, const Url *urls, size_t count, TlsContext *tls, Error *error) {
         int r;
 
         assert(!link->client);
-        r = url_parse(url, CLIENT_PORT, &endpoint, error);
-        if (r < 0)
-                return r;
         r = uv_loop_init(&link->loop);
         if (r < 0)
                 return error_set_errno(error, r, "cannot connect to the store");
-        r = http_storeclient_new(&link->loop, &endpoint, 1, &link->client);
+        r = http_storeclient_new(&link->loop, urls, count, &link->client);
         if (r < 0) {
                 (void)uv_run(&link->loop, UV_RUN_DEFAULT);
                 (void)uv_loop_close(&link->loop);

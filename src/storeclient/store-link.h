@@ -20,6 +20,8 @@ typedef struct StoreLink {
 
 /* The link must not be moved until it is closed. `tls` is borrowed, and may be NULL unless the URL is https. Sends nothing. */
 int store_link_open(StoreLink *link, const char *url, TlsContext *tls, Error *error);
+/* The same with several addresses of one store. Requests go to the first that answers. */
+int store_link_open_urls(StoreLink *link, const Url *urls, size_t count, TlsContext *tls, Error *error);
 void store_link_close(StoreLink *link);
 #define _cleanup_store_link_ _cleanup_(store_link_close)
 

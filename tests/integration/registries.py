@@ -27,6 +27,7 @@ CHALLENGES = {
     "identity": [BEARER],
     "registry-token": [BEARER],
     "pushed": [BEARER],
+    "private": [BEARER],  # its token takes a log-in
     "": [BEARER],  # of a log-in
 }
 USER = "Basic " + base64.b64encode(b"me:secret").decode()
@@ -96,6 +97,8 @@ class Handler(BaseHTTPRequestHandler):
     def token(self, fields: dict[str, list[str]]) -> None:
         scope = fields.get("scope", [""])[0]
         ok = scope and fields.get("refresh_token", ["secret"]) == ["secret"] or self.headers.get("Authorization") == USER
+        if ":private:" in scope:
+            ok = fields.get("refresh_token") == ["secret"] or self.headers.get("Authorization") == USER
         self.answer(200 if ok else 401, json.dumps({"access_token": "given to push" if scope.endswith(":pull,push") else "given",
                                                     "refresh_token": "secret" if "offline_token" in fields else ""}).encode())
 

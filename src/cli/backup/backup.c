@@ -24,6 +24,7 @@ typedef struct Backup {
         Context *context; /* borrowed; NULL: this machine's cluster */
         bool is_worker;
         bool without_key; /* the authority's */
+        bool without_files_key;
         bool is_renewing;
         uint64_t index;
         /* the answer under way */
@@ -57,6 +58,7 @@ static int describe(Backup *backup, Error *error) {
         head->machine = strdup(self.own.name);
         if (!head->cluster || !head->machine)
                 return -ENOMEM;
+        (void)system_read(system, MACHINE_FILES_KEYS, &head->files_keys, NULL); /* finish() notices if they are missed */
         if (r == -ENOENT)
                 return 0;
         backup->is_worker = self.own.role == MACHINE_WORKER;
@@ -75,9 +77,10 @@ static int describe(Backup *backup, Error *error) {
 static int print_description(const Backup *backup) {
         const BackupHead *head = &backup->head;
 
-        return cli_print_json(json_pack("{si,ss,ss,ss,ss,sb}", "faering", 1, "cluster", head->cluster, "machine",
+        return cli_print_json(json_pack("{si,ss,ss,ss,ss,sb,ss*}", "faering", 1, "cluster", head->cluster, "machine",
                                         head->machine, "authority", head->authority ?: "", "authorityKey",
-                                        head->authority_key ?: "", "renewing", backup->is_renewing));
+                                        head->authority_key ?: "", "renewing", backup->is_renewing, "filesKeys",
+                                        head->files_keys));
 }
 
 static int describe_voter(Backup *backup, Error *error) {
@@ -98,6 +101,7 @@ static int describe_voter(Backup *backup, Error *error) {
         head->machine = strdup(json_text(answer, "machine"));
         head->authority = strdup(json_text(answer, "authority"));
         head->authority_key = strdup(json_text(answer, "authorityKey"));
+        head->files_keys = strdup(json_text(answer, "filesKeys"));
         backup->is_renewing = json_is_true(json_object_get(answer, "renewing"));
         backup->without_key = !*json_text(answer, "authorityKey");
         return head->cluster && head->machine && head->authority && head->authority_key ? 0 : -ENOMEM;
@@ -131,6 +135,9 @@ static int finish(Backup *backup) {
 
         if (r < 0)
                 return error_prefix(&backup->error, r, "it could not be restored, so it is not saved");
+        backup->without_files_key = restored_lacks_files_key(&restored);
+        if (backup->without_files_key && *restored.head.files_keys)
+                return error_set(&backup->error, -EAGAIN, "the key of the sealed files has just been replaced: try again");
         return sealed_writer_finish(backup->sealed, &backup->error);
 }
 
@@ -223,6 +230,8 @@ static void print_done(const Backup *backup) {
         (void)fprintf(to, "Saved cluster %s%s%sat index %llu%s%s (%llu KiB).\n", *cluster ? "\"" : "", cluster,
                       *cluster ? "\" " : "", (unsigned long long)backup->index, backup->target.path ? " in " : "",
                       backup->target.path ?: "", (unsigned long long)(backup->target.written + 1023) / 1024);
+        if (backup->without_files_key)
+                (void)fprintf(to, "The backup lacks the key of the sealed files, which only root on a voter can read.\n");
         if (backup->is_worker)
                 (void)fprintf(to,
                               "%s is a worker: the backup lacks the cluster's users, roles and CA. One made on a "

@@ -31,6 +31,9 @@ typedef struct Restored {
 
 void restored_deinit(Restored *restored);
 
+/* Whether it has sealed files that nobody could open after a restore. */
+bool restored_lacks_files_key(const Restored *restored);
+
 /* Ends the reading, and does all that a restore does before it touches the machine. `ret` is zeroed. "backup" and
  * "restore --check" call it, too, so that neither accepts what "restore" would refuse. */
 int restored_prepare(BackupReader *reader, Restored *ret, Error *error);

@@ -12,6 +12,7 @@
 #include "cli/store/new-member.h"
 #include "cluster/rules/founding.h"
 #include "cluster/system.h"
+#include "fleet/files/vault.h"
 #include "os/file.h"
 #include "store/log/data-directory.h"
 #include "store/log/disk-directory.h"
@@ -24,6 +25,13 @@ void restored_deinit(Restored *restored) {
         backup_head_deinit(&restored->head);
         if (restored->has_tree)
                 tree_deinit(&restored->tree);
+}
+
+bool restored_lacks_files_key(const Restored *restored) {
+        const Node *record;
+
+        return tree_find(&restored->tree, slice_from(TREE_KEYS VAULT_KEYS), &record, NULL) == 0 && !record->dir &&
+               !vault_record_opens(value_slice(record->value), restored->head.files_keys, restored->head.authority_key);
 }
 
 static SavedAuthority authority_of(const Restored *restored) {
@@ -101,14 +109,18 @@ static int read_backup(const char *path, Slice passphrase, Restored *restored, E
 static int write_data(void *userdata, const char *peer_url, Error *error) {
         _cleanup_(disk_directory_freep) Disk *disk = NULL;
         _cleanup_free_ char *attributes = str_printf("{\"peerURLs\":[\"%s\"]}", peer_url);
-        Tree *tree = userdata;
+        Restored *restored = userdata;
+        const char *keys = restored->head.files_keys;
         const ReplicaConfig config = new_member_config();
         /* the store's user has to reach what is in it */
         int r = attributes ? file_make_folder(MACHINE_STATE, 0755, error) : -ENOMEM;
 
+        if (r >= 0 && *keys)
+                r = file_make_folder(MACHINE_FLEET_DATA, 0755, error)
+                            ?: file_replace(MACHINE_FILES_KEYS, 0600, slice_from(keys), true, error);
         if (r >= 0)
                 r = data_directory_open(MACHINE_STORE_DATA, NULL, &disk, error);
-        return r < 0 ? r : replica_found_with(&config, tree, 1, 1, attributes, disk, error);
+        return r < 0 ? r : replica_found_with(&config, &restored->tree, 1, 1, attributes, disk, error);
 }
 
 /* ---- the verb ---- */
@@ -128,6 +140,8 @@ static void print_contents(const Restored *restored) {
                restored->head.machine);
         if (restored->head.without_users)
                 printf("It lacks users and roles: if the cluster had some, create them again.\n");
+        if (restored_lacks_files_key(restored))
+                printf("It lacks the key of the sealed files: docs/secrets.md says how to begin again without them.\n");
         if (why)
                 printf("%s, so a new one is made: certificates of \"faering cluster client-cert\" have to be made "
                        "again.\n",
@@ -163,7 +177,7 @@ static int restore(const ClusterGroup *group, const char *path, const char *pass
         if (!newcomer)
                 return 0;
         return command_restore(group->system, newcomer,
-                               &(Restoration){authority_of(&restored), write_data, &restored.tree}, error);
+                               &(Restoration){authority_of(&restored), write_data, &restored}, error);
 }
 
 int backup_verb_restore(void *group, int argc, char **argv) {

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/cluster/cluster.h"
+#include "cli/cluster/files-key.h"
 #include "cli/confirm.h"
 #include "cluster/rules/self.h"
 
@@ -52,6 +53,8 @@ int cluster_verb_remove(void *userdata, int argc, char **argv) {
                 return code;
         if (cluster_forward(group, argc, argv, arguments.items[0], &code))
                 return code;
-        r = cluster_take_machine(group, &error) ?: command_remove(group->system, arguments.items[0], &error);
+        files_key_keep();
+        r = cluster_take_machine(group, &error)
+                    ?: command_remove(group->system, arguments.items[0], &error) ?: files_key_replace(&error);
         return cluster_conclude(group, "remove", r, &error);
 }

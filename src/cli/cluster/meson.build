@@ -4,6 +4,7 @@ cli_sources += files(
   'cert.c',
   'cluster-link.c',
   'cluster.c',
+  'files-key.c',
   'init.c',
   'join.c',
   'keep.c',

@@ -1,5 +1,6 @@
 /* recover: the cluster goes on from this machine when the majority of its voters is lost for good. */
 #include "cli/cluster/cluster.h"
+#include "cli/cluster/files-key.h"
 #include "cli/confirm.h"
 
 int cluster_verb_recover(void *userdata, int argc, char **argv) {
@@ -17,7 +18,9 @@ int cluster_verb_recover(void *userdata, int argc, char **argv) {
 
         if (cluster_parse(group, "recover", options, argc, argv, &arguments, 0, &code) < 0)
                 return code;
-        r = cluster_take_machine(group, &error) ?: command_recover(group->system, others_are_lost, &error);
+        files_key_keep();
+        r = cluster_take_machine(group, &error)
+                    ?: command_recover(group->system, others_are_lost, &error) ?: files_key_replace(&error);
         if (r == COMMAND_REFUSED && !*error.text) /* it has explained the risk */
                 return CLI_FAILED;
         return cluster_conclude(group, "recover", r, &error);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "cli/cluster/cluster.h"
+#include "cli/cluster/files-key.h"
 #include "cli/confirm.h"
 #include "cluster/rules/renewal.h"
 #include "cluster/system.h"
@@ -27,10 +28,11 @@ int cluster_verb_renew(void *userdata, int argc, char **argv) {
                 return code;
         if (!follows && cluster_forward(group, argc, argv, NULL, &code))
                 return code;
+        files_key_keep();
         if (follows) /* without the lock, which the leading command has on its machine */
                 r = system_check_root(&error) ?: cluster_follow(group->system, follow, NULL, &error);
         else
-                r = cluster_take_machine(group, &error) ?: command_renew(group->system, &error);
+                r = cluster_take_machine(group, &error) ?: command_renew(group->system, &error) ?: files_key_replace(&error);
         if (r != 0)
                 return cluster_fail(group, "renew", &error);
         if (!follows)

@@ -1,4 +1,6 @@
 /* login, logout */
+#include "cli/containers/login.h"
+
 #include <errno.h>
 #include <termios.h>
 #include <unistd.h>
@@ -48,21 +50,20 @@ static char *ask(const char *question, bool hidden) {
         return answer;
 }
 
-static int complete(const ContainersGroup *group, bool from_stdin, char **user, char **password) {
+int login_complete(const char *program, bool from_stdin, int usage, char **user, char **password) {
         if (from_stdin && !*user) {
-                cli_complain(group->program, "--password-stdin needs --username");
-                return CONTAINERS_BAD_ARGUMENTS;
+                cli_complain(program, "--password-stdin needs --username");
+                return usage;
         }
         if (from_stdin && !*password) {
                 *password = read_password();
                 if (!*password) {
-                        cli_complain(group->program, "the password is longer than %d KiB", PASSWORD_MAX / 1024);
+                        cli_complain(program, "the password is longer than %d KiB", PASSWORD_MAX / 1024);
                         return CLI_FAILED;
                 }
         } else if (!isatty(STDIN_FILENO) && (!*user || !*password)) {
-                cli_complain(group->program,
-                             "cannot ask for a name and a password without a terminal: give --username and "
-                             "--password-stdin");
+                cli_complain(program, "cannot ask for a name and a password without a terminal: give --username and "
+                                      "--password-stdin");
                 return CLI_FAILED;
         }
         if (!*user)
@@ -71,7 +72,7 @@ static int complete(const ContainersGroup *group, bool from_stdin, char **user, 
                 *password = ask("Password: ", true);
         if (*user && **user && *password && **password)
                 return CLI_OK;
-        cli_complain(group->program, "a name and a password are needed");
+        cli_complain(program, "a name and a password are needed");
         return CLI_FAILED;
 }
 
@@ -116,11 +117,9 @@ int containers_verb_login(void *userdata, int argc, char **argv) {
         _cleanup_free_ char *user = NULL, *password = NULL, *registry = NULL;
         bool from_stdin = false;
         const Option options[] = {
-                {"username", 'u', OPTION_STRING, "NAME", NULL, "user name", &user, NULL},
+                LOGIN_OPTIONS(&user, &from_stdin),
                 {"password", 'p', OPTION_STRING, "TEXT", NULL, "password; others on this machine can see it there",
                  &password, NULL},
-                {"password-stdin", 0, OPTION_SWITCH, NULL, NULL, "read the password from standard input", &from_stdin,
-                 NULL},
                 {0},
         };
         _cleanup_string_list_ StringList arguments = {0};
@@ -134,7 +133,7 @@ int containers_verb_login(void *userdata, int argc, char **argv) {
                 return CLI_FAILED;
         if (!user && !password && !from_stdin && log_in_again(group, registry))
                 return CLI_OK;
-        code = complete(group, from_stdin, &user, &password);
+        code = login_complete(group->program, from_stdin, CONTAINERS_BAD_ARGUMENTS, &user, &password);
         return code != CLI_OK ? code : log_in(group, registry, user, password);
 }
 

@@ -1,3 +1,6 @@
 cli_sources += files(
+  'files-request.c',
+  'files.c',
   'gather.c',
+  'registry.c',
 )

@@ -1,5 +1,6 @@
 /* "faering machine" gathers the verbs about the cluster's machines. Their work is done by the groups that had them first. */
 #include "cli/cluster/cluster.h"
+#include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/group.h"
 #include "cli/status/status.h"
@@ -11,6 +12,9 @@ const Verb machine_group_verbs[] = {
         {"drain", "MACHINE…", "move all units off machines, and place no new ones there", fleet_verb_drain, "drain m2"},
         {"cordon", "MACHINE…", "place no new units on machines", fleet_verb_cordon, "cordon m2"},
         {"uncordon", "MACHINE…", "allow new units on machines again", fleet_verb_uncordon, "uncordon m2"},
+        {"allow-secrets", "WORKER…", "let workers have log-ins, and run units with Files=", files_verb_allow_secrets,
+         "allow-secrets w1"},
+        {"disallow-secrets", "WORKER…", "take that permission away", files_verb_disallow_secrets, "disallow-secrets w1"},
         {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3"},
         {0},
 };

@@ -44,16 +44,25 @@ int departure_describe_volumes(System *system, Freshness freshness, const Machin
         return *ret ? 0 : -ENOMEM;
 }
 
-int departure_forget(System *system, const char *at, const char *id, Error *error) {
+static int clear_below(System *system, const char *at, const char *folder, const char *id, Error *error) {
         _cleanup_string_list_ StringList prefixes = {0};
         int r = machine_id_is_valid(id) ? keys_fleet_prefixes(system, at, READ_QUORUM, &prefixes, error) : 0;
 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < prefixes.length; i++) {
-                r = system_clear(system, at, key_in(key_in(prefixes.items[i], "machines").text, id).text, error);
+                r = system_clear(system, at, key_in(key_in(prefixes.items[i], folder).text, id).text, error);
                 if (r < 0)
                         return r;
         }
         return 0;
+}
+
+int departure_forget_secrets(System *system, const char *at, const char *id, Error *error) {
+        return clear_below(system, at, "secrets", id, error);
+}
+
+/* A worker that leaves may not delete its permission. The voters' fleet daemons do that when its record has gone. */
+int departure_forget(System *system, const char *at, const char *id, Error *error) {
+        return clear_below(system, at, "machines", id, error) ?: departure_forget_secrets(system, at, id, error);
 }

@@ -7,3 +7,6 @@ int departure_describe_volumes(System *system, Freshness freshness, const Machin
 
 /* Deletes fleet's keys about the machine with that ID. Its volumes keep their home, so that their units wait. */
 int departure_forget(System *system, const char *at, const char *id, Error *error);
+
+/* A part of that: deletes the note that the machine may have secrets. */
+int departure_forget_secrets(System *system, const char *at, const char *id, Error *error);

@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/files-paths.h"
+
 enum { SET_ASIDE_MAX = 1000 };
 
 static const char *const settings_files[] = {MACHINE_STORE_SETTINGS, MACHINE_FLEET_SETTINGS, MACHINE_JOIN_SETTINGS};
@@ -165,6 +167,28 @@ int machine_start_units(System *system, Error *error) {
 
 /* ---- taking down ---- */
 
+/* Without them the sealed files in the store's data could never be opened again. */
+static int add_files_keys(System *system, Error *error) {
+        _cleanup_free_ char *keys = NULL;
+
+        if (!system_has(system, MACHINE_FILES_KEYS))
+                return 0;
+        return system_read(system, MACHINE_FILES_KEYS, &keys, error)
+                       ?: system_write(system, MACHINE_STORE_DATA "/files-keys", 0600, keys, error);
+}
+
+static int remove_secrets(System *system, Error *error) {
+        static const char *const paths[] = {MACHINE_FILES_KEYS, FILES_DIRECTORY "/" FILES_LOGINS_NAME};
+
+        for (size_t i = 0; i < ARRAY_SIZE(paths); i++) {
+                const int r = system_has(system, paths[i]) ? system_remove(system, paths[i], error) : 0;
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
 static int set_data_aside(System *system, Error *error) {
         char path[sizeof(MACHINE_SET_ASIDE) + 10];
         int r;
@@ -175,7 +199,7 @@ static int set_data_aside(System *system, Error *error) {
                 (void)snprintf(path, sizeof(path), MACHINE_SET_ASIDE "%u", number);
                 if (system_has(system, path))
                         continue;
-                r = system_move(system, MACHINE_STORE_DATA, path, error);
+                r = add_files_keys(system, error) ?: system_move(system, MACHINE_STORE_DATA, path, error);
                 if (r < 0)
                         return r;
                 system_say(system, "The store's data may be the last copy, so it is not deleted. It is in %s now.",
@@ -198,7 +222,7 @@ int machine_take_down(System *system, bool set_aside, Error *error) {
         r = set_aside ? set_data_aside(system, error) : 0;
         if (r < 0)
                 return r;
-        r = system_remove(system, MACHINE_STORE_DATA, error);
+        r = system_remove(system, MACHINE_STORE_DATA, error) ?: remove_secrets(system, error);
         if (r < 0)
                 return r;
         for (size_t i = 0; i < ARRAY_SIZE(settings_files); i++) {

@@ -30,6 +30,9 @@
 #define MACHINE_PROXY_DATA MACHINE_STORE_DATA "/proxy"   /* all that a worker has there: the members that it saw last */
 #define MACHINE_SET_ASIDE "/var/lib/faering/store.left-" /* a number follows */
 
+#define MACHINE_FLEET_DATA "/var/lib/faering/fleet"
+#define MACHINE_FILES_KEYS MACHINE_FLEET_DATA "/files-keys" /* of the sealed files; only voters have it */
+
 #define MACHINE_ID "/etc/machine-id"
 #define MACHINE_HELD "/run/faering/held" /* keeper_check() has kept a daemon from starting */
 

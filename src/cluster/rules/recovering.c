@@ -7,6 +7,7 @@
 #include "base/encode.h"
 #include "base/fleet-keys.h"
 #include "cluster/rules/hello.h"
+#include "cluster/rules/departure.h"
 #include "cluster/rules/keeper-internal.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/machine.h"
@@ -153,6 +154,13 @@ static int open_up(System *system, Self *self, Error *error) {
         r = wait_for_store(system, STORE_HERE, error);
         if (r < 0)
                 return r;
+        roster_foreach (machine, &self->roster) {
+                const bool is_lost = machine->role == MACHINE_VOTER && !str_equals(machine->id, self->own.id);
+
+                r = is_lost ? departure_forget_secrets(system, STORE_HERE, machine->id, error) : 0;
+                if (r < 0)
+                        return r;
+        }
         r = keeper_copy_roster(system, self, self->generation, error);
         if (r < 0 || system_is_active(system, MACHINE_FLEET_UNIT))
                 return r;

@@ -2,7 +2,7 @@
 /* Small helpers for texts: those in JSON that stores and other machines answer with, and those of a fixed size. */
 #include <jansson.h>
 
-#include "base/buffer.h"
+#include "base/secret.h"
 
 /* A member of an object as text; "" when it is none. Borrowed. */
 static inline const char *json_text(const json_t *object, const char *key) {
@@ -37,17 +37,10 @@ static inline void text_list(Buffer *list, const char *name) {
 }
 
 /* Wipes a key or a secret before its memory is released. */
-static inline void secret_deinit(Buffer *buffer) {
-        if (buffer_length(buffer) > 0)
-                explicit_bzero(buffer_data(buffer), buffer_length(buffer));
-        buffer_deinit(buffer);
-}
-
 static inline void secret_freep(char **text) {
         if (*text)
                 explicit_bzero(*text, strlen(*text));
         free(take_ptr(*text));
 }
 
-#define _cleanup_secret_ _cleanup_(secret_deinit)
 #define _cleanup_secret_text_ _cleanup_(secret_freep)

@@ -350,6 +350,7 @@ static RegistryOptions registry_options(ImageJob *job, const Pull *pull) {
                                  .password = pull->password,
                                  .identity_token = pull->identity_token,
                                  .registry_token = pull->registry_token,
+                                 .only_reads = true,
                                  .retrying = image_job_say_retry,
                                  .client = {.connect_seconds = pull->present[0] ? PRESENT_CONNECT_SEC : 0,
                                             .cancelled = is_cancelled,

@@ -257,8 +257,9 @@ static int describe(Registry *registry, void *userdata, Error *error) {
 
 static int describe_run(ImageJob *job, void *input, Error *error) {
         Upload upload = {.job = job, .push = input, .content = image_store_content(image_job_store(job))};
-        const RegistryOptions options = registry_options(job, upload.push);
+        RegistryOptions options = registry_options(job, upload.push);
 
+        options.only_reads = true;
         return registry_reach(upload.push->reference.host, &options, describe, &upload, error);
 }
 

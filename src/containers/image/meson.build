@@ -5,6 +5,7 @@ threads = dependency('threads')
 
 image_sources = files(
   'challenge.c',
+  'cluster-login.c',
   'content.c',
   'digest.c',
   'download.c',

@@ -3,6 +3,7 @@
 #include <netdb.h>
 #include <stdio.h>
 
+#include "containers/image/cluster-login.h"
 #include "containers/image/reference.h"
 #include "containers/image/registry-config.h"
 #include "containers/image/registry.h"
@@ -133,6 +134,7 @@ static int reach(const char *host, bool mirrored, const RegistryOptions *options
         _cleanup_registry_config_ RegistryConfig config = {0};
         Place place = {
                 .host = host, .url = is_hub(host) ? DOCKER_HUB_URL : NULL, .config = &config, .options = *options};
+        json_auto_t *logins = options->only_reads ? cluster_login_apply(host, &place.options) : NULL;
         Error of_mirror = ERROR_NONE, own = ERROR_NONE;
         int r = registry_config_read(&config, error);
 

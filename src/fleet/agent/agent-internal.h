@@ -6,6 +6,7 @@
 #include "supervisor/kept-state.h"
 
 typedef struct Attempt Attempt; /* attempt.h */
+typedef struct UnitFiles UnitFiles; /* agent-files.c */
 
 /* Why a unit that is to be launched is not started: see agent-needs.c. */
 typedef struct AgentHold {
@@ -41,6 +42,7 @@ typedef struct AgentUnit {
         char *health_text;    /* why it is not well, or NULL */
         StringList volumes;   /* of the text that was loaded, which the store may no longer have */
         Attempt *attempt;     /* NULL: it uses no containers, or is not started */
+        UnitFiles *files;     /* NULL: its load does not wait for bundles */
         WallUsec started_at;  /* when the agent last started it */
         bool has_begun;       /* the supervisor has run it since then */
         char *ended;          /* why it last failed or was restarted since then, or NULL */
@@ -86,6 +88,7 @@ struct Agent {
         Health *health;  /* NULL: nothing is asked */
         AgentVolumes volumes;
         AgentMachine *host; /* NULL: nothing is healed */
+        Sealing *sealing;   /* NULL: no bundles are unpacked */
         AgentDisks disks;
         List waiting;       /* AgentUnit, by hold.link */
         List attempts;      /* Attempt */
@@ -111,6 +114,9 @@ void agent_note(Agent *agent, const char *format, ...) _printf_(2, 3);
 
 /* agent-tasks.c: gives a task to the supervisor; its end touches the unit. */
 void agent_do(Agent *agent, const ReconcileTask *task);
+
+/* The second half of TASK_LOAD: gives the supervisor the text, which the mirror must have. */
+void agent_load_text(AgentUnit *unit);
 
 /* Units that were held may have tasks again, once their time has come. */
 void agent_release_held(Agent *agent);

@@ -1,6 +1,7 @@
 /* The agent's tasks for the supervisor, and what comes of them. */
 #include <errno.h>
 
+#include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
 
 enum { HOLD_SEC = 1 };
@@ -84,6 +85,8 @@ static void on_task_done(void *userdata, int r, const Error *error) {
                 agent_retry_starters(agent, unit->name);
         if (kind == TASK_UNLOAD && (r >= 0 || r == -ENOENT || agent->leaving)) /* who leaves does not try for ever */
                 unit->loaded = unit->start_asked = false;
+        if (!unit->loaded)
+                agent_remove_files(unit);
         agent_follow_health(unit);
         if (kind == TASK_STOP && r >= 0)
                 unit->start_asked = false;
@@ -103,6 +106,14 @@ static void on_reread(void *userdata, int r, const Error *error) {
                 agent_note(agent, "cannot reload the unit files: %s", error->text);
 }
 
+void agent_load_text(AgentUnit *unit) {
+        char hash[UNIT_HASH_HEX_SIZE];
+
+        unit_hash_to_hex(&unit->hash, hash);
+        unit->agent->tasks++;
+        supervisor_load(unit->agent->supervisor, unit->name, slice_from(agent_unit_text(unit)), hash, on_task_done, unit);
+}
+
 static void agent_load(Agent *agent, AgentUnit *unit, const RegistryUnit *wanted) {
         const char *hash = registry_unit_hash_on(agent->registry, wanted, agent->machine);
         const char *text = registry_text(agent->registry, hash);
@@ -117,8 +128,8 @@ static void agent_load(Agent *agent, AgentUnit *unit, const RegistryUnit *wanted
         if (!agent_is_retrying(unit))
                 failures_deinit(&unit->failures);
         unit->in_flight = TASK_LOAD;
-        agent->tasks++;
-        supervisor_load(agent->supervisor, unit->name, slice_from(text), hash, on_task_done, unit);
+        if (!agent_fetch_files(unit, text))
+                agent_load_text(unit);
 }
 
 static void agent_remember(Agent *agent, const AgentUnit *unit) {

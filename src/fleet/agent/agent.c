@@ -1,6 +1,7 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "fleet/agent/agent-files.h"
 #include "fleet/agent/agent-internal.h"
 #include "fleet/registry/text-guard.h"
 
@@ -41,6 +42,7 @@ const char *agent_unit_text(const AgentUnit *unit) {
 static void agent_unit_free(AgentUnit *unit) {
         agent_drop_attempt(unit);
         agent_release_hold(unit);
+        agent_forget_files(unit);
         free(unit->ended);
         free(unit->name);
         kept_state_deinit(&unit->state);
@@ -162,6 +164,7 @@ static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *her
         if (!here)
                 return;
         desired = at < comparison->n_desired ? &comparison->desired[at] : NULL;
+        agent_files_steer(here, desired);
         agent_hold_steer(here, wanted, desired);
         agent_attempt_steer(here, desired);
 }
@@ -372,6 +375,8 @@ static void agent_meet(Agent *agent) {
                         agent_attempt_adopt(entry->value);
                         agent_recall_run(entry->value);
                 }
+        if (!agent->met)
+                agent_adopt_files(agent);
         agent->met = agent->volumes.changed = true;
         agent->volumes.written = 0; /* a rewound store counts from an earlier index */
         map_foreach(&agent->units, entry)

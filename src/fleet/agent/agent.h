@@ -13,6 +13,7 @@
 #include "supervisor/supervisor.h"
 
 typedef struct Agent Agent;
+typedef struct Sealing Sealing; /* sealing.h */
 
 typedef struct AgentEvents {
         /* What it did or could not do, for the program's log. */
@@ -48,6 +49,9 @@ void agent_disable_health(Agent *agent);
 
 /* Takes part in volumes from now on; without it no unit with Volume= is loaded. `instance` is that of this machine's record. Borrows both. */
 void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance);
+
+/* Unpacks the bundles of units from now on; without it Files= has no effect. Borrows `sealing`. */
+void agent_enable_files(Agent *agent, Sealing *sealing);
 
 /* Looks after the machine from now on: a nearly full disk keeps new units away, and units are tried again whose image or
  * engine was not there. Borrows `host`. */

@@ -4,6 +4,7 @@ fleet_reconcile_dep = declare_dependency(link_with: libfleet_reconcile, dependen
 
 fleet_agent_sources = files(
   'agent-disks.c',
+  'agent-files.c',
   'agent-health.c',
   'agent-needs.c',
         'agent-states.c',
@@ -19,11 +20,13 @@ fleet_agent_sources = files(
   'health.c',
   'local-containers.c',
   'local-machine.c',
+  'sealing-follow.c',
+  'sealing.c',
   'setback.c',
   'touched.c',
   'volume-disk.c',
 )
-fleet_agent_dependencies = [fleet_reconcile_dep, fleet_registry_dep, supervisor_dep]
+fleet_agent_dependencies = [fleet_reconcile_dep, fleet_registry_dep, fleet_files_dep, daemon_dep, supervisor_dep]
 libfleet_agent = static_library('fleet-agent', fleet_agent_sources, include_directories: source_root,
                                 dependencies: fleet_agent_dependencies)
 fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fleet_agent_dependencies)

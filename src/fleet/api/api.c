@@ -7,6 +7,7 @@
 #include "fleet/api/engine-tunnel.h"
 #include "fleet/api/handlers.h"
 #include "fleet/api/json-fault.h"
+#include "fleet/api/sealed.h"
 #include "net/url.h"
 
 void fleet_respond_json(HttpRequest *request, Buffer *body) {
@@ -246,6 +247,9 @@ static const Route routes[] = {
         {"/faering/v1", "instances", fleet_instances_handle, false, false},
         {"/faering/v1", "trials", fleet_trials_handle, false, false},
         {"/faering/v1", "explain", fleet_explain_handle, false, false},
+        {"/faering/v1", "files", fleet_files_handle, false, false},
+        {"/faering/v1", "files-key", fleet_files_key_handle, false, false},
+        {"/faering/v1", "logins", fleet_logins_handle, false, false},
         {"/faering/v1", "machines", fleet_own_machines_handle, false, false},
         {"/faering/v1", "moves", fleet_moves_handle, false, false},
         {"/faering/v1", "names", fleet_names_handle, false, false},
@@ -254,6 +258,8 @@ static const Route routes[] = {
         {"/faering/v1", "programs", fleet_programs_handle, true, false},
         {"/faering/v1", "rebalance", fleet_rebalance_handle, false, false},
         {"/faering/v1", "rolls", fleet_rolls_handle, false, false},
+        {"/faering/v1", "sealed", fleet_sealed_handle, true, false},
+        {"/faering/v1", "secrets", fleet_secrets_handle, false, false},
         {"/faering/v1", "states", fleet_own_states_handle, false, false},
         {"/faering/v1", "usage", fleet_usage_handle, true, false},
         {"/faering/v1", "verify", fleet_verify_handle, false, true},

@@ -27,6 +27,7 @@ typedef struct FleetApi {
         Agent *agent;               /* knows this machine's disks and containers; may be NULL */
         StoreClient *store;         /* for keys outside of the mirror */
         List tunnels;               /* to container engines; list_init() it */
+        Sealing *sealing;           /* may be NULL */
         HttpClient *http;           /* to other machines' daemons */
         Picture *(*picture)(void *userdata); /* for explanations; NULL without memory */
         bool (*registered)(void *userdata);  /* this machine is in the registry */

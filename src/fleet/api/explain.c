@@ -50,7 +50,8 @@ void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path)
         json_field_string(&json, "name", path);
         json_field_string(&json, "desiredState", unit_state_to_string(known->desired));
         state = registry_live_state(api->registry, known->machine, known);
-        held = state && *state->record.awaits           ? str_printf("%s, %s", explanation.summary, state->record.progress)
+        held = state && (*state->record.awaits || str_equals(state->record.load, LOAD_WAITING))
+                       ? str_printf("%s, %s", explanation.summary, state->record.progress)
                : registry_is_done(api->registry, known) ? str_printf("%s; it has finished, and Once= keeps it from running again", explanation.summary)
                                                         : NULL;
         json_field_string(&json, "summary", wait.why ?: held ?: explanation.summary);

@@ -26,6 +26,9 @@ typedef struct MachineRecord {
 /* The sub-state of a unit that is "activating" while its agent holds its start back. */
 #define SUB_WAITING "waiting"
 
+/* The load state of a unit whose bundles its machine cannot get. Its progress says why. */
+#define LOAD_WAITING "waiting"
+
 /* A unit as an agent sees it on its machine. */
 typedef struct StateRecord {
         const char *load, *active, *sub;

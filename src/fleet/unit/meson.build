@@ -15,6 +15,7 @@ fleet_unit_sources = files(
         'programs.c',
   'resources.c',
   'run-mounts.c',
+  'text-files.c',
   'unit.c',
   'validate.c',
   'volume-name.c',

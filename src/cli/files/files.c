@@ -1,0 +1,133 @@
+/* The verbs of `faering files`, and those that let a worker have secrets. */
+#include "cli/files/files.h"
+
+#include <errno.h>
+
+#include "cli/files/gather.h"
+#include "cli/fleet/names.h"
+
+/* PATH goes under its last part, and TARGET=PATH under TARGET. */
+static int gather_argument(FilesGathered *gathered, const char *argument, Error *error) {
+        const char *equals = access(argument, F_OK) < 0 ? strchr(argument, '=') : NULL;
+        _cleanup_free_ char *path = equals ? strndup(argument, (size_t)(equals - argument)) : strdup(argument);
+        const char *last;
+
+        if (!path)
+                return error_set_errno(error, -ENOMEM, "cannot add %s", argument);
+        if (equals)
+                return files_gather(gathered, equals + 1, path, error);
+        while (str_ends_with(path, "/"))
+                path[strlen(path) - 1] = '\0';
+        last = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+        if (!*last || str_equals(last, ".") || str_equals(last, ".."))
+                return error_set(error, -EINVAL, "%s needs a name in the bundle: write NAME=%s", argument, argument);
+        return files_gather(gathered, argument, last, error);
+}
+
+static int verb_add(void *group, int argc, char **argv) {
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_auto_t *bundle = json_pack("{si,s[]}", "format", 1, "files");
+        FilesGathered gathered = {.files = json_object_get(bundle, "files")};
+        Error error = ERROR_NONE;
+        int code = files_parse(group, &(FilesUsage){.least = 2, .most = SIZE_MAX}, argc, argv, &arguments);
+
+        if (code != 0 || !bundle)
+                return bundle ? max_of(code, 0) : CLI_FAILED;
+        for (size_t i = 1; i < arguments.length; i++)
+                if (gather_argument(&gathered, arguments.items[i], &error) < 0) {
+                        fleet_complain(group, "%s", error.text);
+                        return CLI_FAILED;
+                }
+        code = files_request(group, &(FilesRequest){"POST", "files", arguments.items[0], bundle}, &answer);
+        if (code == 0)
+                printf("%s@%s\n", arguments.items[0], cli_text(answer.json, "version"));
+        return code;
+}
+
+static void add_row(Table *table, const json_t *bundle) {
+        _cleanup_buffer_ Buffer name = BUFFER_INIT, bytes = BUFFER_INIT, users = BUFFER_INIT;
+        const json_t *user;
+        size_t i;
+
+        (void)buffer_printf(&name, "%s@%s", cli_text(bundle, "name"), cli_text(bundle, "version"));
+        (void)buffer_append_u64(&bytes, (uint64_t)json_integer_value(json_object_get(bundle, "bytes")));
+        json_array_foreach (json_object_get(bundle, "users"), i, user)
+                (void)buffer_printf(&users, "%s%s", i > 0 ? "," : "", json_string_value(user) ?: "");
+        (void)table_add(table, buffer_string(&name) ?: "");
+        (void)table_add(table, buffer_string(&bytes) ?: "");
+        (void)table_add(table, i > 0 ? buffer_string(&users) ?: "" : "-");
+}
+
+static int verb_list(void *group, int argc, char **argv) {
+        static const char *const header[] = {"BUNDLE", "BYTES", "USERS"};
+
+        return files_list(group, &(FilesListing){"files", header, ARRAY_SIZE(header), add_row}, argc, argv);
+}
+
+static int verb_remove(void *group, int argc, char **argv) {
+        _cleanup_string_list_ StringList arguments = {0};
+        int code = files_parse(group, &(FilesUsage){.least = 1, .most = SIZE_MAX}, argc, argv, &arguments);
+
+        for (size_t i = 0; code == 0 && i < arguments.length; i++) {
+                code = files_request(group, &(FilesRequest){"DELETE", "files", arguments.items[i], NULL}, NULL);
+                if (code == 0)
+                        printf("Removed %s\n", arguments.items[i]);
+        }
+        return max_of(code, 0);
+}
+
+static int verb_replace_key(void *userdata, int argc, char **argv) {
+        _cleanup_string_list_ StringList arguments = {0};
+        FleetGroup *group = userdata;
+        int code = files_parse(group, &(FilesUsage){0}, argc, argv, &arguments);
+
+        if (code != 0)
+                return max_of(code, 0);
+        group->request_timeout = 0; /* it takes as long as there are bundles */
+        code = files_request(group, &(FilesRequest){.method = "POST", .resource = "files-key"}, NULL);
+        if (code == 0)
+                printf("All bundles and log-ins are sealed with a new key. Their versions are the same.\n");
+        return code;
+}
+
+const Verb files_verbs[] = {
+        {"add", "NAME [TARGET=]PATH…", "seal files as a bundle, and print NAME@VERSION for a unit's Files=", verb_add,
+         "add web nginx.conf tls"},
+        {"list", "", "list the bundles, with the units that use them", verb_list, "list"},
+        {"remove", "NAME@VERSION…", "delete bundles that no unit uses", verb_remove, "remove web@5be1c07d92a4f368"},
+        {"replace-key", "", "seal everything again with a new key", verb_replace_key, "replace-key"},
+        {0},
+};
+
+int files_group_main(const char *program, int argc, char **argv) {
+        return fleet_group_main_of(files_verbs, "Keeps secrets and other files for units, encrypted in the store.",
+                                   program, argc, argv);
+}
+
+/* ---- workers ---- */
+
+static int set_permission(FleetGroup *group, bool allowed, int argc, char **argv) {
+        _cleanup_string_list_ StringList arguments = {0}, ids = {0};
+        int code = files_parse(group, &(FilesUsage){.least = 1, .most = SIZE_MAX}, argc, argv, &arguments)
+                           ?: fleet_find_machines(group, &arguments, &ids);
+
+        for (size_t i = 0; code == 0 && i < ids.length; i++) {
+                code = files_request(group, &(FilesRequest){allowed ? "PUT" : "DELETE", "secrets", ids.items[i], NULL},
+                                     NULL);
+                if (code == 0)
+                        printf(allowed ? "%s gets the log-ins for registries, and the files of the units that are "
+                                         "placed on it.\n"
+                                       : "%s gets no more secrets. Change those that it has had if you distrust it.\n",
+                               fleet_machine_label(ids.items[i]).text);
+        }
+        return max_of(code, 0);
+}
+
+int files_verb_allow_secrets(void *group, int argc, char **argv) {
+        return set_permission(group, true, argc, argv);
+}
+
+int files_verb_disallow_secrets(void *group, int argc, char **argv) {
+        return set_permission(group, false, argc, argv);
+}

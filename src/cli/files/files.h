@@ -1,0 +1,40 @@
+#pragma once
+/* `faering files`, `faering registry`, and the verbs of `faering machine` about secrets. All of them talk to fleet. */
+#include "cli/fleet/fleet.h"
+
+extern const Verb files_verbs[], registry_verbs[];
+
+int files_group_main(const char *program, int argc, char **argv);
+int registry_group_main(const char *program, int argc, char **argv);
+
+int files_verb_allow_secrets(void *group, int argc, char **argv);
+int files_verb_disallow_secrets(void *group, int argc, char **argv);
+
+/* ---- files-request.c ---- */
+
+typedef struct FilesUsage {
+        const Option *options; /* may be NULL */
+        size_t least, most;    /* arguments */
+} FilesUsage;
+
+/* Reads the command line of the verb argv[0]. Returns 0, -1 after --help, or the exit code. */
+int files_parse(FleetGroup *group, const FilesUsage *usage, int argc, char **argv, StringList *arguments);
+
+typedef struct FilesRequest {
+        const char *method, *resource;
+        const char *name;   /* within the resource; may be NULL */
+        const json_t *body; /* may be NULL */
+} FilesRequest;
+
+/* 0 if fleet has done it. Otherwise it says why, and returns the exit code. `ret` may be NULL. */
+int files_request(FleetGroup *group, const FilesRequest *request, CliAnswer *ret);
+
+typedef struct FilesListing {
+        const char *resource; /* its answer has an array of the same name */
+        const char *const *header;
+        size_t columns;
+        void (*add_row)(Table *table, const json_t *item);
+} FilesListing;
+
+/* A whole verb "list". */
+int files_list(FleetGroup *group, const FilesListing *listing, int argc, char **argv);

@@ -1,0 +1,72 @@
+/* The verbs of `faering registry`: one log-in for the container engines of all machines. */
+#include "cli/containers/docker-config.h"
+#include "cli/containers/login.h"
+#include "cli/files/files.h"
+
+/* The name by which images refer to the registry. The caller frees it. */
+static char *find_host(const StringList *arguments) {
+        _cleanup_free_ char *key = docker_config_key(arguments->length > 0 ? arguments->items[0] : "");
+
+        return key && str_equals(key, DOCKER_CONFIG_HUB) ? strdup("docker.io") : take_ptr(key);
+}
+
+static int verb_login(void *userdata, int argc, char **argv) {
+        FleetGroup *group = userdata;
+        _cleanup_free_ char *user = NULL, *password = NULL, *host = NULL;
+        _cleanup_string_list_ StringList arguments = {0};
+        json_auto_t *login = NULL;
+        bool from_stdin = false;
+        const Option options[] = {LOGIN_OPTIONS(&user, &from_stdin), {0}};
+        int code = files_parse(group, &(FilesUsage){.options = options, .most = 1}, argc, argv, &arguments)
+                           ?: login_complete(group->program, from_stdin, CLI_USAGE, &user, &password);
+
+        if (code != 0)
+                return max_of(code, 0);
+        host = find_host(&arguments);
+        login = json_pack("{ss,ss}", "username", user, "password", password);
+        if (!host || !login) {
+                fleet_complain(group, "the name and the password must be UTF-8");
+                return CLI_FAILED;
+        }
+        code = files_request(group, &(FilesRequest){"PUT", "logins", host, login}, NULL);
+        if (code == 0)
+                printf("The cluster is logged in to %s as %s.\n", host, user);
+        return code;
+}
+
+static int verb_logout(void *group, int argc, char **argv) {
+        _cleanup_string_list_ StringList arguments = {0};
+        int code = files_parse(group, &(FilesUsage){.most = 1}, argc, argv, &arguments);
+        _cleanup_free_ char *host = find_host(&arguments);
+
+        if (code != 0 || !host)
+                return host ? max_of(code, 0) : CLI_FAILED;
+        code = files_request(group, &(FilesRequest){"DELETE", "logins", host, NULL}, NULL);
+        if (code == 0)
+                printf("The cluster is logged out of %s.\n", host);
+        return code;
+}
+
+static void add_row(Table *table, const json_t *login) {
+        (void)table_add(table, cli_text(login, "registry"));
+        (void)table_add(table, cli_text(login, "username"));
+}
+
+static int verb_list(void *group, int argc, char **argv) {
+        static const char *const header[] = {"REGISTRY", "USER"};
+
+        return files_list(group, &(FilesListing){"logins", header, ARRAY_SIZE(header), add_row}, argc, argv);
+}
+
+const Verb registry_verbs[] = {
+        {"login", "[REGISTRY]", "check a name and a password, and give them to all machines (default: Docker Hub)",
+         verb_login, "login registry.example.com --username ann"},
+        {"logout", "[REGISTRY]", "take a log-in away from all machines", verb_logout, "logout registry.example.com"},
+        {"list", "", "list the registries that the cluster is logged in to", verb_list, "list"},
+        {0},
+};
+
+int registry_group_main(const char *program, int argc, char **argv) {
+        return fleet_group_main_of(registry_verbs, "Logs all machines in to registries of container images.", program,
+                                   argc, argv);
+}

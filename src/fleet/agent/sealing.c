@@ -1,0 +1,243 @@
+/* The queue of jobs, what each gets in its thread, and how a worker asks the voters; see sealing.h. */
+#include <errno.h>
+
+#include "fleet/agent/sealing-internal.h"
+#include "net/worker.h"
+#include "storeclient/http-storeclient.h"
+
+enum {
+        THREADS = 2, /* of the four that the whole daemon has */
+        PAUSE_MSEC_MIN = 125,
+        PAUSE_DOUBLINGS = 7,
+        CONNECT_SEC = 2,
+        ANSWER_SEC = 15,
+};
+
+CLEANUP_DEFINE(TlsContext, tls_context_free)
+
+SealingJob *sealing_job_free(SealingJob *job) {
+        string_list_deinit(&job->words);
+        secret_deinit(&job->in);
+        secret_deinit(&job->out);
+        json_decref(job->json);
+        json_decref(job->addresses);
+        free(job);
+        return NULL;
+}
+
+Usec sealing_pause(unsigned failures) {
+        return PAUSE_MSEC_MIN * USEC_PER_MSEC << min_of(failures, (unsigned)PAUSE_DOUBLINGS);
+}
+
+/* ---- in a thread ---- */
+
+static int open_store(const SealingConfig *config, TlsContext **ret_tls, StoreLink *store, Error *error) {
+        int r = tls_flags_client_context(config->store_tls, config->store_tls_names, config->servers,
+                                         config->server_count, ret_tls, error);
+
+        if (r < 0)
+                return r;
+        r = store_link_open_urls(store, config->servers, config->server_count, *ret_tls, error);
+        if (r < 0 || !flag_is_given(config->user))
+                return r;
+        return http_storeclient_set_user(store->client, config->user, config->password);
+}
+
+static void run_job(uv_work_t *work) {
+        SealingJob *job = container_of(work, SealingJob, work);
+        const SealingConfig *config = job->config;
+        _cleanup_(tls_context_freep) TlsContext *tls = NULL;
+        _cleanup_vault_ Vault vault = {.state_dir = config->state_dir,
+                                       .ca_file = flag_is_given(config->api_tls->ca_file) ? config->api_tls->ca_file
+                                                                                          : NULL,
+                                       .prefix = config->prefix,
+                                       .stop = &job->sealing->closed};
+
+        job->r = open_store(config, &tls, &vault.store, &job->error) ?: job->run(&vault, job);
+        if (job->r == -ENOMEM)
+                (void)error_set(&job->error, job->r, "out of memory");
+}
+
+int sealing_call(Vault *vault, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret, Error *error) {
+        HttpClient *http =
+                http_client_new(&vault->store.loop, &(HttpClientConfig){.tls = tls, .server_name = VOTER_HOST});
+        int r;
+
+        if (!http)
+                return -ENOMEM;
+        r = http_client_wait(&vault->store.loop, http, spec, ret, error);
+        http_client_close(http);
+        (void)uv_run(&vault->store.loop, UV_RUN_NOWAIT);
+        return r;
+}
+
+/* -EREMOTEIO: the voter has refused. */
+static int ask_voter(Vault *vault, TlsContext *tls, const char *address, const char *what, Buffer *to, Error *error) {
+        _cleanup_free_ char *target = str_printf(SEALING_ROUTE "%s", what);
+        _cleanup_http_answer_ HttpAnswer answer = {0};
+        json_auto_t *refusal = NULL;
+        Url url;
+        const HttpCallSpec spec = {.url = &url,
+                                   .target = target,
+                                   .connect_timeout = CONNECT_SEC * USEC_PER_SEC,
+                                   .head_timeout = ANSWER_SEC * USEC_PER_SEC,
+                                   .idle_timeout = ANSWER_SEC * USEC_PER_SEC};
+        int r = target ? url_parse(address, 0, &url, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        url.scheme = URL_HTTPS; /* a daemon with certificates also takes TLS where it serves logs without */
+        r = sealing_call(vault, tls, &spec, &answer, error);
+        if (r < 0)
+                return error_prefix(error, -EHOSTUNREACH, "the voter at %s does not respond", url.host);
+        if (answer.status == 200)
+                return buffer_append(to, answer.body, answer.length);
+        refusal = json_loads(answer.body, 0, NULL);
+        return error_set(error, -EREMOTEIO, "%s",
+                         json_string_value(json_object_get(json_object_get(refusal, "error"), "message"))
+                                 ?: "a voter refuses the request");
+}
+
+static int ask_voters(Vault *vault, const SealingJob *job, const char *what, Buffer *to, Error *error) {
+        const TlsFlags *own = job->config->api_tls;
+        const TlsSettings settings = {.cert_file = own->cert_file, .key_file = own->key_file, .ca_file = own->ca_file};
+        _cleanup_(tls_context_freep) TlsContext *tls = NULL;
+        _cleanup_string_list_ StringList voters = {0};
+        int r = vault_list_voters(vault, &voters, error) ?: tls_context_new(&settings, &tls, error);
+
+        if (r < 0)
+                return r;
+        r = error_set(error, -EHOSTUNREACH, "no voter that has the key of the sealed files is running");
+        for (size_t i = 0; r < 0 && i < voters.length && !*vault->stop; i++) {
+                const char *address = json_string_value(json_object_get(job->addresses, voters.items[i]));
+                Error why = ERROR_NONE;
+                const int answer = address ? ask_voter(vault, tls, address, what, to, &why) : r;
+
+                if (address && (answer >= 0 || r != -EREMOTEIO)) /* a refusal says more than another voter's silence */
+                        r = error_set(error, answer, "%s", why.text);
+        }
+        return r;
+}
+
+int sealing_fetch(Vault *vault, const SealingJob *job, const char *what, Buffer *to, Error *error) {
+        if (job->config->is_worker)
+                return ask_voters(vault, job, what, to, error);
+        if (str_equals(what, SEALING_LOGINS))
+                return vault_read_logins(vault, false, to, error);
+        return vault_read_bundle(vault, what, to, error);
+}
+
+/* ---- on the loop ---- */
+
+static void start_due_jobs(Sealing *sealing);
+
+static void on_job_done(uv_work_t *work, int status) {
+        _cleanup_(sealing_job_freep) SealingJob *job = container_of(work, SealingJob, work);
+        Sealing *sealing = job->sealing;
+
+        (void)status;
+        sealing->n_running--;
+        if (sealing->closed) { /* its owner has not heard of its end, and may still cancel it */
+                list_append(&sealing->waiting, &take_ptr(job)->link);
+                return;
+        }
+        if (job->done)
+                job->done(job);
+        start_due_jobs(sealing);
+}
+
+static json_t *list_addresses(const Registry *registry) {
+        json_t *addresses = json_object();
+
+        map_foreach (registry_machines(registry), entry) {
+                const RegistryMachine *machine = entry->value;
+
+                if (machine->present && machine->secrets_allowed && flag_is_given(machine->record.logs))
+                        (void)json_object_set_new(addresses, machine->id, json_string(machine->record.logs));
+        }
+        return addresses;
+}
+
+static void on_timer(uv_timer_t *timer) {
+        start_due_jobs(timer->data);
+}
+
+static void start_due_jobs(Sealing *sealing) {
+        const Usec now = clock_monotonic();
+        Usec next = USEC_INFINITY;
+
+        list_foreach (&sealing->waiting, node) {
+                SealingJob *job = container_of(node, SealingJob, link);
+
+                if (sealing->n_running == THREADS) /* the end of one of them leads here again */
+                        return;
+                if (job->done && job->due > now) {
+                        next = min_of(next, job->due);
+                        continue;
+                }
+                list_unlink(node);
+                if (!job->done) {
+                        sealing_job_free(job);
+                        continue;
+                }
+                job->due = 0;
+                job->addresses = sealing->config.is_worker ? list_addresses(sealing->registry) : NULL;
+                sealing->n_running++;
+                (void)uv_queue_work(sealing->loop, &job->work, run_job, on_job_done);
+        }
+        if (next != USEC_INFINITY)
+                (void)uv_timer_start(&sealing->timer, on_timer, (next - now) / USEC_PER_MSEC + 1, 0);
+}
+
+void sealing_submit(Sealing *sealing, SealingJob *job) {
+        job->sealing = sealing;
+        job->config = &sealing->config;
+        job->due = clock_monotonic() + job->pause;
+        list_init(&job->link);
+        list_append(&sealing->waiting, &job->link);
+        if (!sealing->closed)
+                start_due_jobs(sealing);
+}
+
+void sealing_hurry(Sealing *sealing) {
+        list_foreach (&sealing->waiting, node)
+                container_of(node, SealingJob, link)->due = 0;
+        start_due_jobs(sealing);
+}
+
+Sealing *sealing_new(uv_loop_t *loop, Registry *registry, const SealingConfig *config) {
+        Sealing *sealing = calloc(1, sizeof(*sealing));
+
+        if (!sealing)
+                return NULL;
+        sealing->config = *config;
+        sealing->registry = registry;
+        sealing->loop = loop;
+        list_init(&sealing->waiting);
+        (void)uv_timer_init(loop, &sealing->timer);
+        (void)uv_fs_event_init(loop, &sealing->certificates);
+        sealing->timer.data = sealing->certificates.data = sealing;
+        return sealing;
+}
+
+const SealingConfig *sealing_config(const Sealing *sealing) {
+        return &sealing->config;
+}
+
+void sealing_close(Sealing *sealing) {
+        if (!sealing)
+                return;
+        sealing->closed = true;
+        sealing_unfollow(sealing);
+        uv_close((uv_handle_t *)&sealing->timer, NULL);
+        uv_close((uv_handle_t *)&sealing->certificates, NULL);
+}
+
+Sealing *sealing_free(Sealing *sealing) {
+        if (!sealing)
+                return NULL;
+        list_foreach (&sealing->waiting, node)
+                sealing_job_free(container_of(node, SealingJob, link));
+        free(sealing);
+        return NULL;
+}

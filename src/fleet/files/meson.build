@@ -1,0 +1,14 @@
+fleet_files_sources = files(
+  'bundle.c',
+  'seal.c',
+  'unpack.c',
+  'vault-bundles.c',
+  'vault-keys.c',
+  'vault-logins.c',
+  'vault-permissions.c',
+  'vault.c',
+)
+fleet_files_dependencies = [storeclient_dep, os_dep, jansson, libcrypto]
+libfleet_files = static_library('fleet-files', fleet_files_sources, include_directories: source_root,
+                                dependencies: fleet_files_dependencies)
+fleet_files_dep = declare_dependency(link_with: libfleet_files, dependencies: fleet_files_dependencies)

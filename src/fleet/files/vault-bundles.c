@@ -1,0 +1,227 @@
+/*
+ * Bundles in the store. Each has two sealed values: its content, and a small entry in the index with the content's digest,
+ * so that finding and listing read no content. A bundle exists while its entry does: that is written last and deleted first.
+ */
+#include <errno.h>
+#include <openssl/sha.h>
+#include <stdio.h>
+
+#include "base/wire.h"
+#include "fleet/files/bundle.h"
+#include "fleet/files/vault.h"
+#include "storeclient/node-walk.h"
+
+/* The @ keeps names such as "_a" and ".." from meaning something to the store. */
+#define INDEX_FOLDER VAULT_FOLDER "/index"
+#define INDEX_START INDEX_FOLDER "/@"
+#define DATA_START VAULT_FOLDER "/data/@"
+
+/* "NAME@VERSION" gives ".../index/@NAME/VERSION". */
+static char *index_key(const char *reference) {
+        const size_t length = strcspn(reference, "@");
+
+        return str_printf(INDEX_START "%.*s/%s", (int)length, reference, reference + length + 1);
+}
+
+/* The reverse. NULL: the node is not an entry. */
+static char *reference_of(const StoreNode *node) {
+        char *reference =
+                !node->dir && str_starts_with(node->key, INDEX_START) ? strdup(node->key + strlen(INDEX_START)) : NULL;
+        char *slash = reference ? strchr(reference, '/') : NULL;
+
+        if (!slash) {
+                free(reference);
+                return NULL;
+        }
+        *slash = '@';
+        return reference;
+}
+
+/* A directory that is not there gives no node. */
+static int read_index(Vault *vault, const char *key, StoreReply *ret, Error *error) {
+        const StoreRequest request = {.verb = STORE_GET, .key = key, .recursive = true, .sorted = true, .quorum = true};
+        const int r = vault_ask(vault, &request, ret, error);
+
+        return r == -ENOENT ? 0 : r;
+}
+
+static int fail_missing(const char *reference, Error *error) {
+        return error_set(error, -ENOENT, "there is no bundle %s; see \"faering files list\"", reference);
+}
+
+/* ---- adding ---- */
+
+static int make_entry(const char *name, Slice packed, Buffer *to, Error *error) {
+        _cleanup_bundle_ Bundle bundle = {0};
+        uint8_t digest[SHA256_DIGEST_LENGTH];
+        const int r = bundle_read(packed, &bundle, error);
+
+        if (r < 0)
+                return r;
+        (void)SHA256((const uint8_t *)packed.data, packed.length, digest);
+        wire_put_u32(to, (uint32_t)bundle.bytes);
+        (void)buffer_append(to, digest, sizeof(digest));
+        (void)buffer_append_string(to, name);
+        return buffer_failed(to);
+}
+
+static int find_version(Vault *vault, const char *name, Slice entry, char version[static SEAL_ID_SIZE], Error *error) {
+        _cleanup_free_ char *key = str_printf(INDEX_START "%s", name);
+        _cleanup_store_reply_ StoreReply reply = {0};
+        const int r = read_index(vault, key, &reply, error);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; reply.node && i < reply.node->node_count; i++) {
+                const StoreNode *node = &reply.node->nodes[i];
+                _cleanup_buffer_ Buffer other = BUFFER_INIT;
+
+                if (vault_open(vault, node, &other, NULL) >= 0 && slice_equals(buffer_slice(&other), entry)) {
+                        (void)snprintf(version, SEAL_ID_SIZE, "%s", store_node_name(node));
+                        return 0;
+                }
+        }
+        return error_set(error, -ENOENT, "no version of %s has this content", name);
+}
+
+/* A replacement of the key that began meanwhile may have missed the bundle, which is then written again. */
+static int write_bundle(Vault *vault, const char *reference, Slice packed, Slice entry, Error *error) {
+        _cleanup_free_ char *data = str_printf(DATA_START "%s", reference), *index = index_key(reference);
+
+        for (unsigned round = 0; round < VAULT_ROUNDS; round++) {
+                const uint64_t before = vault->ring_index;
+                const int r = vault_put(vault, data, VAULT_ANY_INDEX, packed, error)
+                                      ?: vault_put(vault, index, VAULT_ANY_INDEX, entry, error)
+                                      ?: vault_settle_keys(vault, KEYS_EXISTING, error);
+
+                if (r < 0 || vault->ring_index == before)
+                        return min_of(r, 0);
+        }
+        return vault_fail_busy(error);
+}
+
+int vault_add_bundle(Vault *vault, const char *name, Slice packed, bool looks, char version[static SEAL_ID_SIZE],
+                     Error *error) {
+        _cleanup_secret_ Buffer entry = BUFFER_INIT;
+        _cleanup_free_ char *reference = NULL;
+        int r = make_entry(name, packed, &entry, error)
+                        ?: find_version(vault, name, buffer_slice(&entry), version, error);
+
+        if (r != -ENOENT || looks)
+                return r;
+        r = vault_settle_keys(vault, KEYS_CREATED, error);
+        if (r < 0)
+                return r;
+        seal_key_digest(&vault->ring.keys[0], buffer_slice(&entry), version); /* two who add it at once agree */
+        reference = str_printf("%s@%s", name, version);
+        return reference ? write_bundle(vault, reference, packed, buffer_slice(&entry), error) : -ENOMEM;
+}
+
+/* ---- reading ---- */
+
+/* A store that is behind lacks the bundle, or has it under a key that was dropped: then a majority is asked. */
+int vault_read_bundle(Vault *vault, const char *reference, Buffer *to, Error *error) {
+        _cleanup_free_ char *key = str_printf(DATA_START "%s", reference);
+        int r = -ENOENT;
+
+        for (int quorum = 0; quorum <= 1 && (r == -ENOENT || r == -ENOKEY); quorum++) {
+                _cleanup_store_reply_ StoreReply reply = {0};
+
+                r = vault_get(vault, key, quorum, &reply, error) ?: vault_open(vault, reply.node, to, error);
+        }
+        return r == -ENOENT ? fail_missing(reference, error) : r;
+}
+
+static json_t *describe(Vault *vault, const StoreNode *node, const char *reference) {
+        const size_t length = strcspn(reference, "@");
+        _cleanup_buffer_ Buffer entry = BUFFER_INIT;
+        Error error = ERROR_NONE;
+        const int r = vault_open(vault, node, &entry, &error);
+        WireReader wire = wire_reader(buffer_slice(&entry));
+
+        return json_pack("{ss%,ss,sI,ss*}", "name", reference, length, "version", reference + length + 1, "bytes",
+                         (json_int_t)wire_get_u32(&wire), "problem", r < 0 ? error.text : NULL);
+}
+
+int vault_list_bundles(Vault *vault, json_t *array, Error *error) {
+        _cleanup_store_reply_ StoreReply reply = {0};
+        const int r = read_index(vault, INDEX_FOLDER, &reply, error);
+        const StoreNode *node;
+        StoreNodeWalk walk;
+
+        if (r < 0 || !reply.node)
+                return r;
+        store_node_walk_begin(&walk, reply.node);
+        while ((node = store_node_walk_next(&walk))) {
+                _cleanup_free_ char *reference = reference_of(node);
+
+                if (reference && json_array_append_new(array, describe(vault, node, reference)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* ---- removing ---- */
+
+int vault_remove_bundle(Vault *vault, const char *reference, Error *error) {
+        _cleanup_free_ char *data = str_printf(DATA_START "%s", reference), *index = index_key(reference);
+        _cleanup_store_reply_ StoreReply content = {0};
+        int r = vault_get(vault, data, true, &content, error), found;
+
+        if (r < 0 && r != -ENOENT)
+                return r;
+        found = vault_ask(vault, &(StoreRequest){.verb = STORE_DELETE, .key = index}, NULL, error);
+        if (found < 0 && found != -ENOENT)
+                return found;
+        if (r == -ENOENT && found < 0)
+                return fail_missing(reference, error);
+        if (r >= 0) /* content that was written meanwhile belongs to somebody who adds the bundle again */
+                r = vault_ask(vault,
+                              &(StoreRequest){.verb = STORE_DELETE, .key = data, .prev_index = content.node->modified},
+                              NULL, error);
+        if (r < 0 && r != -ENOENT && r != -EEXIST)
+                return r;
+        *strrchr(index, '/') = '\0'; /* the store refuses this while the name has other versions */
+        (void)vault_ask(vault, &(StoreRequest){.verb = STORE_DELETE, .key = index, .dir = true}, NULL, NULL);
+        return 0;
+}
+
+/* ---- replacing the key ---- */
+
+static int reseal(Vault *vault, const char *key, Error *error) {
+        for (unsigned round = 0; round < VAULT_ROUNDS; round++) {
+                _cleanup_store_reply_ StoreReply reply = {0};
+                _cleanup_secret_ Buffer clear = BUFFER_INIT;
+                int r = vault_get(vault, key, true, &reply, error);
+
+                if (r >= 0 && !seal_is_by(&vault->ring.keys[0], slice_from(reply.node->value)))
+                        r = vault_open(vault, reply.node, &clear, error)
+                                    ?: vault_put(vault, key, reply.node->modified, buffer_slice(&clear), error);
+                /* A value that cannot be opened is lost anyway, or has a newer key: then the old ones are not dropped. */
+                if (r != -EEXIST)
+                        return r == -ENOENT || r == -EBADMSG || r == -ENOKEY ? 0 : r;
+        }
+        return vault_fail_busy(error);
+}
+
+int vault_reseal_all(Vault *vault, Error *error) {
+        _cleanup_store_reply_ StoreReply reply = {0};
+        int r = reseal(vault, VAULT_LOGINS, error) ?: read_index(vault, INDEX_FOLDER, &reply, error);
+        const StoreNode *node;
+        StoreNodeWalk walk;
+
+        if (r < 0 || !reply.node)
+                return r;
+        store_node_walk_begin(&walk, reply.node);
+        while ((node = store_node_walk_next(&walk))) {
+                _cleanup_free_ char *reference = reference_of(node), *data = NULL;
+
+                if (!reference || seal_is_by(&vault->ring.keys[0], slice_from(node->value ?: "")))
+                        continue;
+                data = str_printf(DATA_START "%s", reference);
+                r = reseal(vault, data, error) ?: reseal(vault, node->key, error);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
