@@ -20,13 +20,14 @@ static int record_done(Engine *engine, const RegistryState *state) {
         const RegistryUnit *unit = state->record.finished > 0 ? registry_unit(engine->registry, state->unit) : NULL;
         const DoneRecord *record = unit ? registry_done(engine->registry, unit->name) : NULL;
 
-        if (!unit || !unit->hash || state->index < unit->order || record->unreadable || state->record.finished != record->round + 1 ||
-            string_list_contains(&record->hashes, state->record.hash))
+        if (!unit || !unit->hash || state->index < unit->order || record->unreadable ||
+            state->record.finished != record->round + 1 || string_list_contains(&record->hashes, state->record.hash))
                 return 0;
         engine->finishes = true; /* the write may fail */
         if (engine->writing >= WRITES_AT_ONCE)
                 return 0;
-        return engine_count_write(engine, registry_add_done(engine->registry, unit->name, state->record.hash, engine_step_done, engine));
+        return engine_count_write(
+                engine, registry_add_done(engine->registry, unit->name, state->record.hash, engine_step_done, engine));
 }
 
 static int record_all_done(Engine *engine) {
@@ -55,11 +56,13 @@ static int conclude(Engine *engine, const RegistryRuns *runs, const char *machin
                 note = str_printf("the new unit file of %s has failed its trial: %s", runs->unit, why);
         if (note)
                 engine->events->note(engine->userdata, note);
-        return engine_count_write(engine, registry_put_trial(engine->registry, runs->unit, &next, engine_step_done, engine));
+        return engine_count_write(engine,
+                                  registry_put_trial(engine->registry, runs->unit, &next, engine_step_done, engine));
 }
 
 static int swap_text(Engine *engine, const RegistryUnit *unit, const char *hash) {
-        return engine_count_write(engine, registry_swap_text(engine->registry, unit->name, unit->revised, hash, engine_step_done, engine));
+        return engine_count_write(engine, registry_swap_text(engine->registry, unit->name, unit->revised, hash,
+                                                             engine_step_done, engine));
 }
 
 static int undo(Engine *engine, const RegistryRuns *runs, const RegistryUnit *unit) {
@@ -74,7 +77,8 @@ static int undo(Engine *engine, const RegistryRuns *runs, const RegistryUnit *un
         return why ? conclude(engine, runs, trial->machine, TRIAL_UNDONE, why) : -ENOMEM;
 }
 
-static TrialStep look_at(const Engine *engine, const Picture *picture, const RegistryUnit *unit, uint64_t *ret_run, Buffer *why) {
+static TrialStep look_at(const Engine *engine, const Picture *picture, const RegistryUnit *unit, uint64_t *ret_run,
+                         Buffer *why) {
         const PictureUnit *pictured = picture_unit(picture, unit->name);
         _cleanup_unitfile_ UnitFile file = {0};
         const RegistryState *state;
@@ -102,7 +106,8 @@ static TrialStep look_at(const Engine *engine, const Picture *picture, const Reg
         }
         *ret_run = state->record.since;
         step = state_judge_trial(&state->record, unit_is_oneshot(&file), pictured->requirements->health_check, why);
-        return step == TRIAL_STEP_PASSES && pictured->requirements->once ? TRIAL_STEP_STARTS : step; /* its record comes first */
+        return step == TRIAL_STEP_PASSES && pictured->requirements->once ? TRIAL_STEP_STARTS
+                                                                         : step; /* its record comes first */
 }
 
 /* Whether the time has come; if not, the engine will run then. */
@@ -123,12 +128,16 @@ static int judge(Engine *engine, const Picture *picture, RegistryRuns *runs, con
 
         clock->spent += clock->counts_since ? engine->now - clock->counts_since : 0;
         clock->counts_since = step == TRIAL_STEP_WAITS ? 0 : engine->now;
-        clock->steady_since = step != TRIAL_STEP_RUNS ? 0 : clock->steady_since && run == clock->run ? clock->steady_since : engine->now;
+        clock->steady_since = step != TRIAL_STEP_RUNS                    ? 0
+                              : clock->steady_since && run == clock->run ? clock->steady_since
+                                                                         : engine->now;
         clock->run = run;
-        if (step == TRIAL_STEP_PASSES || (step == TRIAL_STEP_RUNS && is_due(engine, clock->steady_since + trial->steady)))
+        if (step == TRIAL_STEP_PASSES ||
+            (step == TRIAL_STEP_RUNS && is_due(engine, clock->steady_since + trial->steady)))
                 return conclude(engine, runs, machine, TRIAL_PASSED, "");
         /* a unit that runs is given the time that it needs to be steady */
-        if (step == TRIAL_STEP_STARTS && trial->timeout > 0 && is_due(engine, engine->now + trial->timeout - min_of(trial->timeout, clock->spent)))
+        if (step == TRIAL_STEP_STARTS && trial->timeout > 0 &&
+            is_due(engine, engine->now + trial->timeout - min_of(trial->timeout, clock->spent)))
                 (void)buffer_printf(&why, ", after %g s", (double)trial->timeout / USEC_PER_SEC);
         else if (step != TRIAL_STEP_FAILS)
                 return 0;
@@ -175,7 +184,8 @@ void engine_note_run(Engine *engine, const char *name) {
 
         engine->dirty |= trial && trial_is_under_way(trial);
         map_foreach (registry_machines(engine->registry), entry) {
-                const RegistryState *state = map_get(&((const RegistryMachine *)entry->value)->states, slice_from(name));
+                const RegistryState *state =
+                        map_get(&((const RegistryMachine *)entry->value)->states, slice_from(name));
 
                 if (state && state->record.finished > 0)
                         engine->finishes = engine->dirty = true;

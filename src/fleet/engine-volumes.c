@@ -27,7 +27,8 @@ static int write_record(Engine *engine, const VolumeCase *volume, const VolumeRe
         volume_describe_machine(volume, next->machine, &text);
         if (buffer_string(&text))
                 engine->events->note(engine->userdata, buffer_string(&text));
-        return engine_count_write(engine, registry_put_volume(engine->registry, volume->name, next, engine_step_done, engine));
+        return engine_count_write(engine,
+                                  registry_put_volume(engine->registry, volume->name, next, engine_step_done, engine));
 }
 
 /* ---- a first home ---- */
@@ -63,7 +64,7 @@ static int rank_machine(void *userdata, const PictureMachine *machine) {
  * its data may turn up on any machine. */
 static int find_newcomers(const Engine *engine, const Picture *picture, const VolumeGroup *group, Newcomers *newcomers,
                           const char **ret_home) {
-        newcomers->cases = calloc(group->volumes.length, sizeof(*newcomers->cases));
+        newcomers->cases = calloc(group->volumes.length + 1, sizeof(*newcomers->cases));
         if (!newcomers->cases)
                 return -ENOMEM;
         for (size_t i = 0; i < group->volumes.length; i++) {
@@ -83,7 +84,8 @@ static int find_newcomers(const Engine *engine, const Picture *picture, const Vo
         return 0;
 }
 
-static int give_home(Engine *engine, const Picture *picture, const char *name) {
+/* `tried`: the volumes of the groups that this pass has looked at. Their answer would be the same again. */
+static int give_home(Engine *engine, const Picture *picture, const char *name, Map *tried) {
         _cleanup_volume_group_ VolumeGroup group = {0};
         _cleanup_(newcomers_deinit) Newcomers newcomers = {0};
         const PictureMachine *machine;
@@ -92,6 +94,12 @@ static int give_home(Engine *engine, const Picture *picture, const char *name) {
 
         if (r < 0 || group.users.length == 0)
                 return r;
+        for (size_t i = 0; i < group.volumes.length; i++) {
+                const RegistryVolume *volume = registry_volume(engine->registry, group.volumes.items[i]);
+
+                if (volume && map_put(tried, slice_from(volume->name), volume->name, NULL) < 0)
+                        return -ENOMEM;
+        }
         r = find_newcomers(engine, picture, &group, &newcomers, &home);
         if (r != 0)
                 return min_of(r, 0);
@@ -112,7 +120,8 @@ static int give_home(Engine *engine, const Picture *picture, const char *name) {
 
 /* ---- a pass ---- */
 
-static int tend_volume(Engine *engine, const Picture *picture, const RegistryVolume *known, bool may_choose) {
+static int tend_volume(Engine *engine, const Picture *picture, const RegistryVolume *known, bool may_choose,
+                       Map *tried) {
         _cleanup_volume_case_ VolumeCase volume = {0};
         VolumeVerdict verdict;
 
@@ -121,7 +130,9 @@ static int tend_volume(Engine *engine, const Picture *picture, const RegistryVol
         verdict = volume_judge(&volume);
         if (verdict.kind == VERDICT_WRITE)
                 return write_record(engine, &volume, &verdict.next);
-        return verdict.kind == VERDICT_CREATE && may_choose ? give_home(engine, picture, known->name) : TENDED;
+        if (verdict.kind != VERDICT_CREATE || !may_choose || map_get(tried, slice_from(known->name)))
+                return TENDED;
+        return give_home(engine, picture, known->name, tried);
 }
 
 /* Puts the volumes of wanted units into `wanted`, and opens the records that are missing. */
@@ -141,8 +152,8 @@ static int open_records(Engine *engine, const Picture *picture, Map *wanted) {
                         if (before || registry_volume(engine->registry, name) || volume_name_check(name, NULL) < 0 ||
                             engine->writing >= WRITES_AT_ONCE)
                                 continue;
-                        if (engine_count_write(engine, registry_put_volume(engine->registry, name, &record, engine_step_done,
-                                                                    engine)) < 0)
+                        if (engine_count_write(engine, registry_put_volume(engine->registry, name, &record,
+                                                                           engine_step_done, engine)) < 0)
                                 return -ENOMEM;
                 }
         }
@@ -156,8 +167,8 @@ static int guard_texts(Engine *engine, const Picture *picture) {
                         registry_unit(engine->registry, picture_unit_name(picture->with_volumes.items[i]));
 
                 if (unit && registry_unit_is_complete(unit) && !registry_text_is_guarded(unit) &&
-                    engine_count_write(engine, registry_put_text(engine->registry, unit->hash, unit->text, engine_step_done,
-                                                          engine)) < 0)
+                    engine_count_write(engine, registry_put_text(engine->registry, unit->hash, unit->text,
+                                                                 engine_step_done, engine)) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -185,7 +196,7 @@ bool engine_has_volumes(const Engine *engine) {
 
 int engine_tend_volumes(Engine *engine, const Picture *picture) {
         bool changed = engine->volume_changes != registry_volume_changes(engine->registry), may_choose = true;
-        _cleanup_map_ Map wanted = {0};
+        _cleanup_map_ Map wanted = {0}, tried = {0};
         size_t writing = engine->writing;
         int r;
 
@@ -202,10 +213,10 @@ int engine_tend_volumes(Engine *engine, const Picture *picture) {
                 if (engine->writing >= WRITES_AT_ONCE)
                         return 0; /* these writes bring the next pass */
                 if (volume->record.state == VOLUME_OPEN && !map_get(&wanted, slice_from(volume->name)))
-                        r = engine_count_write(engine,
-                                        registry_drop_volume(engine->registry, volume, engine_step_done, engine));
+                        r = engine_count_write(
+                                engine, registry_drop_volume(engine->registry, volume, engine_step_done, engine));
                 else if (changed || volume->record.state != VOLUME_SETTLED)
-                        r = tend_volume(engine, picture, volume, may_choose);
+                        r = tend_volume(engine, picture, volume, may_choose, &tried);
                 if (r < 0)
                         return r;
                 may_choose = may_choose && r != TENDED_A_GROUP;

@@ -232,3 +232,27 @@ def test_the_next_leader_ends_a_trial(fleet: Fleet) -> None:
     finally:
         leader.start()
         fleet.wait_registered(leader)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("groups", [1, 100])
+def test_a_thousand_units_are_planned_placed_and_moved(fleet: Fleet, groups: int, tmp_path: Path) -> None:
+    first = fleet.machines[0]
+    units = [{"name": f"u{i}.service", "desiredState": "loaded",
+              "options": options((SLEEP,), f"Together=g{i % groups} n{i % groups}", f"Port={1000 + i}")} for i in range(1000)]
+    (tmp_path / "plan").write_text(json.dumps({"units": units}))
+    plan = json.loads(first.curl("--unix-socket", str(first.socket), "-d", f"@{tmp_path}/plan", "http://localhost/faering/v1/plan"))
+    assert len(plan["units"]) == 1000 and plan["homeless"] == 0
+    for one in units:
+        assert first.api("PUT", f"/fleet/v1/units/{one['name']}", one)[0] == 201
+
+    def places() -> set[tuple[int, str]]:
+        found = instances(first)
+        assert all(one["stateHash"] for one in found.values())
+        return {(int(name[1:]) % groups, one["machine"]) for name, one in found.items()}
+
+    before = wait_for("all are loaded", places)
+    drained = min(before)[1]
+    first.ok("drain", drained)
+    after = wait_for("all have moved", places, lambda found: drained not in {machine for _, machine in found})
+    assert len(before) == len(after) == groups

@@ -205,3 +205,31 @@ def test_after_a_fall_back_units_with_volumes_wait_and_others_run(released: Path
         home.stop()
         boot(home, old=False)
         wait_for("it runs at home again", starts, lambda found: found == [home.id] * 3)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("released", ["1e49889"], indirect=True)
+def test_after_a_fall_back_units_of_applications_wait_and_no_job_runs_again(released: Path, tmp_path: Path) -> None:
+    log = tmp_path / "log"
+    texts = {"job": ("Type=oneshot", "true", "Together=shop\nOnce=true"), "plain": ("", "exec sleep 1000", ""),
+             "web": ("", "exec sleep 1000", "Together=shop\nNeeds=job.service done"), "late": ("", "true", "Port=80")}
+    for name, (kind, then, keys) in texts.items():
+        (tmp_path / f"{name}.service").write_text(f"[Service]\n{kind}\nExecStart=/bin/sh -c 'echo %p >>{log}; {then}'\n[X-Fleet]\n{keys}\n")
+
+    with Fleet(tmp_path, 1) as fleet:
+        (one,) = fleet.machines
+
+        def boot(program: Path) -> None:
+            one.stop()
+            one.command[0] = str(program)
+            one.start()
+            fleet.wait_registered(one)
+
+        one.ok("start", str(tmp_path / "job.service"), str(tmp_path / "web.service"))
+        boot(released / "faering-fleet")
+        one.ok("start", str(tmp_path / "plain.service"))
+        assert "does not know Port=" in one.fleet("start", str(tmp_path / "late.service")).stderr
+        assert log.read_text().split() == ["job", "web", "plain"]
+        one.ok("destroy", "plain")
+        boot(BUILD / NOW["faering-fleet"])
+        wait_for("web runs again", lambda: log.read_text().split(), lambda words: words == ["job", "web", "plain", "web"])

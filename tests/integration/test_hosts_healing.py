@@ -372,3 +372,36 @@ def test_plan_shows_where_a_global_unit_begins_and_ends(hosts):
     assert plan(path) == [] and plan("--destroy", "all") == [(there, None) for there in ids]
     done = one.run(*FLEET, "plan", unit(one, "none", "ExecStart=/bin/sleep 1000", "Global=true\nMachineMetadata=a=b"))
     assert done.returncode == 1 and "no machine can run it" in done.stdout
+
+
+def test_health_of_a_container_orders_starts_and_decides_a_trial(host):
+    def service(check: str) -> str:
+        return (f"ExecStart=docker run --rm --name db --net none --stop-timeout 0 --health-interval 200ms --health-retries 1 {check} bb sleep 1000\n"
+                "ExecStop=docker rm -f db")
+
+    def instance(name: str) -> dict:
+        return api(host, f"instances?prefix={name}.")["units"][0]
+
+    here = f"MachineID={host.id}\nTogether=shop\n"
+    checked = here + "HealthCheck=container:%p"
+    job = unit(host, "job", "Type=oneshot\nExecStart=/bin/sh -c 'echo ran >>/run/job.log'", here + "Once=true\nNeeds=db.service healthy")
+    host.ok(*FLEET, "start", "--no-block", job)
+    host.ok(*FLEET, "start", unit(host, "db", service("--health-start-period 60s --health-start-interval 200ms --health-cmd 'test -e /ready'"), checked))
+    assert instance("db")["health"] == "pending" and instance("job")["progress"] == "waiting for db.service to be healthy"
+    host.ok("docker", "exec", "db", "sh", "-c", ">/ready")
+    wait_until("the job is recorded", lambda: instance("job")["done"])
+    for verb in ("unload", "start", "restart"):
+        host.ok(*FLEET, verb, "job")
+    assert host.sh("cat /run/job.log; rm /run/job.log").split() == ["ran", "ran"]
+
+    def verdict(check: str) -> dict:
+        lines = [("Service", line) for line in service(check).splitlines()] + [("X-Fleet", line) for line in checked.splitlines()]
+        body = {"options": [dict(zip(("section", "name", "value"), (section, *line.split("=", 1)), strict=True)) for section, line in lines]}
+        assert not host.ok("curl", "-sS", "--unix-socket", "/run/faering/fleet.sock", "-X", "PUT", "-d", json.dumps(body),
+                           "http://localhost/faering/v1/trials/db.service")
+        return wait_until("a verdict", lambda: (found := api(host, "trials/db.service"))["state"] != "running" and found)
+
+    assert verdict("")["state"] == "passed"
+    undone = verdict("--health-cmd 'echo password; exit 7'")
+    assert undone["state"] == "undone" and undone["why"] == "it is unhealthy: its container's health check ended with exit code 7"
+    wait_until("the earlier one is healthy", lambda: {"health": "passing", "stateHash": undone["from"]}.items() <= instance("db").items())

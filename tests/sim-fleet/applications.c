@@ -15,8 +15,8 @@ enum { DB, MIGRATE, WEB, ROLES };
 enum { GOOD_VERSIONS = 3 }; /* later ones fail */
 
 static const char *const names[APPLICATION_UNITS] = {
-        "a-db.service", "a-migrate.service", "a-web.service", "b-db.service", "b-migrate.service",
-        "b-web.service", "c-db.service", "c-migrate.service", "c-web.service",
+        "a-db.service",  "a-migrate.service", "a-web.service",     "b-db.service",  "b-migrate.service",
+        "b-web.service", "c-db.service",      "c-migrate.service", "c-web.service",
 };
 
 static int index_of(const World *world, const char *name) {
@@ -34,8 +34,9 @@ static void put_text(World *world, int index, unsigned version, char hash[UNIT_H
         int first = index - index % ROLES;
         UnitHash digest;
 
-        (void)buffer_printf(&text, "[Service]\nExecStart=/bin/%s %u\n%s[X-Fleet]\nTogether=%c\n", version < GOOD_VERSIONS ? "true" : "false",
-                            version, index % ROLES == MIGRATE ? "Type=oneshot\n" : "", names[index][0]);
+        (void)buffer_printf(&text, "[Service]\nExecStart=/bin/%s %u\n%s[X-Fleet]\nTogether=%c\n",
+                            version < GOOD_VERSIONS ? "true" : "false", version,
+                            index % ROLES == MIGRATE ? "Type=oneshot\n" : "", names[index][0]);
         if (index == DB)
                 (void)buffer_append_string(&text, "Volume=application\n");
         if (index % ROLES != DB)
@@ -77,7 +78,8 @@ static void rebalance(World *world) {
                 abort();
         for (size_t i = 0; i < moves.length; i++)
                 (void)registry_put_move(world->seen, moves.items[i].unit,
-                                        &(MoveRecord){moves.items[i].from, moves.items[i].to, moves.items[i].reason}, NULL, NULL);
+                                        &(MoveRecord){moves.items[i].from, moves.items[i].to, moves.items[i].reason},
+                                        NULL, NULL);
 }
 
 /* The machines return one by one, and sooner than their registrations run out. */
@@ -115,7 +117,8 @@ static void on_order(World *world, Timer *timer) {
         else if (kind < 7)
                 (void)registry_set_cordon(world->seen, machine, kind == 3 ? CORDON_DRAINING : CORDON_NONE, NULL, NULL);
         else if (kind < 10)
-                (void)registry_set_desired(world->seen, names[index], random_chance(random, 1, 6) ? UNIT_INACTIVE : UNIT_LAUNCHED, NULL, NULL);
+                (void)registry_set_desired(world->seen, names[index],
+                                           random_chance(random, 1, 6) ? UNIT_INACTIVE : UNIT_LAUNCHED, NULL, NULL);
         else if (kind == 10)
                 rebalance(world);
         else if (random_chance(random, 1, 2))
@@ -155,7 +158,8 @@ void applications_watch_store(World *world) {
                         bool together = str_equals(machine_of(world, i), machine_of(world, k) ?: "");
 
                         if (machine_of(world, k) && i / ROLES == k / ROLES && !together)
-                                world_violate(world, "%s and %s are of one group, and on two machines", names[i], names[k]);
+                                world_violate(world, "%s and %s are of one group, and on two machines", names[i],
+                                              names[k]);
                         if (i % ROLES == WEB && k % ROLES == WEB && together)
                                 world_violate(world, "%s and %s have one port on one machine", names[i], names[k]);
                 }
@@ -167,7 +171,11 @@ void applications_watch_load(Machine *machine, const char *name, Slice text) {
         bool fails = memmem(text.data, text.length, "/bin/false", strlen("/bin/false"));
 
         if (index != NOBODY)
-                (void)fake_supervisor_script(machine->fake, name, fails ? FAKE_FAILS : index % ROLES == MIGRATE ? FAKE_COMPLETES : FAKE_RUNS, 0);
+                (void)fake_supervisor_script(machine->fake, name,
+                                             fails                      ? FAKE_FAILS
+                                             : index % ROLES == MIGRATE ? FAKE_COMPLETES
+                                                                        : FAKE_RUNS,
+                                             0);
 }
 
 void applications_watch_unit(Machine *machine, const char *name, const SupervisorState *state) {
@@ -183,8 +191,10 @@ void applications_watch_start(Machine *machine, const char *name) {
 
         if (index == NOBODY || index % ROLES == DB)
                 return;
-        if (!world->applications.has_run[first + DB] || (index == APPLICATION_UNITS - 1 && !world->applications.has_run[DB]))
-                world_violate(world, "%s starts, and a database that it needs has not run since the power was cut", name);
+        if (!world->applications.has_run[first + DB] ||
+            (index == APPLICATION_UNITS - 1 && !world->applications.has_run[DB]))
+                world_violate(world, "%s starts, and a database that it needs has not run since the power was cut",
+                              name);
         if (index % ROLES == MIGRATE && registry_is_done(machine->registry, registry_unit(machine->registry, name)))
                 world_violate(world, "%s runs again, although it is recorded as done", name);
         if (index % ROLES == WEB && registry_done(world->seen, names[first + MIGRATE])->hashes.length == 0)
@@ -201,9 +211,10 @@ static const char *why_unsettled(World *world, int index) {
         const RegistryState *state = registry_live_state(world->seen, unit->machine, unit);
 
         if (!unit->machine) /* its port may be taken everywhere, also where its group's data is */
-                return schedule_decide(picture, pictured).machine || schedule_team_will_move(picture, pictured) ? "could be placed"
-                       : index % ROLES != WEB                                                                   ? "is not placed"
-                                                                                                                : NULL;
+                return schedule_decide(picture, pictured).machine || schedule_team_will_move(picture, pictured)
+                               ? "could be placed"
+                       : index % ROLES != WEB ? "is not placed"
+                                              : NULL;
         if (trial && trial_is_under_way(trial))
                 return "is still on trial";
         if (strstr(unit->text, "/bin/false"))

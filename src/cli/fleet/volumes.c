@@ -4,9 +4,9 @@
 #include <unistd.h>
 
 #include "cli/confirm.h"
-#include "fleet/unit/application-keys.h"
 #include "cli/fleet/look.h"
 #include "cli/fleet/names.h"
+#include "fleet/unit/application-keys.h"
 #include "fleet/unit/run-mounts.h"
 
 enum {
@@ -95,8 +95,7 @@ bool fleet_unit_has_key(json_t *unit, const char *key) {
         size_t i;
 
         json_array_foreach (json_object_get(unit, "options"), i, option)
-                if (str_equals(cli_text(option, "section"), "X-Fleet") &&
-                    str_equals(cli_text(option, "name"), key))
+                if (str_equals(cli_text(option, "section"), "X-Fleet") && str_equals(cli_text(option, "name"), key))
                         return true;
         return false;
 }

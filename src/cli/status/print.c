@@ -124,7 +124,7 @@ void report_print_machines(const json_t *machines, bool legend, bool is_wide) {
 }
 
 static void print_units(const json_t *report) {
-        static const char *const order[] = {"running",  "starting", "failed",   "ended",  "unhealthy",
+        static const char *const order[] = {"running",  "starting", "failed", "ended",    "unhealthy",
                                             "unplaced", "waiting",  "held",   "finished", "stopped"};
         const json_t *units = json_object_get(report, "units");
         size_t printed = 0;

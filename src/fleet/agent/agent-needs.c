@@ -23,7 +23,8 @@ static void unit_text_deinit(UnitText *text) {
 static bool read_text(const char *text, const char *name, UnitText *ret) {
         _cleanup_unitfile_ UnitFile file = {0};
 
-        if (unitfile_parse(&file, slice_from(text), NULL, NULL) < 0 || unit_requirements_read(&file, name, &ret->requirements) < 0)
+        if (unitfile_parse(&file, slice_from(text), NULL, NULL) < 0 ||
+            unit_requirements_read(&file, name, &ret->requirements) < 0)
                 return false;
         ret->oneshot = unit_is_oneshot(&file);
         for (const UnitOption *option = NULL; (option = unitfile_next(&file, "Service", "RemainAfterExit", option));)
@@ -57,7 +58,8 @@ static bool is_met(Agent *agent, const RegistryUnit *unit, NeedKind kind) {
                 return false;
         if (registry_is_done(agent->registry, unit))
                 return true;
-        if (unit->desired == UNIT_INACTIVE || !read_text(unit->text, unit->name, &text) || (text.requirements.once && kind != NEED_STARTED))
+        if (unit->desired == UNIT_INACTIVE || !read_text(unit->text, unit->name, &text) ||
+            (text.requirements.once && kind != NEED_STARTED))
                 return false;
         if (!text.requirements.global)
                 return is_met_on(agent, unit->machine, unit, kind, text.oneshot);
@@ -100,12 +102,16 @@ static bool wait_for(AgentUnit *unit, const char *name, char *progress) {
 }
 
 static bool must_wait(AgentUnit *unit, const UnitRequirements *requirements) {
-        static const char *const goals[] = {[NEED_STARTED] = "to start", [NEED_HEALTHY] = "to be healthy", [NEED_DONE] = "to finish"};
+        static const char *const goals[] = {
+                [NEED_STARTED] = "to start", [NEED_HEALTHY] = "to be healthy", [NEED_DONE] = "to finish"};
         Agent *agent = unit->agent;
-        const char *name = requirements->together.length > 0 && agent->events->lingers ? agent->events->lingers(agent->userdata, unit->name) : NULL;
+        const char *name = requirements->together.length > 0 && agent->events->lingers
+                                   ? agent->events->lingers(agent->userdata, unit->name)
+                                   : NULL;
 
         if (name)
-                return wait_for(unit, name, strdup(PROGRESS_WAITING "its group to stop on the machine that it comes from"));
+                return wait_for(unit, name,
+                                strdup(PROGRESS_WAITING "its group to stop on the machine that it comes from"));
         for (size_t i = 0; i < requirements->n_needs; i++) {
                 const RegistryUnit *other;
 
@@ -115,8 +121,11 @@ static bool must_wait(AgentUnit *unit, const UnitRequirements *requirements) {
                 other = registry_unit(agent->registry, name);
                 if (unit_name_split(slice_from(name)).kind == UNIT_NAME_TEMPLATE)
                         return wait_for(unit, name, str_printf(PROGRESS_WAITING "%s, which has no instance", name));
-                return wait_for(unit, name, str_printf(PROGRESS_WAITING "%s %s%s", name, goals[requirements->needs[i].kind],
-                                                       !other || !other->hash ? "; it does not exist" : other->desired == UNIT_LAUNCHED ? "" : "; it is stopped"));
+                return wait_for(unit, name,
+                                str_printf(PROGRESS_WAITING "%s %s%s", name, goals[requirements->needs[i].kind],
+                                           !other || !other->hash            ? "; it does not exist"
+                                           : other->desired == UNIT_LAUNCHED ? ""
+                                                                             : "; it is stopped"));
         }
         return false;
 }
@@ -139,8 +148,10 @@ void agent_recall_run(AgentUnit *unit) {
 
         /* the engine may not have recorded it before this machine went down */
         unit_hash_to_hex(&unit->hash, hash);
-        unit->hold.finished = state && wanted && state->record.finished > 0 && state->index > wanted->order && str_equals(state->record.hash, hash);
-        unit->hold.round = unit->hold.finished ? state->record.finished - 1 : registry_done(registry, unit->name)->round;
+        unit->hold.finished = state && wanted && state->record.finished > 0 && state->index > wanted->order &&
+                              str_equals(state->record.hash, hash);
+        unit->hold.round =
+                unit->hold.finished ? state->record.finished - 1 : registry_done(registry, unit->name)->round;
 }
 
 /* Whether the unit must not be running now. */
@@ -149,7 +160,8 @@ static bool follow_once(AgentUnit *unit, const RegistryUnit *wanted, bool launch
 
         if (record->unreadable)
                 return launches && !unit->start_asked &&
-                       wait_for(unit, unit->name, str_printf(PROGRESS_WAITING "a release that can read the record done/%s", unit->name));
+                       wait_for(unit, unit->name,
+                                str_printf(PROGRESS_WAITING "a release that can read the record done/%s", unit->name));
         if (unit->hold.round != record->round) { /* people want another run */
                 unit->hold.finished = false;
                 if (unit->start_asked)
@@ -157,7 +169,8 @@ static bool follow_once(AgentUnit *unit, const RegistryUnit *wanted, bool launch
                 unit->hold.round = record->round;
         }
         unit->hold.finished |= has_run_to_its_end(unit);
-        unit->hold.skipped = launches && !unit->start_asked && (unit->hold.finished || registry_is_done(unit->agent->registry, wanted));
+        unit->hold.skipped = launches && !unit->start_asked &&
+                             (unit->hold.finished || registry_is_done(unit->agent->registry, wanted));
         return unit->hold.skipped;
 }
 
@@ -180,18 +193,22 @@ void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesi
         if (!desired || !unit->loaded || !registry_state_is_dated(registry, wanted))
                 return;
         same = unit_hash_equals(&desired->hash, &unit->hash);
-        if (!read_text(registry_text(registry, registry_unit_hash_on(registry, wanted, unit->agent->machine)) ?: wanted->text, unit->name, &text)) {
+        if (!read_text(registry_text(registry, registry_unit_hash_on(registry, wanted, unit->agent->machine))
+                               ?: wanted->text,
+                       unit->name, &text)) {
                 desired->state = same && !unit->start_asked ? UNIT_LOADED : desired->state;
                 return;
         }
         unit->state_dirty = true; /* it is written only if it differs */
         unit->hold.remains = text.remains;
         if (!same) { /* the earlier text runs on for as long as the new one could not start */
-                if (launches && unit->start_asked && str_equals(unit->state.sub, "running") && must_wait(unit, &text.requirements))
+                if (launches && unit->start_asked && str_equals(unit->state.sub, "running") &&
+                    must_wait(unit, &text.requirements))
                         desired->hash = unit->hash;
                 return;
         }
-        if ((text.requirements.once && follow_once(unit, wanted, launches)) || (launches && !unit->start_asked && must_wait(unit, &text.requirements)))
+        if ((text.requirements.once && follow_once(unit, wanted, launches)) ||
+            (launches && !unit->start_asked && must_wait(unit, &text.requirements)))
                 desired->state = UNIT_LOADED;
 }
 
@@ -223,7 +240,8 @@ void agent_hold_describe(const AgentUnit *unit, StateRecord *record) {
 
 static void answer(Agent *agent, const RegistryMachine *asker, const RegistryState *question) {
         AgentUnit *unit = question && *question->record.awaits ? agent_unit(agent, question->record.awaits) : NULL;
-        const RegistryState *told = unit && unit->loaded ? registry_state(agent->registry, agent->machine, unit->name) : NULL;
+        const RegistryState *told =
+                unit && unit->loaded ? registry_state(agent->registry, agent->machine, unit->name) : NULL;
 
         if (told && told->index < asker->registered)
                 agent_tell_anew(unit);
@@ -246,5 +264,6 @@ void agent_hold_changed(Agent *agent, const char *name) {
         if (!unit || !registry_state_is_dated(agent->registry, unit))
                 return;
         map_foreach (registry_machines(agent->registry), entry)
-                answer(agent, entry->value, map_get(&((const RegistryMachine *)entry->value)->states, slice_from(name)));
+                answer(agent, entry->value,
+                       map_get(&((const RegistryMachine *)entry->value)->states, slice_from(name)));
 }

@@ -87,7 +87,8 @@ static void on_found(void *userdata, const UnitContainer *containers, size_t cou
         else if (attempt->engine_missed)
                 go_on(attempt, describe_wait());
         else if (attempt->absent_since && now - attempt->absent_since >= PULL_MSEC * USEC_PER_MSEC)
-                go_on(attempt, describe_pull(*last->image ? last->image : "for its container")); /* "run --from" names none */
+                go_on(attempt,
+                      describe_pull(*last->image ? last->image : "for its container")); /* "run --from" names none */
         else
                 go_on(attempt, NULL);
 }

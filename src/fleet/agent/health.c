@@ -6,7 +6,7 @@
 #include "base/map.h"
 
 enum {
-        QUICK_MSEC_MIN = 25, /* between two looks at a container that is not healthy */
+        QUICK_MSEC_MIN = 25, /* between two looks at a container that has no verdict yet */
         QUICK_MSEC_MAX = 200,
         QUICK_SEC = 600,    /* after this time it is not expected at any moment */
         NEW_SEC = 2,        /* so long the answer may be about an earlier container of that name */
@@ -119,7 +119,7 @@ static Usec unit_pause(const HealthUnit *unit, HealthState state) {
         Usec age = unit->health->now - unit->begun;
         Usec pause = min_of(max_of(age / 16, QUICK_MSEC_MIN * USEC_PER_MSEC), QUICK_MSEC_MAX * USEC_PER_MSEC);
 
-        if (unit->check.kind != HEALTH_CONTAINER || age > (state == HEALTH_PASSING ? NEW_SEC : QUICK_SEC) * USEC_PER_SEC)
+        if (unit->check.kind != HEALTH_CONTAINER || age > (state == HEALTH_PENDING ? QUICK_SEC : NEW_SEC) * USEC_PER_SEC)
                 return unit->interval;
         return min_of(unit->interval, max_of(pause, unit->health->units.length * USEC_PER_MSEC));
 }

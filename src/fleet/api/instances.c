@@ -45,7 +45,8 @@ static int write_wait(JsonWriter *json, const Registry *registry, const Picture 
         return buffer_failed(&why);
 }
 
-static int write_instance(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit, bool with_text) {
+static int write_instance(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit,
+                          bool with_text) {
         const RegistryMachine *machine = unit->machine ? registry_machine(registry, unit->machine) : NULL;
         const TrialRecord *trial = registry_trial(registry, unit->name);
 
@@ -81,7 +82,8 @@ static int write_instances(const FleetApi *api, const char *prefix, bool with_te
         map_foreach (registry_units(api->registry), entry) {
                 const RegistryUnit *unit = entry->value;
 
-                if (registry_unit_is_complete(unit) && str_starts_with(unit->name, prefix) && string_list_add(&names, unit->name) < 0)
+                if (registry_unit_is_complete(unit) && str_starts_with(unit->name, prefix) &&
+                    string_list_add(&names, unit->name) < 0)
                         return -ENOMEM;
         }
         string_list_sort(&names);
@@ -90,7 +92,8 @@ static int write_instances(const FleetApi *api, const char *prefix, bool with_te
         json_key(&json, "units");
         json_begin_array(&json);
         for (size_t i = 0; i < names.length; i++)
-                if (write_instance(&json, api->registry, picture, registry_unit(api->registry, names.items[i]), with_text) < 0)
+                if (write_instance(&json, api->registry, picture, registry_unit(api->registry, names.items[i]),
+                                   with_text) < 0)
                         return -ENOMEM;
         json_end_array(&json);
         json_end_object(&json);
@@ -106,7 +109,8 @@ void fleet_instances_handle(FleetApi *api, HttpRequest *request, const char *pat
         else if (http_request_method(request) != HTTP_METHOD_GET)
                 fleet_fail(request, 405, "only GET supported against this resource");
         else if (url_query_get(http_request_query(request), "prefix", &prefix) < 0 ||
-                 (url_query_get(http_request_query(request), "text", &text) > 0 && str_parse_bool(buffer_slice(&text), &with_text) < 0))
+                 (url_query_get(http_request_query(request), "text", &text) > 0 &&
+                  str_parse_bool(buffer_slice(&text), &with_text) < 0))
                 fleet_fail(request, 400, "prefix must be percent-encoded, and text must be true or false");
         else if (write_instances(api, buffer_string(&prefix) ?: "", with_text, &body) < 0)
                 fleet_fail(request, 500, "out of memory");

@@ -55,7 +55,8 @@ static void finish(TrialWrite *write) {
 /* False after it was answered. */
 static bool was_taken(TrialWrite *write, const StoreReply *reply) {
         fleet_write_note(&write->base, reply);
-        if (reply->code == STORE_KEY_EXISTS || reply->code == STORE_COMPARE_FAILED || reply->code == STORE_KEY_NOT_FOUND)
+        if (reply->code == STORE_KEY_EXISTS || reply->code == STORE_COMPARE_FAILED ||
+            reply->code == STORE_KEY_NOT_FOUND)
                 fleet_write_refuse(&write->base, 409, "somebody else changed the unit at the same time; try again");
         else if (reply->r < 0)
                 fleet_write_end(&write->base, reply);
@@ -78,7 +79,8 @@ static void on_recorded(void *userdata, const StoreReply *reply) {
         if (!was_taken(write, reply))
                 return;
         if (str_equals(write->record.from, write->record.to) ||
-            registry_swap_text(write->base.api->registry, write->base.name, write->revised, write->hash, on_swapped, write) < 0)
+            registry_swap_text(write->base.api->registry, write->base.name, write->revised, write->hash, on_swapped,
+                               write) < 0)
                 finish(write);
 }
 
@@ -90,16 +92,25 @@ static int check_unit(const FleetApi *api, const char *name, Error *error) {
         if (!unit)
                 return error_set(error, -ENOENT, "unit does not exist");
         if (before && before->state == TRIAL_UNREADABLE)
-                return error_set(error, -EBUSY, "a later release wrote the record trial/%s; upgrade this machine", name);
+                return error_set(error, -EBUSY, "a later release wrote the record trial/%s; upgrade this machine",
+                                 name);
         if (before && trial_is_under_way(before))
-                return error_set(error, -EBUSY, "another trial of %s is under way; wait for its verdict, or stop the unit", name);
+                return error_set(error, -EBUSY,
+                                 "another trial of %s is under way; wait for its verdict, or stop the unit", name);
         if (unit->desired != UNIT_LAUNCHED)
                 return error_set(error, -EINVAL, "%s is not launched, so no trial could tell whether it works", name);
-        return fleet_unit_is_global(unit) ? error_set(error, -EINVAL, "a global unit cannot be on trial; use \"faering fleet update\"") : 0;
+        return fleet_unit_is_global(unit)
+                       ? error_set(error, -EINVAL, "a global unit cannot be on trial; use \"faering fleet update\"")
+                       : 0;
 }
 
 static void refuse(TrialWrite *write, int r, const Error *error) {
-        fleet_write_refuse(&write->base, r == -ENOMEM ? 500 : r == -ENOENT ? 404 : r == -EBUSY ? 409 : 400, r == -ENOMEM ? "out of memory" : error->text);
+        fleet_write_refuse(&write->base,
+                           r == -ENOMEM   ? 500
+                           : r == -ENOENT ? 404
+                           : r == -EBUSY  ? 409
+                                          : 400,
+                           r == -ENOMEM ? "out of memory" : error->text);
 }
 
 static void on_text(void *userdata, const StoreReply *reply) {
@@ -128,7 +139,8 @@ static int read_time(const json_t *body, const char *key, json_int_t otherwise, 
         json_int_t value = field ? json_integer_value(field) : otherwise;
 
         if ((field && !json_is_integer(field)) || value < 0 || value > UINT32_MAX)
-                return error_set(error, -EINVAL, "%s must be a whole number of milliseconds from 0 to %u", key, UINT32_MAX);
+                return error_set(error, -EINVAL, "%s must be a whole number of milliseconds from 0 to %u", key,
+                                 UINT32_MAX);
         *ret = (Usec)value * USEC_PER_MSEC;
         return 0;
 }
@@ -142,13 +154,19 @@ static int read_body(TrialWrite *write, Slice text, Error *error) {
         int r;
 
         if (json_array_size(json_object_get(body, "options")) == 0)
-                return error_set(error, -EINVAL, "the body must be a JSON object with options, and optionally steadyMsec and timeoutMsec");
+                return error_set(
+                        error, -EINVAL,
+                        "the body must be a JSON object with options, and optionally steadyMsec and timeoutMsec");
         if (old)
-                return error_set(error, -EINVAL, "machine %.8s (%s) runs a release that does not know trials. Upgrade all machines first", old->id, old->record.address);
+                return error_set(
+                        error, -EINVAL,
+                        "machine %.8s (%s) runs a release that does not know trials. Upgrade all machines first",
+                        old->id, old->record.address);
         if ((r = read_time(body, "steadyMsec", STEADY_MSEC, &write->record.steady, error)) < 0 ||
             (r = read_time(body, "timeoutMsec", TIMEOUT_MSEC, &write->record.timeout, error)) < 0 ||
             (r = fleet_parse_options(json_object_get(body, "options"), &file, error)) < 0 ||
-            (r = unit_validate_options(&file, error)) < 0 || (r = fleet_admit_keys(registry, &file, write->base.name, error)) < 0 ||
+            (r = unit_validate_options(&file, error)) < 0 ||
+            (r = fleet_admit_keys(registry, &file, write->base.name, error)) < 0 ||
             (r = unit_requirements_read(&file, write->base.name, &requirements)) < 0)
                 return r;
         if (requirements.global)
@@ -174,8 +192,13 @@ static void put_trial(FleetApi *api, HttpRequest *request, const char *name) {
 
 void fleet_write_trial(JsonWriter *json, const TrialRecord *trial) {
         json_begin_object(json);
-        json_field_string(json, "state", trial_is_under_way(trial) ? "running" : trial->state == TRIAL_PASSED ? "passed" : "undone");
-        json_field_string(json, "why", trial->state == TRIAL_UNREADABLE ? "a later release wrote its record; upgrade this machine" : trial->why);
+        json_field_string(json, "state",
+                          trial_is_under_way(trial)      ? "running"
+                          : trial->state == TRIAL_PASSED ? "passed"
+                                                         : "undone");
+        json_field_string(json, "why",
+                          trial->state == TRIAL_UNREADABLE ? "a later release wrote its record; upgrade this machine"
+                                                           : trial->why);
         json_field_string(json, "from", trial->from);
         json_field_string(json, "to", trial->to);
         json_field_string(json, "machine", trial->machine);

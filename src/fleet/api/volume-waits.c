@@ -36,8 +36,9 @@ static int judge_name(const Registry *registry, const char *name, Buffer *why, V
 
 int fleet_volume_wait(const Registry *registry, const Picture *picture, const PictureUnit *unit, VolumeWait *ret) {
         char *shared = unit->team ? (char *)(uintptr_t)team_survey(picture, unit->team)->volume : NULL;
-        const StringList *names = shared && unit->requirements->volumes.length == 0 ? &(StringList){.items = &shared, .length = 1}
-                                                                                    : &unit->requirements->volumes;
+        const StringList *names = shared && unit->requirements->volumes.length == 0
+                                          ? &(StringList){.items = &shared, .length = 1}
+                                          : &unit->requirements->volumes;
         _cleanup_volume_wait_ VolumeWait wait = {0};
         _cleanup_buffer_ Buffer why = BUFFER_INIT;
 

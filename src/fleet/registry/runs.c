@@ -81,7 +81,8 @@ int trial_record_read(const char *json, TrialRecord *ret) {
         }
         while (record.state < TRIAL_UNREADABLE && !str_equals(text_of(object, "state"), trial_states[record.state]))
                 record.state++;
-        if (number_of(object, "format") != RUNS_FORMAT || !read_hash(object, "from", record.from) || !read_hash(object, "to", record.to))
+        if (number_of(object, "format") != RUNS_FORMAT || !read_hash(object, "from", record.from) ||
+            !read_hash(object, "to", record.to))
                 record.state = TRIAL_UNREADABLE;
         *ret = record;
         return 0;
@@ -197,18 +198,21 @@ bool registry_state_is_dated(const Registry *registry, const RegistryUnit *unit)
 
 const RegistryState *registry_live_state(const Registry *registry, const char *id, const RegistryUnit *unit) {
         const RegistryMachine *machine = id ? registry_machine(registry, id) : NULL;
-        const RegistryState *state = machine && machine->present ? map_get(&machine->states, slice_from(unit->name)) : NULL;
+        const RegistryState *state =
+                machine && machine->present ? map_get(&machine->states, slice_from(unit->name)) : NULL;
 
         if (!state || !registry_state_is_dated(registry, unit))
                 return state;
-        if (state->index < unit->revised && str_equals(state->record.hash, unit->hash ?: "")) /* of an earlier time with this text */
+        if (state->index < unit->revised &&
+            str_equals(state->record.hash, unit->hash ?: "")) /* of an earlier time with this text */
                 return NULL;
         return state->index > machine->registered ? state : NULL;
 }
 
 /* ---- writes ---- */
 
-static int swap(Registry *registry, const char *kind, const char *unit, Buffer *value, uint64_t index, RegistryDone done, void *userdata) {
+static int swap(Registry *registry, const char *kind, const char *unit, Buffer *value, uint64_t index,
+                RegistryDone done, void *userdata) {
         const StoreRequest request = {
                 .verb = STORE_SET,
                 .value = buffer_string(value),
@@ -218,10 +222,12 @@ static int swap(Registry *registry, const char *kind, const char *unit, Buffer *
 
         if (buffer_failed(value) < 0 || !request.value)
                 return -ENOMEM;
-        return registry_write_key(registry, str_printf("%s%s/%s", registry->prefix, kind, unit), request, done, userdata);
+        return registry_write_key(registry, str_printf("%s%s/%s", registry->prefix, kind, unit), request, done,
+                                  userdata);
 }
 
-static int put_done(Registry *registry, const char *unit, const char *hash, bool adds, RegistryDone done, void *userdata) {
+static int put_done(Registry *registry, const char *unit, const char *hash, bool adds, RegistryDone done,
+                    void *userdata) {
         const RegistryRuns *runs = runs_find(registry, unit);
         const DoneRecord *record = registry_done(registry, unit);
         size_t count = record->hashes.length + adds;
@@ -251,7 +257,8 @@ int registry_undo_done(Registry *registry, const char *unit, const char *hash, R
         return put_done(registry, unit, hash, false, done, userdata);
 }
 
-int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done, void *userdata) {
+int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done,
+                       void *userdata) {
         const RegistryRuns *runs = runs_find(registry, unit);
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
         int r = trial_record_write(record, &value);
@@ -259,14 +266,18 @@ int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *
         return r < 0 ? r : swap(registry, "trial", unit, &value, runs ? runs->trial_index : 0, done, userdata);
 }
 
-int registry_swap_text(Registry *registry, const char *unit, uint64_t revised, const char *hash, RegistryDone done, void *userdata) {
+int registry_swap_text(Registry *registry, const char *unit, uint64_t revised, const char *hash, RegistryDone done,
+                       void *userdata) {
         return registry_write_key(registry, str_printf("%sjob/%s/object", registry->prefix, unit),
-                                  (StoreRequest){.verb = STORE_SET, .value = hash, .prev_index = revised}, done, userdata);
+                                  (StoreRequest){.verb = STORE_SET, .value = hash, .prev_index = revised}, done,
+                                  userdata);
 }
 
-static bool drop(Registry *registry, const char *kind, const char *unit, uint64_t index, RegistryDone done, void *userdata) {
-        return index > 0 && registry_write_key(registry, str_printf("%s%s/%s", registry->prefix, kind, unit),
-                                               (StoreRequest){.verb = STORE_DELETE, .prev_index = index}, done, userdata) >= 0;
+static bool drop(Registry *registry, const char *kind, const char *unit, uint64_t index, RegistryDone done,
+                 void *userdata) {
+        return index > 0 &&
+               registry_write_key(registry, str_printf("%s%s/%s", registry->prefix, kind, unit),
+                                  (StoreRequest){.verb = STORE_DELETE, .prev_index = index}, done, userdata) >= 0;
 }
 
 size_t registry_drop_runs(Registry *registry, const char *unit, RegistryDone done, void *userdata) {

@@ -84,9 +84,11 @@ const RegistryState *registry_live_state(const Registry *registry, const char *m
 int registry_add_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata);
 /* Takes the hash out, and begins the next round. */
 int registry_undo_done(Registry *registry, const char *unit, const char *hash, RegistryDone done, void *userdata);
-int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done, void *userdata);
+int registry_put_trial(Registry *registry, const char *unit, const TrialRecord *record, RegistryDone done,
+                       void *userdata);
 /* Gives the unit another text, if it has had its own since the index `revised`. */
-int registry_swap_text(Registry *registry, const char *unit, uint64_t revised, const char *hash, RegistryDone done, void *userdata);
+int registry_swap_text(Registry *registry, const char *unit, uint64_t revised, const char *hash, RegistryDone done,
+                       void *userdata);
 /* Removes both keys, as far as they exist. Returns the number of writes that were sent. */
 size_t registry_drop_runs(Registry *registry, const char *unit, RegistryDone done, void *userdata);
 /* Removes those of units that are gone, of at most `most` units. */

@@ -33,14 +33,16 @@ static TrialStep say(Buffer *why, TrialStep step, const char *what, const char *
 TrialStep state_judge_trial(const StateRecord *state, bool is_oneshot, const char *health_check, Buffer *why) {
         bool failed = str_equals(state->active, "failed");
 
-        if (str_equals(state->load, "error") || str_equals(state->load, "bad-setting") || str_equals(state->load, "masked"))
+        if (str_equals(state->load, "error") || str_equals(state->load, "bad-setting") ||
+            str_equals(state->load, "masked"))
                 return say(why, TRIAL_STEP_FAILS, "its unit file cannot be loaded", state->text);
         if (!state->launched)
                 return say(why, TRIAL_STEP_STARTS, "it has not been started", state->text);
         if (failed && str_equals(state->progress, PROGRESS_READING_LOG)) /* the reason comes in a moment */
                 return say(why, TRIAL_STEP_STARTS, "it has failed", "");
         if (failed)
-                return say(why, TRIAL_STEP_FAILS, "it failed", state->retries > 0 || !*state->text ? state->ended : state->text);
+                return say(why, TRIAL_STEP_FAILS, "it failed",
+                           state->retries > 0 || !*state->text ? state->ended : state->text);
         if (*state->ended || str_starts_with(state->sub, "auto-restart"))
                 return say(why, TRIAL_STEP_FAILS, "it ended", state->ended);
         if (str_starts_with(state->progress, PROGRESS_WAITING) || str_starts_with(state->progress, PROGRESS_PULLING))
@@ -48,7 +50,8 @@ TrialStep state_judge_trial(const StateRecord *state, bool is_oneshot, const cha
         if (has_finished(state, is_oneshot))
                 return TRIAL_STEP_PASSES;
         if (*state->progress || !is_active(state))
-                return say(why, TRIAL_STEP_STARTS, is_oneshot ? "it has not finished" : "it is still starting", state->progress);
+                return say(why, TRIAL_STEP_STARTS, is_oneshot ? "it has not finished" : "it is still starting",
+                           state->progress);
         if (!health_check)
                 return TRIAL_STEP_RUNS;
         if (str_equals(state->health, "passing"))

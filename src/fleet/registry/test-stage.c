@@ -40,8 +40,9 @@ static void test_states_are_judged(void **state) {
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-                _cleanup_free_ char *json = str_printf("{'loadState':'loaded','launched':true,'activeState':'%s','subState':'%s'%s}",
-                                                       cases[i].active, cases[i].sub, cases[i].more);
+                _cleanup_free_ char *json =
+                        str_printf("{'loadState':'loaded','launched':true,'activeState':'%s','subState':'%s'%s}",
+                                   cases[i].active, cases[i].sub, cases[i].more);
                 _cleanup_(state_record_deinit) StateRecord record = {0};
                 _cleanup_buffer_ Buffer why = BUFFER_INIT;
 
@@ -61,8 +62,10 @@ static void test_records_of_a_later_release_are_not_guessed_at(void **state) {
         _cleanup_(trial_record_deinit) TrialRecord trial = {0};
 
         (void)state;
-        assert_true(done_record_read("{\"format\":2,\"hashes\":[\"a\"]}", &done) == 0 && done.unreadable && done.hashes.length == 0);
-        assert_true(trial_record_read("{\"format\":2,\"state\":\"running\"}", &trial) == 0 && trial.state == TRIAL_UNREADABLE);
+        assert_true(done_record_read("{\"format\":2,\"hashes\":[\"a\"]}", &done) == 0 && done.unreadable &&
+                    done.hashes.length == 0);
+        assert_true(trial_record_read("{\"format\":2,\"state\":\"running\"}", &trial) == 0 &&
+                    trial.state == TRIAL_UNREADABLE);
 }
 
 int main(void) {

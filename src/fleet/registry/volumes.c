@@ -87,8 +87,8 @@ int registry_take_census(const Registry *registry, Census *ret) {
         map_foreach (&registry->machines, entry) {
                 const RegistryMachine *machine = entry->value;
 
-                if (machine->listed &&
-                    census_put(&census, machine->id, registry_hostname(registry, machine), epoch_of(registry, machine)) < 0)
+                if (machine->listed && census_put(&census, machine->id, registry_hostname(registry, machine),
+                                                  epoch_of(registry, machine)) < 0)
                         return -ENOMEM;
         }
         *ret = census;

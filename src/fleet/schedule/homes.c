@@ -95,7 +95,8 @@ bool schedule_is_tied(const Picture *picture, const PictureUnit *unit) {
 }
 
 bool schedule_wants_volumes(const Picture *picture, const PictureUnit *unit) {
-        const TeamSurvey *survey = unit->team && unit->desired == UNIT_INACTIVE ? team_survey(picture, unit->team) : NULL;
+        const TeamSurvey *survey =
+                unit->team && unit->desired == UNIT_INACTIVE ? team_survey(picture, unit->team) : NULL;
 
         return survey ? survey->wanted && !survey->place && !survey->home : unit->desired != UNIT_INACTIVE;
 }
@@ -125,7 +126,8 @@ static int add_team(const Picture *picture, VolumeGroup *group, PictureTeam *tea
                         return -ENOMEM;
                 for (size_t k = 0; k < own->length; k++)
                         if ((schedule_wants_volumes(picture, unit) || picture_home(picture, own->items[k])) &&
-                            !string_list_contains(&group->volumes, own->items[k]) && string_list_add(&group->volumes, own->items[k]) < 0)
+                            !string_list_contains(&group->volumes, own->items[k]) &&
+                            string_list_add(&group->volumes, own->items[k]) < 0)
                                 return -ENOMEM;
         }
         return 0;
@@ -161,7 +163,8 @@ int schedule_group_volumes(const Picture *picture, const char *volume, VolumeGro
                 for (size_t k = 0; k < picture->with_volumes.length; k++) {
                         PictureUnit *unit = picture->with_volumes.items[k];
 
-                        if (schedule_wants_volumes(picture, unit) && add_relations(picture, group, unit, group->volumes.items[i]) < 0)
+                        if (schedule_wants_volumes(picture, unit) &&
+                            add_relations(picture, group, unit, group->volumes.items[i]) < 0)
                                 return -ENOMEM;
                 }
         return 0;

@@ -8,7 +8,7 @@
 #include "fleet/schedule/teams.h"
 
 bool schedule_may_overlap(const PictureUnit *unit) {
-        return !unit->team && !unit->requirements->no_overlap && unit->requirements->volumes.length == 0 &&
+        return !unit->team && !unit->requirements->once && !unit->requirements->no_overlap && unit->requirements->volumes.length == 0 &&
                unit->requirements->peers.length == 0 && unit->name->followers.length == 0;
 }
 

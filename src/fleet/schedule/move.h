@@ -5,7 +5,7 @@
  */
 #include "fleet/schedule/schedule.h"
 
-/* Whether the unit may run on two machines while it moves: Overlap=no is not set, and it neither follows another unit nor
+/* Whether the unit may run on two machines while it moves: it has none of Overlap=no, Volume=, Together= and Once=, and it neither follows another unit nor
  * is followed by one. */
 bool schedule_may_overlap(const PictureUnit *unit);
 

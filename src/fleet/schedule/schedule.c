@@ -399,7 +399,11 @@ static Decision decide_member(const Picture *picture, const PictureUnit *unit) {
                         return decision;
                 if (survey->volume) /* its data may turn up anywhere */
                         return (Decision){.volume = survey->volume};
-                return own_obstacle(picture, unit, decision.machine, MAY_COME) == OBSTACLE_KINDS ? decision : choose(picture, unit, NULL);
+                if (own_obstacle(picture, unit, decision.machine, MAY_COME) == OBSTACLE_KINDS)
+                        return decision;
+                decision = choose(picture, unit, NULL);
+                decision.follows = true;
+                return decision;
         }
         if (unit->counted) {
                 decision = team_decide(picture, unit->team);
@@ -418,10 +422,10 @@ static Decision decide_member(const Picture *picture, const PictureUnit *unit) {
         decision.stray = survey->stray;
         if (decision.machine || decision.at_home != OBSTACLE_KINDS)
                 return decision;
-        if (!picture_volume_lacking(picture, unit, machine))
-                decision.at_home = own_obstacle(picture, unit, machine, MAY_COME);
-        else
-                decision = (Decision){.volume = picture_volume_lacking(picture, unit, machine)};
+        if (picture_volume_lacking(picture, unit, machine))
+                return (Decision){.volume = picture_volume_lacking(picture, unit, machine)};
+        decision.at_home = own_obstacle(picture, unit, machine, MAY_COME);
+        decision.follows = true;
         return decision;
 }
 
@@ -439,7 +443,7 @@ Decision schedule_decide(const Picture *picture, const PictureUnit *unit) {
 }
 
 bool schedule_is_hopeless(const Decision *decision) {
-        if (decision->machine)
+        if (decision->machine || decision->follows)
                 return false;
         if (decision->torn || (decision->stray && !decision->anchor))
                 return true;

@@ -58,6 +58,7 @@ typedef struct Decision {
         const char *anchor;              /* the ID of the machine that its team is on; at_home is about that. NULL: none */
         const PictureMachine *anchor_machine; /* NULL: the picture lacks it */
         bool torn;                       /* its team is on several machines, and it belongs to none of them */
+        bool follows;                    /* it only waits for another member, which it names in MachineOf= */
         bool homeless;                   /* its volume has no home, and no machine could become that */
 } Decision;
 

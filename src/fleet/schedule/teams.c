@@ -131,7 +131,8 @@ static void survey_volumes(const Picture *picture, const PictureTeam *team, Team
 
                                 if (round == 0)
                                         survey_volume(survey, volume, home);
-                                else if (home && !str_equals(home, survey->home) && strcmp(volume, survey->stray ?: volume) <= 0)
+                                else if (home && !str_equals(home, survey->home) &&
+                                         strcmp(volume, survey->stray ?: volume) <= 0)
                                         survey->stray = volume;
                         }
                 }

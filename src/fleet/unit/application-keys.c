@@ -125,7 +125,8 @@ int application_key_read(const char *name, const char *value, UnitRequirements *
                 if (r == -ENOMEM)
                         return r;
                 if (r < 0) {
-                        requirements->fault = requirements->fault ?: str_printf("%s=%.200s: %s", name, word, error.text);
+                        requirements->fault =
+                                requirements->fault ?: str_printf("%s=%.200s: %s", name, word, error.text);
                         return requirements->fault ? 0 : -ENOMEM;
                 }
                 at += strlen(word);

@@ -95,8 +95,8 @@ int unit_requirements_copy(const UnitRequirements *from, UnitRequirements *ret) 
         };
         int r;
 
-        if ((r = copy_text(from->machine_id, &result.machine_id)) < 0 || (r = copy_application_keys(from, &result)) < 0 ||
-            (r = copy_text(from->spread, &result.spread)) < 0 ||
+        if ((r = copy_text(from->machine_id, &result.machine_id)) < 0 ||
+            (r = copy_application_keys(from, &result)) < 0 || (r = copy_text(from->spread, &result.spread)) < 0 ||
             (r = copy_text(from->spread_group, &result.spread_group)) < 0 ||
             (r = copy_text(from->health_check, &result.health_check)) < 0 ||
             (r = copy_list(&from->peers, &result.peers)) < 0 ||
@@ -283,13 +283,18 @@ static const KeySpellings spellings_application[] = {
 };
 
 static const KeySpellings *const spellings_all[] = {
-        &spellings_machine,        &spellings_peers,   &spellings_conflicts, &spellings_replaces,
-        &spellings_metadata,       &spellings_global,  &spellings_avoids,    &spellings_spread,
-        &spellings_memory,         &spellings_cpu,     &spellings_move,      &spellings_within,
-        &spellings_partition,      &spellings_overlap, &spellings_health,    &spellings_health_interval,
+        &spellings_machine,        &spellings_peers,
+        &spellings_conflicts,      &spellings_replaces,
+        &spellings_metadata,       &spellings_global,
+        &spellings_avoids,         &spellings_spread,
+        &spellings_memory,         &spellings_cpu,
+        &spellings_move,           &spellings_within,
+        &spellings_partition,      &spellings_overlap,
+        &spellings_health,         &spellings_health_interval,
         &spellings_health_timeout, &spellings_volume,
-        &spellings_application[0], &spellings_application[1], &spellings_application[2],
-        &spellings_application[3], &spellings_application[4], &spellings_application[5],
+        &spellings_application[0], &spellings_application[1],
+        &spellings_application[2], &spellings_application[3],
+        &spellings_application[4], &spellings_application[5],
 };
 
 bool unit_requirement_is_known(const char *key) {
@@ -470,7 +475,8 @@ static int read_application_keys(const UnitFile *file, const char *name, UnitReq
                 _cleanup_string_list_ StringList values = {0};
                 _cleanup_buffer_ Buffer joined = BUFFER_INIT;
 
-                if (!str_equals(unitfile_section_name(file, option), "X-Fleet") || !application_key_is_known(option->name))
+                if (!str_equals(unitfile_section_name(file, option), "X-Fleet") ||
+                    !application_key_is_known(option->name))
                         continue;
                 if (unitfile_join_value(option->value, &joined) < 0 || !buffer_string(&joined) ||
                     substitute(slice_from(buffer_string(&joined)), name, &values) < 0 ||

@@ -36,7 +36,8 @@ static void test_values_are_read_with_specifiers(void **state) {
         assert_string_equal(copy.files.items[0], "shop-web@v1");
         assert_string_equal(copy.machine_names.items[0], "m2");
         assert_string_equal(copy.needs[0].unit, "db@2.service");
-        assert_true(copy.ports[0].first == 802 && copy.needs[0].kind == NEED_HEALTHY && copy.needs[1].kind == NEED_DONE);
+        assert_true(copy.ports[0].first == 802 && copy.needs[0].kind == NEED_HEALTHY &&
+                    copy.needs[1].kind == NEED_DONE);
 }
 
 static void test_invalid_values_are_refused_by_name(void **state) {
@@ -93,7 +94,8 @@ static void test_ports_collide(void **state) {
                 UnitPort a, b;
 
                 assert_true(unit_port_parse(cases[i].a, &a, NULL) == 0 && unit_port_parse(cases[i].b, &b, NULL) == 0);
-                assert_true(unit_ports_collide(&a, &b) == cases[i].collide && unit_ports_collide(&b, &a) == cases[i].collide);
+                assert_true(unit_ports_collide(&a, &b) == cases[i].collide &&
+                            unit_ports_collide(&b, &a) == cases[i].collide);
         }
 }
 
@@ -103,14 +105,16 @@ static void test_host_names_match_with_or_without_their_domain(void **state) {
         (void)state;
         assert_true(string_list_add(&names, "M1") == 0 && string_list_add(&names, "m2.example") == 0);
         assert_true(machine_names_admit(&names, "m1.example") && machine_names_admit(&names, "m2"));
-        assert_false(machine_names_admit(&names, "m2.other") || machine_names_admit(&names, "m10") || machine_names_admit(&names, ""));
+        assert_false(machine_names_admit(&names, "m2.other") || machine_names_admit(&names, "m10") ||
+                     machine_names_admit(&names, ""));
 }
 
 static void test_a_unit_of_an_application_is_clean_and_has_its_container(void **state) {
-        static const char text[] = "[Service]\nExecStart=faering containers run --name shop.web.%i --from /run/%n/c.json\n"
-                                   "[X-Faering]\nApplication=shop\n[X-Fleet]\nTogether=application:shop\nFiles=shop.web@1\n"
-                                   "Needs=shop-db@.service healthy\nPort=8080/tcp\nHealthCheck=container:shop.web.%i\n"
-                                   "MachineName=m1\n";
+        static const char text[] =
+                "[Service]\nExecStart=faering containers run --name shop.web.%i --from /run/%n/c.json\n"
+                "[X-Faering]\nApplication=shop\n[X-Fleet]\nTogether=application:shop\nFiles=shop.web@1\n"
+                "Needs=shop-db@.service healthy\nPort=8080/tcp\nHealthCheck=container:shop.web.%i\n"
+                "MachineName=m1\n";
         const LintMachine other = {.id = "1", .hostname = "m2", .metadata = (const char *const[]){NULL}};
         _cleanup_container_use_ ContainerUse use = {0};
         _cleanup_(lint_report_deinit) LintReport report = {0};
