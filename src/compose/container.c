@@ -25,8 +25,6 @@ static const Translation of_service[] = {
         {"annotations", "HostConfig.Annotations", AS_IS},
         {"blkio_config.weight", "HostConfig.BlkioWeight", AS_IS},
         {"blkio_config.weight_device", "HostConfig.BlkioWeightDevice", AS_IS},
-        {"cap_add", "HostConfig.CapAdd", AS_IS},
-        {"cap_drop", "HostConfig.CapDrop", AS_IS},
         {"cgroup", "HostConfig.CgroupnsMode", AS_IS},
         {"cgroup_parent", "HostConfig.CgroupParent", AS_IS},
         {"command", "Cmd", AS_IS},
@@ -407,6 +405,21 @@ static void add_security(Loader *l, const json_t *service, json_t *host) {
         }
 }
 
+static void add_capabilities(Loader *l, const json_t *list, json_t *host, const char *field) {
+        json_t *seen = node_new(l, NULL, json_object());
+        const json_t *item;
+        size_t i;
+
+        json_array_foreach (list, i, item) {
+                const char *name = support_name_capability(l, item);
+
+                if (!json_object_get(seen, name))
+                        add(l, host, field, json_string(name));
+                set(l, seen, name, json_true());
+        }
+        loader_check(l, value_sort(json_object_get(host, field)));
+}
+
 static void add_logging(Loader *l, const json_t *logging, json_t *host) {
         json_t *config, *value;
         const char *key;
@@ -496,6 +509,8 @@ int compose_container(ComposeProject *project, const char *name, const json_t *m
         add_sharing(l, service, host);
         add_networks(l, name, service, body, host);
         add_security(l, service, host);
+        add_capabilities(l, json_object_get(service, "cap_add"), host, "CapAdd");
+        add_capabilities(l, json_object_get(service, "cap_drop"), host, "CapDrop");
         add_logging(l, json_object_get(service, "logging"), host);
         add_lists(l, service, host);
         return finish(l, body, ret_body);

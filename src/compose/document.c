@@ -88,6 +88,16 @@ static bool has_tag(const ConfigNode *node, const char *tag) {
         return node->tag && str_equals(node->tag, tag);
 }
 
+static json_t *convert(Loader *l, const char *file, const ConfigEntry *entry, json_t **ret_resets);
+
+static json_t *uncover(Loader *l, const char *file, const ConfigEntry *item) {
+        const ConfigEntry merged = {.value = item->covers, .line = item->covers->line, .column = item->covers->column};
+        json_t *resets = NULL;
+
+        loader_warn(l, mark(l, file, item->line, item->column), "as in Compose, !reset does not remove the %s that \"<<\" brings: use !override", item->name);
+        return convert(l, file, &merged, &resets);
+}
+
 /* Sets *ret_resets if there are tags below the entry. */
 static json_t *convert(Loader *l, const char *file, const ConfigEntry *entry, json_t **ret_resets) {
         const ConfigNode *node = entry->value;
@@ -112,6 +122,8 @@ static json_t *convert(Loader *l, const char *file, const ConfigEntry *entry, js
                 l->bytes += item->name ? strlen(item->name) : 0;
                 if (!has_tag(item->value, "!reset"))
                         value = convert(l, file, item, &resets);
+                else if (item->covers && !has_tag(item->covers, "!reset"))
+                        value = uncover(l, file, item);
                 if (value)
                         (void)(item->name ? node_put(l, result, item->name, value) : node_append(l, result, value));
                 if (has_tag(item->value, "!reset") || has_tag(item->value, "!override"))

@@ -14,3 +14,6 @@ compose_sources = files(
 compose_dependencies = [base_dep, yaml_dep, dockerfile_dep, jansson]
 libcompose = static_library('compose', compose_sources, dependencies: compose_dependencies)
 compose_dep = declare_dependency(link_with: libcompose, dependencies: compose_dependencies)
+
+unit_tests += [{'folder': 'compose', 'dependencies': [compose_dep], 'names': ['compose']}]
+fuzzers += [{'name': 'compose', 'dependencies': [compose_dep]}]

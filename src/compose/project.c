@@ -167,24 +167,29 @@ static void inherit(Loader *l, json_t *pairs, bool drop_unset) {
         }
 }
 
-/* Adds the pairs of the files under `files_key` to those under `key`, which count more. */
-static void read_pairs(Loader *l, json_t *service, const char *key, const char *files_key, const json_t *variables) {
-        json_t *files = json_object_get(service, files_key), *found, *own, *file;
+/* Adds the pairs that were `found` in files to those under `key`, which count more. */
+static void add_pairs(Loader *l, json_t *service, const char *key, json_t *found) {
+        if (json_object_size(found) > 0 && json_object_update_missing(node_member(l, service, key), found) < 0)
+                loader_check(l, -ENOMEM);
+}
+
+static void read_files(Loader *l, json_t *service) {
+        json_t *variables = node_new(l, service, json_object()), *labels = node_new(l, service, json_object()), *file;
         size_t i;
 
-        if (!files)
-                return;
-        found = node_new(l, files, json_object());
-        own = node_member(l, service, key);
-        json_array_foreach (files, i, file)
-                variables_read(l, json_is_string(file) ? file : json_object_get(file, "path") ?: file,
-                               json_is_false(json_object_get(file, "required")), json_object_get(file, "format") != NULL,
-                               variables, variables ? own : NULL, found);
-        if (l->r == 0 && json_object_update_missing(own, found) < 0)
-                loader_check(l, -ENOMEM);
-        if (json_object_size(own) == 0)
-                (void)json_object_del(service, key);
-        (void)json_object_del(service, files_key);
+        json_array_foreach (json_object_get(service, "env_file"), i, file)
+                variables_read(l, json_object_get(file, "path") ?: file, json_is_false(json_object_get(file, "required")),
+                               json_object_get(file, "format") != NULL, l->variables, json_object_get(service, "environment"), variables);
+        (void)json_object_del(service, "env_file");
+        add_pairs(l, service, "environment", variables);
+        json_array_foreach (json_object_get(service, "label_file"), i, file) {
+                json_t *more = node_new(l, file, json_object());
+
+                variables_read(l, file, false, false, labels, NULL, more);
+                if (json_object_update(labels, more) < 0)
+                        loader_check(l, -ENOMEM);
+        }
+        add_pairs(l, service, "labels", labels);
 }
 
 /* Compose prints the entries of blkio_config with capitals. */
@@ -233,8 +238,7 @@ static void complete_service(Loader *l, json_t *model, const char *name, json_t 
         capitalize(l, json_object_get(service, "blkio_config"));
         imply_dependencies(l, name, service);
         inherit(l, json_object_get(service, "environment"), false);
-        read_pairs(l, service, "environment", "env_file", l->variables);
-        read_pairs(l, service, "labels", "label_file", NULL);
+        read_files(l, service);
 }
 
 /* ---- checks ---- */

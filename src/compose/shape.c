@@ -58,55 +58,51 @@ static json_t *expand_object(Loader *l, const Field *field, const char *name, js
         json_object_foreach (object, key, value) {
                 const Field *below = find_field(field, key);
                 json_t *expanded;
+                char what[100];
 
                 if (!below)
                         return refuse_key(l, field, name, key, value);
                 if (field->kind == FIELD_NAMED && !is_name(key))
                         return loader_fail(l, value, "a name in %s may only have letters, digits and \"._-\"", name);
-                expanded = shape_expand(l, below, key, value);
+                if (field->kind == FIELD_NAMED)
+                        (void)snprintf(what, sizeof(what), "%.32s.%.64s", name, key);
+                expanded = shape_expand(l, below, field->kind == FIELD_NAMED ? what : key, value);
                 if (expanded != value)
                         node_put(l, object, key, expanded);
         }
         return object;
 }
 
-/* Appends `items` to `list`. `seen` maps the identities to their positions. */
-static void add_items(Loader *l, const Field *field, json_t *list, json_t *seen, const json_t *items) {
-        _cleanup_buffer_ Buffer identity = BUFFER_INIT;
-        json_t *item;
-        size_t i;
+/* Without an identity of its own, an item is repeated only by an equal one. */
+static const char *identity_of(Loader *l, const Field *field, const json_t *item, Buffer *identity) {
+        buffer_clear(identity);
+        if (field->identify) {
+                field->identify(item, identity);
+        } else {
+                _cleanup_free_ char *text = json_dumps(item, JSON_ENCODE_ANY | JSON_COMPACT | JSON_SORT_KEYS);
 
-        json_array_foreach (items, i, item) {
-                const json_t *position = NULL;
-
-                if (seen) {
-                        buffer_clear(&identity);
-                        field->identify(item, &identity);
-                        loader_check(l, buffer_string(&identity) ? buffer_failed(&identity) : -ENOMEM);
-                        if (l->r < 0)
-                                return;
-                        position = json_object_get(seen, buffer_string(&identity));
-                }
-                if (position) {
-                        (void)json_array_set(list, (size_t)json_integer_value(position), item);
-                        continue;
-                }
-                if (seen)
-                        node_put(l, seen, buffer_string(&identity),
-                                 node_new(l, item, json_integer((json_int_t)json_array_size(list))));
-                node_append(l, list, item);
+                loader_check(l, text ? buffer_append_string(identity, text) : -ENOMEM);
         }
+        l->bytes += buffer_length(identity);
+        loader_check(l, buffer_string(identity) ? buffer_failed(identity) : -ENOMEM);
+        return buffer_string(identity) ?: "";
 }
 
-static json_t *join_lists(Loader *l, const Field *field, const json_t *first, const json_t *second) {
-        json_t *list = node_new(l, first, json_array());
-        json_t *seen = field->identify && json_array_size(first) + json_array_size(second) > 1
-                               ? node_new(l, first, json_object())
-                               : NULL;
+static json_t *drop_repeats(Loader *l, const Field *field, json_t *items) {
+        _cleanup_buffer_ Buffer identity = BUFFER_INIT;
+        json_t *latest, *list, *item;
+        const char *key;
+        size_t i;
 
-        l->values += json_array_size(first) + json_array_size(second);
-        add_items(l, field, list, seen, first);
-        add_items(l, field, list, seen, second);
+        if (json_array_size(items) < 2)
+                return items;
+        l->values += json_array_size(items);
+        latest = node_new(l, items, json_object());
+        list = node_new(l, items, json_array());
+        json_array_foreach (items, i, item)
+                node_put(l, latest, identity_of(l, field, item, &identity), item);
+        json_object_foreach (latest, key, item)
+                node_append(l, list, item);
         return list;
 }
 
@@ -132,7 +128,7 @@ static json_t *expand_list(Loader *l, const Field *field, const char *name, json
                 else
                         node_append(l, list, expanded);
         }
-        return field->identify ? join_lists(l, field, list, NULL) : list;
+        return field->identify ? drop_repeats(l, field, list) : list;
 }
 
 static json_t *expand_pairs(Loader *l, const Field *field, const char *name, json_t *written) {
@@ -233,7 +229,10 @@ json_t *shape_merge(Loader *l, const Field *field, json_t *base, json_t *over) {
                                    json_is_array(base) ? "list" : "mapping");
         if (field->merge)
                 return field->merge(l, field, base, over);
-        return json_is_array(base) ? join_lists(l, field, base, over) : merge_members(l, field, base, over);
+        if (json_is_object(base))
+                return merge_members(l, field, base, over);
+        loader_check(l, json_array_extend(base, over) < 0 ? -ENOMEM : 0);
+        return drop_repeats(l, field, base);
 }
 
 /* The options of one driver mean nothing to another. */

@@ -84,7 +84,7 @@ static const Limitation of_volume[] = {
         {0},
 };
 
-static const char capabilities[] = "ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE "
+static const char capabilities[] = "AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE "
                                    "CHOWN DAC_OVERRIDE DAC_READ_SEARCH "
                                    "FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE "
                                    "MKNOD NET_ADMIN NET_BIND_SERVICE "
@@ -220,21 +220,23 @@ static void check_networking(Loader *l, const json_t *service) {
         }
 }
 
+const char *support_name_capability(Loader *l, const json_t *written) {
+        char upper[32] = "";
+        const char *name;
+
+        for (size_t n = 0; text_of(written)[n] && n + 1 < sizeof(upper); n++)
+                upper[n] = (char)toupper((unsigned char)text_of(written)[n]);
+        if (str_equals(upper, "ALL"))
+                return "ALL";
+        name = text_after(upper, "CAP_") ?: upper;
+        require(l, is_one_of(name, capabilities), written, "this is not a capability of Linux");
+        return text_of(node_printf(l, written, "CAP_%s", name));
+}
+
 static void check_names(Loader *l, const json_t *service) {
-        static const char *const lists[] = {"cap_add", "cap_drop"};
         const char *key;
         json_t *item;
-        size_t i;
 
-        for (size_t k = 0; k < ARRAY_SIZE(lists); k++)
-                json_array_foreach (json_object_get(service, lists[k]), i, item) {
-                        char upper[32] = "";
-
-                        for (size_t n = 0; text_of(item)[n] && n + 1 < sizeof(upper); n++)
-                                upper[n] = (char)toupper((unsigned char)text_of(item)[n]);
-                        require(l, is_one_of(text_after(upper, "CAP_") ?: upper, capabilities), item,
-                                "this is not a capability of Linux");
-                }
         json_object_foreach (json_object_get(service, "ulimits"), key, item)
                 require(l,
                         is_one_of(key, "as core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio "

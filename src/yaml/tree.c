@@ -117,20 +117,25 @@ static int new_node(Reader *reader, ConfigKind kind, const yaml_event_t *event, 
 
 static int add_entry(Frame *frame, const ConfigEntry *entry) {
         ConfigNode *node = frame->node;
+        ConfigEntry added = *entry;
 
         if (array_reserve(&node->entries, &node->capacity, node->length + 1) < 0)
                 return -ENOMEM;
         if (entry->name) {
                 const uintptr_t before = (uintptr_t)map_get(&frame->names, slice_from(entry->name));
 
-                if (before && entry->merged && !node->entries[before - 1].merged)
+                if (before && entry->merged && !node->entries[before - 1].merged) {
+                        node->entries[before - 1].covers = entry->value;
                         return 0;
-                if (before)
+                }
+                if (before) {
                         node->entries[before - 1].hidden = true;
+                        added.covers = node->entries[before - 1].value;
+                }
                 if (map_put(&frame->names, slice_from(entry->name), (void *)(uintptr_t)(node->length + 1), NULL) < 0)
                         return -ENOMEM;
         }
-        node->entries[node->length++] = *entry;
+        node->entries[node->length++] = added;
         node->weight += entry->value->weight;
         node->height = max_of(node->height, entry->value->height + 1);
         return 0;
@@ -294,6 +299,8 @@ static int take_scalar(Reader *reader, const yaml_event_t *event) {
         int r;
 
         note_oddity(reader->tree, event);
+        if (wants_key(reader) && memchr(event->data.scalar.value, '\0', event->data.scalar.length))
+                return refuse(reader, (unsigned)event->start_mark.line + 1, "the key of a mapping must be plain text");
         if (wants_key(reader))
                 return take_key(reader, event);
         r = new_node(reader, CONFIG_SCALAR, event, &node);

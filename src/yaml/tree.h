@@ -36,6 +36,7 @@ typedef struct ConfigEntry {
         bool hidden;           /* an entry of the same name behind it counts instead */
         bool used;             /* of a mapping: a reader has carried it out, or reported it */
         ConfigNode *value;
+        ConfigNode *covers; /* the merged value that gave way to this one, or NULL */
 } ConfigEntry;
 
 struct ConfigNode {
