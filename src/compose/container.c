@@ -163,7 +163,7 @@ static json_t *convert(Loader *l, Conversion conversion, const json_t *value) {
 
 static json_t *translate(Loader *l, const Translation *rows, const json_t *from, json_t *to) {
         for (const Translation *row = rows; row->key; row++) {
-                const json_t *value = value_at(from, row->key);
+                const json_t *value = model_at(from, row->key);
                 const char *dot = strchr(row->field, '.');
                 char outer[16];
 
@@ -184,13 +184,40 @@ static void translate_list(Loader *l, const Translation *rows, const json_t *lis
                 translate(l, rows, item, add(l, to, field, json_object()));
 }
 
-/* Takes `body`, and hands out a copy with sorted keys, so that the order in the file does not change the request. */
+static int compare_keys(const void *a, const void *b) {
+        return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* A copy of nested objects with their keys in order. Arrays are shared. */
+static json_t *sort_keys(Loader *l, json_t *value) {
+        _cleanup_free_ const char **keys = NULL;
+        json_t *sorted, *item;
+        const char *key;
+        size_t n = 0;
+
+        if (!json_is_object(value))
+                return json_incref(value);
+        keys = calloc(json_object_size(value) + 1, sizeof(*keys));
+        if (!keys)
+                return NULL;
+        json_object_foreach (value, key, item)
+                keys[n++] = key;
+        qsort(keys, n, sizeof(*keys), compare_keys);
+        sorted = json_object();
+        for (size_t i = 0; i < n; i++)
+                set(l, sorted, keys[i], sort_keys(l, json_object_get(value, keys[i])));
+        return sorted;
+}
+
+/* Takes `body`, and hands it out with sorted keys, so that the order in the file does not change the request. */
 static int finish(Loader *l, json_t *body, json_t **ret_body) {
-        _cleanup_free_ char *text = l->r < 0 ? NULL : json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
+        json_t *sorted = sort_keys(l, body);
 
         json_decref(body);
-        *ret_body = text ? json_loads(text, 0, NULL) : NULL;
-        loader_check(l, *ret_body ? 0 : -ENOMEM);
+        loader_check(l, sorted ? 0 : -ENOMEM);
+        if (l->r < 0)
+                json_decref(sorted);
+        *ret_body = l->r < 0 ? NULL : sorted;
         return l->r;
 }
 
@@ -212,7 +239,7 @@ static void add_ports(Loader *l, const json_t *service, json_t *body, json_t *ho
         size_t i;
 
         json_array_foreach (json_object_get(service, "ports"), i, item) {
-                (void)snprintf(port, sizeof(port), "%u/%.4s", (uint16_t)json_integer_value(value_at(item, "target")),
+                (void)snprintf(port, sizeof(port), "%u/%.4s", (uint16_t)json_integer_value(model_at(item, "target")),
                                text_at(item, "protocol"));
                 set(l, member(l, body, "ExposedPorts", json_object), port, json_object());
                 add(l, member(l, host, "PortBindings", json_object), port,
@@ -239,18 +266,18 @@ static void add_mount(Loader *l, const json_t *mount, json_t *host) {
         const char *type = text_at(mount, "type"), *source = text_at(mount, "source"),
                    *target = text_at(mount, "target");
         const json_t *options = json_object_get(mount, type);
-        const char *recursive = text_at(options, "recursive"), *selinux = text_of(value_at(mount, "bind.selinux"));
+        const char *recursive = text_at(options, "recursive"), *selinux = text_of(model_at(mount, "bind.selinux"));
         const bool creates = !json_is_false(json_object_get(options, "create_host_path")),
                    bind = str_equals(type, "bind");
         const bool simple =
-                bind ? creates && !recursive[0] && !value_at(options, "propagation")
-                     : !value_at(options, "nocopy") && !value_at(options, "subpath") && !value_at(options, "labels");
+                bind ? creates && !recursive[0] && !model_at(options, "propagation")
+                     : !model_at(options, "nocopy") && !model_at(options, "subpath") && !model_at(options, "labels");
         json_t *entry;
 
         if (simple && source[0] && !strchr(source, ':') && !strchr(target, ':')) {
                 add(l, host, "Binds",
                     json_sprintf("%s:%s:%s%s%s", source, target,
-                                 json_is_true(value_at(mount, "read_only")) ? "ro" : "rw", selinux[0] ? "," : "",
+                                 json_is_true(model_at(mount, "read_only")) ? "ro" : "rw", selinux[0] ? "," : "",
                                  selinux));
                 return;
         }
@@ -281,9 +308,9 @@ static const char *container_of_reference(Loader *l, const char *reference) {
 
         if (container && !service)
                 return container;
-        return text_of(node_printf(l, NULL, "%s.%.*s.1%s", l->project->name,
-                                   container ? (int)strlen(service) : (int)length, container ? service : name,
-                                   name + length));
+        return text_of(model_printf(l, NULL, "%s.%.*s.1%s", l->project->name,
+                                    container ? (int)strlen(service) : (int)length, container ? service : name,
+                                    name + length));
 }
 
 static void add_sharing(Loader *l, const json_t *service, json_t *host) {
@@ -309,7 +336,7 @@ static void add_sharing(Loader *l, const json_t *service, json_t *host) {
 
 static json_t *make_endpoint(Loader *l, const char *name, const json_t *service, const json_t *settings,
                              json_t *endpoint) {
-        json_t *names = node_new(l, NULL, json_object()), *item;
+        json_t *names = model_new(l, NULL, json_object()), *item;
         const char *alias;
         size_t i;
 
@@ -337,7 +364,7 @@ static void add_networks(Loader *l, const char *name, const json_t *service, jso
                 return;
         /* A network_mode that is empty leaves the service without networks in the model. */
         if (!used && json_object_get(declared, "default"))
-                used = node_put(l, node_new(l, NULL, json_object()), "default", json_null());
+                used = model_put(l, model_new(l, NULL, json_object()), "default", json_null());
         set(l, host, "NetworkMode", json_string(declared ? "default" : "none"));
         endpoints = member(l, member(l, body, "NetworkingConfig", json_object), "EndpointsConfig", json_object);
         json_object_foreach (used, key, settings) {
@@ -355,7 +382,7 @@ static void add_networks(Loader *l, const char *name, const json_t *service, jso
                 main_endpoint = endpoint;
                 set(l, host, "NetworkMode", json_string(network));
         }
-        if (mac && value_at(main_endpoint, "MacAddress") && !json_equal(mac, value_at(main_endpoint, "MacAddress")))
+        if (mac && model_at(main_endpoint, "MacAddress") && !json_equal(mac, model_at(main_endpoint, "MacAddress")))
                 loader_fail(l, mac, "mac_address differs from that in the service's first network");
         if (mac && main_endpoint)
                 set(l, main_endpoint, "MacAddress", json_incref(mac));
@@ -367,7 +394,7 @@ static json_t *read_seccomp(Loader *l, const json_t *option, const char *path) {
         json_error_t why;
         json_t *profile;
 
-        if (!file_load(l, form_path(l, node_text(l, option, slice_from(path))), false, &file))
+        if (!file_load(l, form_path(l, model_text(l, option, slice_from(path))), false, &file))
                 return NULL;
         profile = json_loadb(buffer_text(&file).data, buffer_length(&file), 0, &why);
         if (!profile)
@@ -383,7 +410,7 @@ static void add_security(Loader *l, const json_t *service, json_t *host) {
 
         json_array_foreach (json_object_get(service, "security_opt"), i, option) {
                 const char *text = text_of(option), *value = text + strcspn(text, "=:");
-                const char *kind = text_of(node_text(l, option, (Slice){text, (size_t)(value - text)}));
+                const char *kind = text_of(model_text(l, option, (Slice){text, (size_t)(value - text)}));
 
                 value += *value != '\0';
                 if (str_equals(text, "systempaths=unconfined")) {
@@ -406,7 +433,7 @@ static void add_security(Loader *l, const json_t *service, json_t *host) {
 }
 
 static void add_capabilities(Loader *l, const json_t *list, json_t *host, const char *field) {
-        json_t *seen = node_new(l, NULL, json_object());
+        json_t *seen = model_new(l, NULL, json_object());
         const json_t *item;
         size_t i;
 
@@ -437,12 +464,12 @@ static void add_lists(Loader *l, const json_t *service, json_t *host) {
                                                {"blkio_config.device_read_iops", "BlkioDeviceReadIOps"},
                                                {"blkio_config.device_write_bps", "BlkioDeviceWriteBps"},
                                                {"blkio_config.device_write_iops", "BlkioDeviceWriteIOps"}};
-        json_t *limits = json_object_get(service, "ulimits"), *names = node_new(l, NULL, json_array()), *item;
+        json_t *limits = json_object_get(service, "ulimits"), *names = model_new(l, NULL, json_array()), *item;
         const char *key;
         size_t i;
 
         for (i = 0; i < ARRAY_SIZE(rates); i++)
-                translate_list(l, of_rate, value_at(service, rates[i][0]), host, rates[i][1]);
+                translate_list(l, of_rate, model_at(service, rates[i][0]), host, rates[i][1]);
         translate_list(l, of_device, json_object_get(service, "devices"), host, "Devices");
         json_array_foreach (json_object_get(service, "extra_hosts"), i, item) {
                 const char *text = text_of(item), *equals = strchr(text, '=');
@@ -453,18 +480,18 @@ static void add_lists(Loader *l, const json_t *service, json_t *host) {
                 Slice options = slice_from(text_of(item)), path;
 
                 (void)slice_split(&options, ':', &path);
-                set(l, member(l, host, "Tmpfs", json_object), text_of(node_text(l, item, path)),
+                set(l, member(l, host, "Tmpfs", json_object), text_of(model_text(l, item, path)),
                     json_string(options.data ?: ""));
         }
         json_object_foreach (limits, key, item)
-                node_append(l, names, node_text(l, item, slice_from(key)));
+                model_append(l, names, model_text(l, item, slice_from(key)));
         loader_check(l, value_sort(names));
         json_array_foreach (names, i, item) {
                 const json_t *limit = json_object_get(limits, text_of(item));
 
                 add(l, host, "Ulimits",
-                    json_pack("{sOsIsI}", "Name", item, "Soft", json_integer_value(value_at(limit, "soft") ?: limit),
-                              "Hard", json_integer_value(value_at(limit, "hard") ?: limit)));
+                    json_pack("{sOsIsI}", "Name", item, "Soft", json_integer_value(model_at(limit, "soft") ?: limit),
+                              "Hard", json_integer_value(model_at(limit, "hard") ?: limit)));
         }
 }
 
@@ -495,7 +522,7 @@ int compose_container(ComposeProject *project, const char *name, const json_t *m
         set(l, body, "Image", json_sprintf("%s-%s", project->name, name));
         translate(l, of_service, service, body);
         support_check_limits(l, service, host);
-        if (value_at(service, "healthcheck.disable"))
+        if (model_at(service, "healthcheck.disable"))
                 set(l, member(l, body, "Healthcheck", json_object), "Test", json_pack("[s]", "NONE"));
         if (str_equals(text_at(service, "network_mode"), "disabled"))
                 set(l, body, "NetworkDisabled", json_true());
@@ -527,7 +554,7 @@ int compose_network(ComposeProject *project, const char *key, json_t **ret_body,
                 json_object_foreach (network, option, value)
                         if (!is_one_of(option, "name external") && !text_after(option, "x-") &&
                             !(json_is_object(value) && json_object_size(value) == 0))
-                                loader_warn(l, node_of_key(project, network, option),
+                                loader_warn(l, model_of_key(project, network, option),
                                             "%s has no effect on an external network", option);
                 set(l, body, "Name", json_string(text_at(network, "name")));
                 return finish(l, body, ret_body);
@@ -537,8 +564,8 @@ int compose_network(ComposeProject *project, const char *key, json_t **ret_body,
         add_labels(l, body, LABEL "network", key);
         if (json_object_get(network, "driver"))
                 set(l, body, "Driver", json_string("bridge"));
-        if (value_at(network, "ipam.config"))
-                translate_list(l, of_pool, value_at(network, "ipam.config"), member(l, body, "IPAM", json_object),
+        if (model_at(network, "ipam.config"))
+                translate_list(l, of_pool, model_at(network, "ipam.config"), member(l, body, "IPAM", json_object),
                                "Config");
         json_object_foreach (json_object_get(network, "driver_opts"), option, value)
                 if (support_has_network_option(l, option, value))

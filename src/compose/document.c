@@ -30,11 +30,11 @@ json_t *file_load(Loader *l, const json_t *path, bool optional, Buffer *content)
         loader_check(l, r ?: string_list_add(files, name));
         if (l->r < 0)
                 return NULL;
-        return node_adopt(l, json_object(), &(Place){.file = files->items[files->length - 1], .line = 1, .column = 1});
+        return model_adopt(l, json_object(), &(Place){.file = files->items[files->length - 1], .line = 1, .column = 1});
 }
 
 static json_t *mark(Loader *l, const char *file, unsigned line, unsigned column) {
-        return node_adopt(l, json_string(""), &(Place){.file = file, .line = line, .column = column});
+        return model_adopt(l, json_string(""), &(Place){.file = file, .line = line, .column = column});
 }
 
 json_t *file_parse(Loader *l, const json_t *path, ConfigTree *tree) {
@@ -46,7 +46,7 @@ json_t *file_parse(Loader *l, const json_t *path, ConfigTree *tree) {
                                         .type_of = scalar_type_of_v4};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_t *start = file_load(l, path, false, &text);
-        const char *file = node_place(l, start)->file;
+        const char *file = model_place(l, start)->file;
         YamlProblem problem = {0};
         Error why = ERROR_NONE;
         int r;
@@ -54,6 +54,10 @@ json_t *file_parse(Loader *l, const json_t *path, ConfigTree *tree) {
         if (!start)
                 return NULL;
         r = config_tree_read(buffer_text(&text), &rules, tree, &problem, &why);
+        if (r == -EINVAL && strstr(why.text, "expected alphabetic"))
+                return loader_fail(l, mark(l, file, problem.at_line, problem.at_column),
+                                   "invalid YAML: the name of an anchor may only have letters, digits, \"-\" and \"_\", "
+                                   "and text that begins with \"*\" or \"&\" needs quotes");
         if (r < 0 && r != -ENOMEM)
                 return loader_fail(l, mark(l, file, problem.at_line, problem.at_column), "%s%s",
                                    r == -EINVAL ? "invalid YAML: " : "", strchr(why.text, ':') + 2);
@@ -77,11 +81,11 @@ static json_t *convert_scalar(Loader *l, const ConfigNode *node, Place *place) {
         if (node->type != SCALAR_STRING) {
                 value_spell(node, &spelled);
                 loader_check(l, buffer_failed(&spelled));
-                return node_adopt(l, json_stringn(buffer_text(&spelled).data, buffer_length(&spelled)), place);
+                return model_adopt(l, json_stringn(buffer_text(&spelled).data, buffer_length(&spelled)), place);
         }
         if (strlen(node->text.data) != node->text.length || !(value = json_stringn(node->text.data, node->text.length)))
-                return node_text(l, mark(l, place->file, place->line, place->column), node->text);
-        return variables_substitute(l, node_adopt(l, value, place), &(Lookup){{l->variables}});
+                return model_text(l, mark(l, place->file, place->line, place->column), node->text);
+        return variables_substitute(l, model_adopt(l, value, place), &(Lookup){{l->variables}});
 }
 
 static bool has_tag(const ConfigNode *node, const char *tag) {
@@ -94,7 +98,8 @@ static json_t *uncover(Loader *l, const char *file, const ConfigEntry *item) {
         const ConfigEntry merged = {.value = item->covers, .line = item->covers->line, .column = item->covers->column};
         json_t *resets = NULL;
 
-        loader_warn(l, mark(l, file, item->line, item->column), "as in Compose, !reset does not remove the %s that \"<<\" brings: use !override", item->name);
+        loader_warn(l, mark(l, file, item->line, item->column),
+                    "as in Compose, !reset does not remove the %s that \"<<\" brings: use !override", item->name);
         return convert(l, file, &merged, &resets);
 }
 
@@ -109,7 +114,7 @@ static json_t *convert(Loader *l, const char *file, const ConfigEntry *entry, js
                             "the YAML tag here has no effect: if the value begins with \"!\", put it in quotes");
         if (node->kind == CONFIG_SCALAR)
                 return convert_scalar(l, node, &place);
-        result = node_adopt(l, node->kind == CONFIG_MAP ? json_object() : json_array(), &place);
+        result = model_adopt(l, node->kind == CONFIG_MAP ? json_object() : json_array(), &place);
         for (size_t i = 0; i < node->length && l->r == 0; i++) {
                 const ConfigEntry *item = &node->entries[i];
                 json_t *resets = NULL, *value = NULL;
@@ -125,19 +130,19 @@ static json_t *convert(Loader *l, const char *file, const ConfigEntry *entry, js
                 else if (item->covers && !has_tag(item->covers, "!reset"))
                         value = uncover(l, file, item);
                 if (value)
-                        (void)(item->name ? node_put(l, result, item->name, value) : node_append(l, result, value));
+                        (void)(item->name ? model_put(l, result, item->name, value) : model_append(l, result, value));
                 if (has_tag(item->value, "!reset") || has_tag(item->value, "!override"))
                         resets = mark(l, file, item->line, item->column);
                 if (resets && item->name)
                         *ret_resets =
-                                node_put(l, *ret_resets ?: node_new(l, result, json_object()), item->name, resets);
+                                model_put(l, *ret_resets ?: model_new(l, result, json_object()), item->name, resets);
         }
         return result;
 }
 
 json_t *document_convert(Loader *l, const json_t *start, const ConfigEntry *document, json_t **ret_resets) {
         *ret_resets = NULL;
-        return convert(l, node_place(l, start)->file, document, ret_resets);
+        return convert(l, model_place(l, start)->file, document, ret_resets);
 }
 
 void document_reset(Loader *l, json_t *model, json_t *resets) {
@@ -147,7 +152,7 @@ void document_reset(Loader *l, json_t *model, json_t *resets) {
         json_object_foreach (resets, key, below)
                 if (json_is_object(below))
                         document_reset(l, json_object_get(model, key), below);
-                else if (!node_place(l, model)->listed)
+                else if (!model_place(l, model)->listed)
                         (void)json_object_del(model, key);
                 else if (json_object_get(model, key))
                         loader_warn(l, below,

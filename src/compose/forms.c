@@ -6,16 +6,16 @@
 #include "containers/dockerfile/path.h"
 
 static json_t *wrap(Loader *l, const char *key, json_t *value) {
-        return json_is_string(value) ? node_put(l, node_new(l, value, json_object()), key, value) : value;
+        return json_is_string(value) ? model_put(l, model_new(l, value, json_object()), key, value) : value;
 }
 
 static json_t *list_of(Loader *l, json_t *item) {
-        return node_append(l, node_new(l, item, json_array()), item);
+        return model_append(l, model_new(l, item, json_array()), item);
 }
 
 /* An empty text is left out. */
 static json_t *put_text(Loader *l, json_t *object, const char *key, Slice text) {
-        return text.length > 0 ? node_put(l, object, key, node_text(l, object, text)) : object;
+        return text.length > 0 ? model_put(l, object, key, model_text(l, object, text)) : object;
 }
 
 static bool is_drive(const char *text) {
@@ -34,8 +34,8 @@ json_t *form_path(Loader *l, json_t *value) {
         whole = path[0] == '~' ? path_resolve(home, path + 1 + strspn(path + 1, "/"))
                                : path_resolve(l->directory, path);
         loader_check(l, whole ? 0 : -ENOMEM);
-        value = node_text(l, value, slice_from(whole ?: ""));
-        node_place(l, value)->relative = true;
+        value = model_text(l, value, slice_from(whole ?: ""));
+        model_place(l, value)->relative = true;
         return value;
 }
 
@@ -65,7 +65,7 @@ json_t *form_source(Loader *l, json_t *value) {
 }
 
 json_t *form_test(Loader *l, json_t *value) {
-        return json_is_string(value) ? node_append(l, list_of(l, node_printf(l, value, "CMD-SHELL")), value) : value;
+        return json_is_string(value) ? model_append(l, list_of(l, model_printf(l, value, "CMD-SHELL")), value) : value;
 }
 
 json_t *form_gpus(Loader *l, json_t *value) {
@@ -73,32 +73,32 @@ json_t *form_gpus(Loader *l, json_t *value) {
 }
 
 json_t *form_count(Loader *l, json_t *value) {
-        return strcasecmp(text_of(value), "all") == 0 ? node_printf(l, value, "-1") : value;
+        return strcasecmp(text_of(value), "all") == 0 ? model_printf(l, value, "-1") : value;
 }
 
 /* Empty entries are left out, so that a variable may be unset. */
 json_t *form_dns(Loader *l, json_t *value) {
-        return json_is_string(value) && !text_of(value)[0] ? node_new(l, value, json_array()) : value;
+        return json_is_string(value) && !text_of(value)[0] ? model_new(l, value, json_array()) : value;
 }
 
 /* The model has a list of ID or ID=PATH. */
 json_t *form_ssh(Loader *l, json_t *value) {
-        json_t *list = json_is_object(value) ? node_new(l, value, json_array()) : value, *path;
+        json_t *list = json_is_object(value) ? model_new(l, value, json_array()) : value, *path;
         const char *id;
 
         json_object_foreach (value, id, path)
-                node_append(l, list, node_printf(l, path, "%s%s%s", id, text_of(path)[0] ? "=" : "", text_of(path)));
+                model_append(l, list, model_printf(l, path, "%s%s%s", id, text_of(path)[0] ? "=" : "", text_of(path)));
         return list;
 }
 
 json_t *form_names(Loader *l, json_t *value) {
-        json_t *names = json_is_array(value) ? node_new(l, value, json_object()) : value, *item;
+        json_t *names = json_is_array(value) ? model_new(l, value, json_object()) : value, *item;
         size_t i;
 
         json_array_foreach (value, i, item) {
                 if (!text_of(item)[0] || json_object_get(names, text_of(item)))
                         return loader_fail(l, item, "this list must have names, and each of them once");
-                node_put(l, names, text_of(item), node_null(l, item));
+                model_put(l, names, text_of(item), model_null(l, item));
         }
         return names;
 }
@@ -110,9 +110,9 @@ json_t *form_depends_on(Loader *l, json_t *value) {
         if (names == value)
                 return value;
         json_object_foreach (names, name, item) {
-                json_t *need = wrap(l, "condition", node_printf(l, item, "service_started"));
+                json_t *need = wrap(l, "condition", model_printf(l, item, "service_started"));
 
-                node_put(l, names, name, put_text(l, need, "required", slice_from("true")));
+                model_put(l, names, name, put_text(l, need, "required", slice_from("true")));
         }
         return names;
 }
@@ -130,7 +130,8 @@ json_t *form_device(Loader *l, json_t *value) {
                 (void)slice_split(&rest, ':', &permissions);
         if (rest.data)
                 return loader_fail(l, value, "a device must be SOURCE[:TARGET[:PERMISSIONS]]");
-        device = put_text(l, wrap(l, "source", node_text(l, value, source)), "target", target.length ? target : source);
+        device =
+                put_text(l, wrap(l, "source", model_text(l, value, source)), "target", target.length ? target : source);
         return put_text(l, device, "permissions", permissions);
 }
 
@@ -139,12 +140,13 @@ static void add_host(Loader *l, json_t *list, const json_t *from, Slice host, Sl
                 loader_fail(l, from, "an extra host must be NAME=ADDRESS");
         if (address.length > 2 && address.data[0] == '[' && address.data[address.length - 1] == ']')
                 address = (Slice){address.data + 1, address.length - 2};
-        node_append(l, list,
-                    node_printf(l, from, "%.*s=%.*s", (int)host.length, host.data, (int)address.length, address.data));
+        model_append(
+                l, list,
+                model_printf(l, from, "%.*s=%.*s", (int)host.length, host.data, (int)address.length, address.data));
 }
 
 json_t *form_hosts(Loader *l, json_t *value) {
-        json_t *list = node_new(l, value, json_array()), *item, *one;
+        json_t *list = model_new(l, value, json_array()), *item, *one;
         const char *host;
         size_t i;
 
@@ -177,8 +179,8 @@ json_t *form_resource(Loader *l, json_t *value) {
         if (name && json_object_get(value, "name") && !str_equals(text_at(value, "name"), text_of(name)))
                 return loader_fail(l, name, "name and external.name differ: write only name, and \"external: true\"");
         if (name)
-                node_put(l, value, "name", name);
-        return node_put(l, value, "external", node_printf(l, external, "true"));
+                model_put(l, value, "name", name);
+        return model_put(l, value, "external", model_printf(l, external, "true"));
 }
 
 /* Cuts what follows the last colon off the end of `text`. */
@@ -217,20 +219,21 @@ json_t *form_port(Loader *l, json_t *value) {
                 return loader_fail(l, value, "the two ranges of ports differ in length");
 
         /* Compose sorts a range as text. */
-        targets = node_new(l, value, json_array());
+        targets = model_new(l, value, json_array());
         for (uint64_t port = first; port <= last && l->r == 0; port++)
-                node_append(l, targets, node_printf(l, value, "%" PRIu64, port));
+                model_append(l, targets, model_printf(l, value, "%" PRIu64, port));
         loader_check(l, value_sort(targets));
-        ports = node_new(l, value, json_array());
+        ports = model_new(l, value, json_array());
         json_array_foreach (targets, i, item) {
                 const uint64_t host = host_first + strtoull(text_of(item), NULL, 10) - first;
                 json_t *port = put_text(l, wrap(l, "target", item), "protocol", slice_from(lower));
 
                 if (first == last && host_first != host_last)
-                        node_put(l, port, "published", node_printf(l, value, "%" PRIu64 "-%" PRIu64, host, host_last));
+                        model_put(l, port, "published",
+                                  model_printf(l, value, "%" PRIu64 "-%" PRIu64, host, host_last));
                 else if (published.length > 0)
-                        node_put(l, port, "published", node_printf(l, value, "%" PRIu64, host));
-                node_append(l, ports, put_text(l, port, "host_ip", address));
+                        model_put(l, port, "published", model_printf(l, value, "%" PRIu64, host));
+                model_append(l, ports, put_text(l, port, "host_ip", address));
         }
         return ports;
 }
@@ -239,25 +242,25 @@ static void take_volume_options(Loader *l, json_t *volume, Slice options) {
         Slice option;
 
         while (l->r == 0 && options.data && slice_split(&options, ',', &option)) {
-                json_t *node = node_text(l, volume, option);
+                json_t *node = model_text(l, volume, option);
                 const char *word = text_of(node);
 
                 if (is_one_of(word, "ro rw"))
                         put_text(l, volume, "read_only", slice_from(word[1] == 'o' ? "true" : "false"));
                 else if (str_equals(word, "nocopy"))
-                        put_text(l, node_member(l, volume, "volume"), "nocopy", slice_from("true"));
+                        put_text(l, model_member(l, volume, "volume"), "nocopy", slice_from("true"));
                 else if (is_one_of(word, "z Z"))
-                        node_put(l, node_member(l, volume, "bind"), "selinux", node);
+                        model_put(l, model_member(l, volume, "bind"), "selinux", node);
                 else if (is_one_of(word, "private rprivate shared rshared slave rslave"))
-                        node_put(l, node_member(l, volume, "bind"), "propagation", node);
+                        model_put(l, model_member(l, volume, "bind"), "propagation", node);
                 else if (!is_one_of(word, "cached delegated consistent")) /* hints for Docker Desktop */
                         loader_warn(l, node, "the mount option \"%s\" is unknown, and has no effect",
-                                    node_shown(l->project, node));
+                                    model_shown(l->project, node));
         }
 }
 
 static json_t *split_volume(Loader *l, const json_t *value) {
-        json_t *volume = node_new(l, value, json_object());
+        json_t *volume = model_new(l, value, json_object());
         const char *text = text_of(value), *at = text;
         Slice parts[3] = {0};
         size_t n = 0;
@@ -270,7 +273,7 @@ static json_t *split_volume(Loader *l, const json_t *value) {
                 if (end == at || n == ARRAY_SIZE(parts))
                         return loader_fail(l, value,
                                            "a volume must be [SOURCE:]TARGET[:OPTIONS], without empty parts%s",
-                                           node_place(l, value)->substituted ? ": is a variable not set?" : "");
+                                           model_place(l, value)->substituted ? ": is a variable not set?" : "");
                 parts[n++] = (Slice){at, (size_t)(end - at)};
                 at = end;
         } while (*at++);
@@ -281,7 +284,7 @@ static json_t *split_volume(Loader *l, const json_t *value) {
         put_text(l, volume, "target", parts[n > 1]);
         take_volume_options(l, volume, parts[2]);
         if (strlen(text) > 2)
-                (void)node_member(l, volume, bind ? "bind" : "volume");
+                (void)model_member(l, volume, bind ? "bind" : "volume");
         return volume;
 }
 
@@ -293,13 +296,13 @@ json_t *form_volume(Loader *l, json_t *value) {
                 _cleanup_free_ char *clean = path_resolve("/", text_of(target));
 
                 loader_check(l, clean ? 0 : -ENOMEM);
-                node_put(l, volume, "target", node_text(l, target, slice_from(clean ?: "")));
+                model_put(l, volume, "target", model_text(l, target, slice_from(clean ?: "")));
         }
         if (!str_equals(text_at(volume, "type"), "bind"))
                 return volume;
         if (!text_of(source)[0])
                 return loader_fail(l, volume, "a volume of type bind needs a source");
-        return node_put(l, volume, "source", form_path(l, source));
+        return model_put(l, volume, "source", form_path(l, source));
 }
 
 void identify_text(const json_t *item, Buffer *identity) {

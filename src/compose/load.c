@@ -22,7 +22,7 @@ static json_t *load_model(Loader *l, const json_t *paths, const Chain *outer);
 static json_t *path_in(Loader *l, const json_t *from, const char *directory, const char *name) {
         _cleanup_free_ char *path = path_resolve(directory, name);
 
-        return node_new(l, from, path ? json_string_nocheck(path) : NULL);
+        return model_new(l, from, path ? json_string_nocheck(path) : NULL);
 }
 
 static const char *directory_of(Loader *l, const json_t *path) {
@@ -39,12 +39,12 @@ static json_t *copy(Loader *l, json_t *value) {
         l->bytes += json_string_length(value);
         if (json_is_string(value) || l->r < 0)
                 return value;
-        result = node_new(l, value, json_is_array(value) ? json_array() : json_object());
+        result = model_new(l, value, json_is_array(value) ? json_array() : json_object());
         json_array_foreach (value, i, item)
-                node_append(l, result, copy(l, item));
+                model_append(l, result, copy(l, item));
         json_object_foreach (value, key, item) {
                 l->bytes += strlen(key);
-                node_put(l, result, key, copy(l, item));
+                model_put(l, result, key, copy(l, item));
         }
         return result;
 }
@@ -79,23 +79,23 @@ static json_t *load_extended(Loader *l, const json_t *path, json_t *files) {
 
                 /* Compose checks only the services that are used, so they are expanded late, unless they must be merged. */
                 document_reset(l, services, json_object_get(resets, "services"));
-                services = services ?: node_new(l, path, json_object());
+                services = services ?: model_new(l, path, json_object());
                 json_object_foreach (more, name, service) {
                         json_t *before = shape_expand(l, &schema_service, name, json_object_get(services, name));
 
-                        node_put(l, services, name,
-                                 before ? shape_merge(l, &schema_service, before,
-                                                      shape_expand(l, &schema_service, name, service))
-                                        : service);
+                        model_put(l, services, name,
+                                  before ? shape_merge(l, &schema_service, before,
+                                                       shape_expand(l, &schema_service, name, service))
+                                         : service);
                 }
         }
         config_tree_deinit(&source.tree);
-        file = node_new(l, path, json_object());
+        file = model_new(l, path, json_object());
         if (services)
-                node_put(l, file, "services", services);
+                model_put(l, file, "services", services);
         if (resets)
-                node_put(l, file, "resets", resets);
-        node_put(l, files, text_of(path), file);
+                model_put(l, file, "resets", resets);
+        model_put(l, files, text_of(path), file);
         return file;
 }
 
@@ -114,8 +114,8 @@ static json_t *extend(Loader *l, json_t *services, const json_t *resets, const c
                 return loader_fail(l, link, "the service %s extends itself, directly or through others", name);
         if (!descend(l, link))
                 return NULL;
-        node_put(l, link, "busy", target);
-        if (!node_is_null(l, path)) {
+        model_put(l, link, "busy", target);
+        if (!model_is_null(l, path)) {
                 const json_t *file;
 
                 l->directory = directory_of(l, path);
@@ -126,7 +126,7 @@ static json_t *extend(Loader *l, json_t *services, const json_t *resets, const c
         base = json_object_get(others, text_of(target));
         if (!base)
                 return loader_fail(l, target, "there is no service \"%s\" to extend in %s",
-                                   node_shown(l->project, target), path ? "that file" : "this file");
+                                   model_shown(l->project, target), path ? "that file" : "this file");
         if (!json_object_get(json_object_get(base, "extends"), "busy"))
                 (void)shape_expand(l, &schema_service, text_of(target), base);
         base = copy(l, extend(l, others, other_resets, text_of(target), files));
@@ -150,7 +150,7 @@ static json_t *extend(Loader *l, json_t *services, const json_t *resets, const c
 
 /* Adds the variables of these files to l->variables, where those that are set already stay. */
 static void add_variables(Loader *l, const json_t *paths, const json_t *from) {
-        json_t *found = node_new(l, from, json_object()), *path;
+        json_t *found = model_new(l, from, json_object()), *path;
         size_t i;
 
         json_array_foreach (paths, i, path)
@@ -175,7 +175,7 @@ static json_t *load_included(Loader *l, const json_t *include, const Chain *chai
                 return NULL;
         l->directory = own[0] ? own : directory_of(l, first);
         l->values += json_object_size(variables);
-        l->variables = node_new(l, include, json_copy(variables));
+        l->variables = model_new(l, include, json_copy(variables));
         add_variables(l, json_object_get(include, "env_file"), include);
         model = load_model(l, paths, chain);
         l->directory = directory;
@@ -197,14 +197,14 @@ static void apply_includes(Loader *l, json_t *document, const json_t *resets, co
 
                 for (const Field *section = schema_project.below; section->name; section++)
                         json_object_foreach (json_object_get(model, section->name), name, item) {
-                                json_t *to = node_member(l, document, section->name), *own = json_object_get(to, name);
+                                json_t *to = model_member(l, document, section->name), *own = json_object_get(to, name);
                                 json_t *reset = json_object_get(json_object_get(resets, section->name), name);
 
                                 if (own && json_is_string(reset))
                                         continue;
                                 if (own)
                                         document_reset(l, item, reset);
-                                node_put(l, to, name, own ? shape_merge(l, section->below, item, own) : item);
+                                model_put(l, to, name, own ? shape_merge(l, section->below, item, own) : item);
                         }
         }
 }
@@ -222,7 +222,7 @@ static json_t *merge_document(Loader *l, json_t *model, const Source *source, si
         apply_includes(l, document, resets, chain);
         document_reset(l, model, resets);
         services = json_object_get(document, "services");
-        files = node_new(l, document, json_object());
+        files = model_new(l, document, json_object());
         json_object_foreach (services, name, service)
                 (void)extend(l, services, resets, name, files);
         return shape_merge(l, &schema_project, model, document);
@@ -259,7 +259,7 @@ static void set_name(Loader *l, const Source *sources, size_t n) {
                             : given[0]                ? "COMPOSE_PROJECT_NAME"
                             : where                   ? "this key"
                                                       : "the folder");
-        node_put(l, l->variables, "COMPOSE_PROJECT_NAME", node_text(l, where, slice_from(name)));
+        model_put(l, l->variables, "COMPOSE_PROJECT_NAME", model_text(l, where, slice_from(name)));
 }
 
 static json_t *load_model(Loader *l, const json_t *paths, const Chain *outer) {
@@ -291,15 +291,15 @@ static json_t *load_model(Loader *l, const json_t *paths, const Chain *outer) {
 /* ---- finding the files ---- */
 
 static json_t *add_path(Loader *l, json_t *paths, Slice name) {
-        const char *text = text_of(node_new(l, NULL, json_stringn_nocheck(name.data, name.length)));
+        const char *text = text_of(model_new(l, NULL, json_stringn_nocheck(name.data, name.length)));
 
-        return node_append(l, paths,
-                           path_in(l, NULL, l->request->directory, str_equals(text, "-") ? "/dev/stdin" : text));
+        return model_append(l, paths,
+                            path_in(l, NULL, l->request->directory, str_equals(text, "-") ? "/dev/stdin" : text));
 }
 
 /* The paths of a flag, or else those of a variable, which are parted by `separator`. */
 static json_t *list_paths(Loader *l, const StringList *given, const char *variable, const char *separator) {
-        json_t *paths = node_new(l, NULL, json_array());
+        json_t *paths = model_new(l, NULL, json_array());
 
         for (size_t i = 0; i < given->length; i++)
                 add_path(l, paths, slice_from(given->items[i]));
@@ -324,10 +324,11 @@ static bool add_first(Loader *l, json_t *paths, const char *directory, const cha
                 if (!path || l->disk->read(l->disk->userdata, text_of(path), &content) == -ENOENT)
                         continue;
                 if (found)
-                        loader_warn(l, node_adopt(l, json_object(), &(Place){.file = names[i], .line = 1, .column = 1}),
+                        loader_warn(l,
+                                    model_adopt(l, json_object(), &(Place){.file = names[i], .line = 1, .column = 1}),
                                     "this file is not read, because %s is there as well", found);
                 else
-                        node_append(l, paths, path);
+                        model_append(l, paths, path);
                 found = found ?: names[i];
         }
         return found != NULL;
@@ -368,8 +369,8 @@ static json_t *find_files(Loader *l) {
         json_t *paths;
         bool disabled = false;
 
-        l->project->variables = l->variables = node_new(l, NULL, json_object());
-        node_put(l, l->variables, "PWD", path_in(l, NULL, l->request->directory, "."));
+        l->project->variables = l->variables = model_new(l, NULL, json_object());
+        model_put(l, l->variables, "PWD", path_in(l, NULL, l->request->directory, "."));
         for (char *const *entry = l->request->environment; entry && *entry; entry++) {
                 const char *equals = strchr(*entry, '=');
 
@@ -399,7 +400,7 @@ int compose_load(const ComposeRequest *request, const ComposeDisk *disk, Compose
         assert(request->directory[0] == '/');
         if (!project.places || !(project.places->warned = json_object()))
                 return -ENOMEM;
-        l->borrowed = node_new(l, NULL, json_object());
+        l->borrowed = model_new(l, NULL, json_object());
         model = load_model(l, find_files(l), NULL);
         project.model = shape_finish(l, &schema_project, "the file", model);
         if (l->r < 0)

@@ -68,24 +68,24 @@ void loader_check(Loader *l, int r);
 #define loader_warn(l, node, ...) loader_check(l, compose_warn((l)->project, node, NULL, __VA_ARGS__))
 
 /* Never NULL: an unknown node has an empty place. */
-Place *node_place(Loader *l, const json_t *node);
+Place *model_place(Loader *l, const json_t *node);
 /* Takes `value`, and gives it a copy of `place`. */
-json_t *node_adopt(Loader *l, json_t *value, const Place *place);
+json_t *model_adopt(Loader *l, json_t *value, const Place *place);
 /* The same, at the place of the node `from`. */
-json_t *node_new(Loader *l, const json_t *from, json_t *value);
-json_t *node_text(Loader *l, const json_t *from, Slice text);
-json_t *node_printf(Loader *l, const json_t *from, const char *format, ...) _printf_(3, 4);
-json_t *node_null(Loader *l, const json_t *from);
+json_t *model_new(Loader *l, const json_t *from, json_t *value);
+json_t *model_text(Loader *l, const json_t *from, Slice text);
+json_t *model_printf(Loader *l, const json_t *from, const char *format, ...) _printf_(3, 4);
+json_t *model_null(Loader *l, const json_t *from);
 /* The node that has the place of this member: the value itself, unless it is true, false or null. */
-const json_t *node_of_key(const ComposeProject *project, const json_t *object, const char *key);
-bool node_is_null(Loader *l, const json_t *node);
+const json_t *model_of_key(const ComposeProject *project, const json_t *object, const char *key);
+bool model_is_null(Loader *l, const json_t *node);
 /* Both return the container. */
-json_t *node_put(Loader *l, json_t *object, const char *key, json_t *value);
-json_t *node_append(Loader *l, json_t *array, json_t *value);
+json_t *model_put(Loader *l, json_t *object, const char *key, json_t *value);
+json_t *model_append(Loader *l, json_t *array, json_t *value);
 /* The object under `key`, which is added if there is none. */
-json_t *node_member(Loader *l, json_t *object, const char *key);
+json_t *model_member(Loader *l, json_t *object, const char *key);
 /* The text of a node for a message, unless it came from a variable. */
-const char *node_shown(const ComposeProject *project, const json_t *node);
+const char *model_shown(const ComposeProject *project, const json_t *node);
 
 static inline const char *text_of(const json_t *node) {
         return json_string_value(node) ?: "";
@@ -233,7 +233,7 @@ int value_sort(json_t *strings);
 /* ---- project.c ---- */
 
 /* The value at a path of keys, which are parted by dots. */
-json_t *value_at(const json_t *object, const char *path);
+json_t *model_at(const json_t *object, const char *path);
 /* What Compose does to each project, included or not, when its files are merged. */
 void project_settle(Loader *l, json_t *model);
 /* Completes and checks the typed model of the whole project. */

@@ -28,7 +28,7 @@ void compose_project_deinit(ComposeProject *project) {
         *project = (ComposeProject){0};
 }
 
-const json_t *node_of_key(const ComposeProject *project, const json_t *object, const char *key) {
+const json_t *model_of_key(const ComposeProject *project, const json_t *object, const char *key) {
         const json_t *value = key ? json_object_get(object, key) : NULL;
         const Place *place = find_place(project, object);
 
@@ -40,7 +40,7 @@ const json_t *node_of_key(const ComposeProject *project, const json_t *object, c
 _printf_(5, 0) static void describe(const ComposeProject *project, const json_t *node, const char *key, Error *error,
                                     const char *format, va_list arguments) {
         const Place *place =
-                find_place(project, node_of_key(project, node, key)) ?: find_place(project, project->model);
+                find_place(project, model_of_key(project, node, key)) ?: find_place(project, project->model);
         char text[ERROR_TEXT_MAX];
 
         (void)vsnprintf(text, sizeof(text), format, arguments);
@@ -85,7 +85,7 @@ bool compose_bind_is_relative(const ComposeProject *project, const json_t *volum
         return place && place->relative;
 }
 
-const char *node_shown(const ComposeProject *project, const json_t *node) {
+const char *model_shown(const ComposeProject *project, const json_t *node) {
         const Place *place = find_place(project, node);
 
         return place && place->substituted ? "${...}" : text_of(node);
@@ -108,7 +108,7 @@ json_t *loader_fail(Loader *l, const json_t *node, const char *format, ...) {
         return NULL;
 }
 
-Place *node_place(Loader *l, const json_t *node) {
+Place *model_place(Loader *l, const json_t *node) {
         Place *place = find_place(l->project, node);
 
         if (place)
@@ -117,7 +117,7 @@ Place *node_place(Loader *l, const json_t *node) {
         return &l->nowhere;
 }
 
-json_t *node_adopt(Loader *l, json_t *value, const Place *place) {
+json_t *model_adopt(Loader *l, json_t *value, const Place *place) {
         Place *own = value && l->r == 0 ? malloc(sizeof(*own)) : NULL;
 
         if (own) {
@@ -141,55 +141,55 @@ json_t *node_adopt(Loader *l, json_t *value, const Place *place) {
         return value;
 }
 
-json_t *node_new(Loader *l, const json_t *from, json_t *value) {
-        Place place = *node_place(l, from);
+json_t *model_new(Loader *l, const json_t *from, json_t *value) {
+        Place place = *model_place(l, from);
 
         place.type = SCALAR_STRING;
-        return node_adopt(l, value, &place);
+        return model_adopt(l, value, &place);
 }
 
-json_t *node_text(Loader *l, const json_t *from, Slice text) {
+json_t *model_text(Loader *l, const json_t *from, Slice text) {
         if (text.length > 0 && (memchr(text.data, '\0', text.length) || !utf8_is_valid(text)))
                 return loader_fail(l, from,
                                    "this value has a NUL, or bytes that are not UTF-8: save the file as UTF-8");
-        return node_new(l, from, json_stringn_nocheck(text.data ?: "", text.length));
+        return model_new(l, from, json_stringn_nocheck(text.data ?: "", text.length));
 }
 
-json_t *node_printf(Loader *l, const json_t *from, const char *format, ...) {
+json_t *model_printf(Loader *l, const json_t *from, const char *format, ...) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         va_list arguments;
 
         va_start(arguments, format);
         loader_check(l, buffer_vprintf(&text, format, arguments));
         va_end(arguments);
-        return node_text(l, from, buffer_text(&text));
+        return model_text(l, from, buffer_text(&text));
 }
 
-json_t *node_null(Loader *l, const json_t *from) {
-        json_t *node = node_new(l, from, json_string(""));
+json_t *model_null(Loader *l, const json_t *from) {
+        json_t *node = model_new(l, from, json_string(""));
 
-        node_place(l, node)->type = SCALAR_NULL;
+        model_place(l, node)->type = SCALAR_NULL;
         return node;
 }
 
-bool node_is_null(Loader *l, const json_t *node) {
-        return !node || (json_is_string(node) && !text_of(node)[0] && node_place(l, node)->type == SCALAR_NULL);
+bool model_is_null(Loader *l, const json_t *node) {
+        return !node || (json_is_string(node) && !text_of(node)[0] && model_place(l, node)->type == SCALAR_NULL);
 }
 
-json_t *node_put(Loader *l, json_t *object, const char *key, json_t *value) {
+json_t *model_put(Loader *l, json_t *object, const char *key, json_t *value) {
         if (l->r == 0 && json_object_set_nocheck(object, key, value) < 0)
                 loader_check(l, -ENOMEM);
         return object;
 }
 
-json_t *node_append(Loader *l, json_t *array, json_t *value) {
+json_t *model_append(Loader *l, json_t *array, json_t *value) {
         if (l->r == 0 && json_array_append(array, value) < 0)
                 loader_check(l, -ENOMEM);
         return array;
 }
 
-json_t *node_member(Loader *l, json_t *object, const char *key) {
+json_t *model_member(Loader *l, json_t *object, const char *key) {
         if (!json_is_object(json_object_get(object, key)))
-                node_put(l, object, key, node_new(l, object, json_object()));
+                model_put(l, object, key, model_new(l, object, json_object()));
         return l->r < 0 ? NULL : json_object_get(object, key);
 }

@@ -3,7 +3,7 @@
 
 static const char *const resource_kinds[] = {"networks", "volumes", "secrets", "configs", "models"};
 
-json_t *value_at(const json_t *object, const char *path) {
+json_t *model_at(const json_t *object, const char *path) {
         Slice rest = slice_from(path), key;
         json_t *value = NULL;
 
@@ -18,26 +18,26 @@ static void settle_service(Loader *l, json_t *service) {
         json_t *build = json_object_get(service, "build"), *environment = json_object_get(service, "environment"),
                *item;
         json_t *requests[] = {json_object_get(service, "gpus"),
-                              value_at(service, "deploy.resources.reservations.devices")};
+                              model_at(service, "deploy.resources.reservations.devices")};
         const char *key;
         size_t i;
 
         if (json_is_object(build) && !json_object_get(build, "context"))
-                node_put(l, build, "context", form_path(l, node_printf(l, build, ".")));
-        if (node_place(l, environment)->listed)
+                model_put(l, build, "context", form_path(l, model_printf(l, build, ".")));
+        if (model_place(l, environment)->listed)
                 json_object_foreach (environment, key, item)
-                        if (node_is_null(l, item) && json_object_get(l->variables, key))
-                                node_put(l, environment, key,
-                                         node_text(l, item, slice_from(text_at(l->variables, key))));
+                        if (model_is_null(l, item) && json_object_get(l->variables, key))
+                                model_put(l, environment, key,
+                                          model_text(l, item, slice_from(text_at(l->variables, key))));
         json_array_foreach (json_object_get(service, "secrets"), i, item)
                 if (!json_object_get(item, "target"))
-                        node_put(l, item, "target", node_printf(l, item, "/run/secrets/%s", text_at(item, "source")));
+                        model_put(l, item, "target", model_printf(l, item, "/run/secrets/%s", text_at(item, "source")));
         for (size_t k = 0; k < ARRAY_SIZE(requests); k++)
                 json_array_foreach (requests[k], i, item) {
                         if (json_object_get(item, "count") && json_object_get(item, "device_ids"))
                                 loader_fail(l, item, "count and device_ids exclude each other");
                         if (!json_object_get(item, "count") && !json_object_get(item, "device_ids"))
-                                node_put(l, item, "count", node_printf(l, item, "-1"));
+                                model_put(l, item, "count", model_printf(l, item, "-1"));
                 }
 }
 
@@ -47,7 +47,7 @@ static void settle_volume(Loader *l, json_t *volume) {
 
         if (str_equals(text_at(volume, "driver"), "local") && str_equals(text_at(options, "o"), "bind") &&
             json_object_get(options, "device"))
-                node_put(l, options, "device", form_path(l, json_object_get(options, "device")));
+                model_put(l, options, "device", form_path(l, json_object_get(options, "device")));
         if (value_is_true(json_object_get(volume, "external")))
                 json_object_foreach (volume, key, value)
                         if (!is_one_of(key, "name external") && !str_starts_with(key, "x-"))
@@ -62,7 +62,7 @@ static void settle_file(Loader *l, const char *name, const json_t *file, const c
         if (n > 1 || (n == 0 && !json_object_get(file, "external") && !json_object_get(file, "driver")))
                 loader_fail(l, file, "%s needs exactly one of %s", name, sources);
         if (json_object_get(l->variables, variable))
-                node_put(l, l->borrowed, variable, json_object_get(l->variables, variable));
+                model_put(l, l->borrowed, variable, json_object_get(l->variables, variable));
 }
 
 void project_settle(Loader *l, json_t *model) {
@@ -105,15 +105,15 @@ static bool is_enabled(Loader *l, const json_t *service) {
 
 /* The name of the other service ends at a colon. */
 static void imply_dependency(Loader *l, json_t *service, const json_t *from, const char *reference, bool restart) {
-        const char *name = text_of(node_text(l, from, (Slice){reference, strcspn(reference, ":")}));
-        json_t *needs = node_member(l, service, "depends_on"), *need;
+        const char *name = text_of(model_text(l, from, (Slice){reference, strcspn(reference, ":")}));
+        json_t *needs = model_member(l, service, "depends_on"), *need;
 
         if (json_object_get(needs, name))
                 return;
-        need = node_new(l, from, json_pack("{sssb}", "condition", "service_started", "required", true));
+        need = model_new(l, from, json_pack("{sssb}", "condition", "service_started", "required", true));
         if (restart)
-                node_put(l, need, "restart", json_true());
-        node_put(l, needs, name, need);
+                model_put(l, need, "restart", json_true());
+        model_put(l, needs, name, need);
 }
 
 static void imply_dependencies(Loader *l, const char *name, json_t *service) {
@@ -127,10 +127,10 @@ static void imply_dependencies(Loader *l, const char *name, json_t *service) {
 
                 imply_dependency(l, service, item, link, true);
                 if (colon)
-                        node_put(l,
-                                 node_member(l, project->link_aliases,
-                                             text_of(node_text(l, item, (Slice){link, (size_t)(colon - link)}))),
-                                 colon + 1, item);
+                        model_put(l,
+                                  model_member(l, project->link_aliases,
+                                               text_of(model_text(l, item, (Slice){link, (size_t)(colon - link)}))),
+                                  colon + 1, item);
         }
         for (i = 0; i < ARRAY_SIZE(namespaces); i++) {
                 item = json_object_get(service, namespaces[i]);
@@ -146,7 +146,7 @@ static void imply_dependencies(Loader *l, const char *name, json_t *service) {
                 loader_fail(l, item, "the service %s has the same container_name",
                             text_at(project->container_names, text_of(item)));
         if (item)
-                node_put(l, project->container_names, text_of(item), node_text(l, item, slice_from(name)));
+                model_put(l, project->container_names, text_of(item), model_text(l, item, slice_from(name)));
 }
 
 /* Gives the variables without a value that of the shell or of .env. */
@@ -159,9 +159,9 @@ static void inherit(Loader *l, json_t *pairs, bool drop_unset) {
                 if (!json_is_null(value))
                         continue;
                 if (json_object_get(l->variables, key))
-                        node_put(l, pairs, key,
-                                 node_text(l, node_of_key(l->project, pairs, key),
-                                           slice_from(text_at(l->variables, key))));
+                        model_put(l, pairs, key,
+                                  model_text(l, model_of_key(l->project, pairs, key),
+                                             slice_from(text_at(l->variables, key))));
                 else if (drop_unset)
                         (void)json_object_del(pairs, key);
         }
@@ -169,21 +169,23 @@ static void inherit(Loader *l, json_t *pairs, bool drop_unset) {
 
 /* Adds the pairs that were `found` in files to those under `key`, which count more. */
 static void add_pairs(Loader *l, json_t *service, const char *key, json_t *found) {
-        if (json_object_size(found) > 0 && json_object_update_missing(node_member(l, service, key), found) < 0)
+        if (json_object_size(found) > 0 && json_object_update_missing(model_member(l, service, key), found) < 0)
                 loader_check(l, -ENOMEM);
 }
 
 static void read_files(Loader *l, json_t *service) {
-        json_t *variables = node_new(l, service, json_object()), *labels = node_new(l, service, json_object()), *file;
+        json_t *variables = model_new(l, service, json_object()), *labels = model_new(l, service, json_object()), *file;
         size_t i;
 
         json_array_foreach (json_object_get(service, "env_file"), i, file)
-                variables_read(l, json_object_get(file, "path") ?: file, json_is_false(json_object_get(file, "required")),
-                               json_object_get(file, "format") != NULL, l->variables, json_object_get(service, "environment"), variables);
+                variables_read(l, json_object_get(file, "path") ?: file,
+                               json_is_false(json_object_get(file, "required")),
+                               json_object_get(file, "format") != NULL, l->variables,
+                               json_object_get(service, "environment"), variables);
         (void)json_object_del(service, "env_file");
         add_pairs(l, service, "environment", variables);
         json_array_foreach (json_object_get(service, "label_file"), i, file) {
-                json_t *more = node_new(l, file, json_object());
+                json_t *more = model_new(l, file, json_object());
 
                 variables_read(l, file, false, false, labels, NULL, more);
                 if (json_object_update(labels, more) < 0)
@@ -203,7 +205,7 @@ static void capitalize(Loader *l, json_t *block_io) {
                 json_array_foreach (list, i, entry)
                         for (size_t k = 0; k < ARRAY_SIZE(names); k++)
                                 if (json_object_get(entry, names[k][0])) {
-                                        node_put(l, entry, names[k][1], json_object_get(entry, names[k][0]));
+                                        model_put(l, entry, names[k][1], json_object_get(entry, names[k][0]));
                                         (void)json_object_del(entry, names[k][0]);
                                 }
 }
@@ -214,27 +216,27 @@ static void complete_service(Loader *l, json_t *model, const char *name, json_t 
 
         if (!json_object_get(service, "networks") && !json_object_get(service, "network_mode") &&
             !json_object_get(service, "provider"))
-                node_put(l, node_member(l, service, "networks"), "default", json_null());
-        if (value_at(service, "networks.default"))
-                (void)node_member(l, node_member(l, node_member(l, model, "networks"), "default"), "ipam");
+                model_put(l, model_member(l, service, "networks"), "default", json_null());
+        if (model_at(service, "networks.default"))
+                (void)model_member(l, model_member(l, model_member(l, model, "networks"), "default"), "ipam");
         if (!text_at(service, "network_mode")[0])
                 (void)json_object_del(service, "network_mode");
         if (str_equals(text_of(policy), "if_not_present"))
-                node_put(l, service, "pull_policy", node_printf(l, policy, "missing"));
+                model_put(l, service, "pull_policy", model_printf(l, policy, "missing"));
         if (json_object_get(service, "pull_refresh_after"))
                 loader_warn(l, json_object_get(service, "pull_refresh_after"), "pull_refresh_after has no effect");
         (void)json_object_del(service, "pull_refresh_after");
         if (build && !json_object_get(build, "dockerfile") && !json_object_get(build, "dockerfile_inline"))
-                node_put(l, build, "dockerfile", node_printf(l, build, "Dockerfile"));
+                model_put(l, build, "dockerfile", model_printf(l, build, "Dockerfile"));
         inherit(l, json_object_get(build, "args"), true);
         if (json_object_size(json_object_get(build, "args")) == 0)
                 (void)json_object_del(build, "args");
         if (json_object_get(service, "scale") && json_object_get(service, "deploy") &&
-            !value_at(service, "deploy.replicas"))
-                node_put(l, json_object_get(service, "deploy"), "replicas", json_object_get(service, "scale"));
+            !model_at(service, "deploy.replicas"))
+                model_put(l, json_object_get(service, "deploy"), "replicas", json_object_get(service, "scale"));
         json_array_foreach (json_object_get(service, "pre_start"), i, hook)
                 if (!json_object_get(hook, "image") && json_object_get(service, "image"))
-                        node_put(l, hook, "image", json_object_get(service, "image"));
+                        model_put(l, hook, "image", json_object_get(service, "image"));
         capitalize(l, json_object_get(service, "blkio_config"));
         imply_dependencies(l, name, service);
         inherit(l, json_object_get(service, "environment"), false);
@@ -248,10 +250,10 @@ static void use(Loader *l, const json_t *model, json_t *used, const char *kind, 
         json_t *resource = json_object_get(json_object_get(model, kind), name);
 
         if (resource)
-                node_put(l, node_member(l, used, kind), name, resource);
+                model_put(l, model_member(l, used, kind), name, resource);
         else
                 loader_fail(l, where, "\"%s\" is not declared in the top-level key \"%s\"",
-                            node_place(l, where)->substituted ? "${...}" : name, kind);
+                            model_place(l, where)->substituted ? "${...}" : name, kind);
 }
 
 static void check_references(Loader *l, const json_t *model, json_t *used, const json_t *service) {
@@ -263,20 +265,20 @@ static void check_references(Loader *l, const json_t *model, json_t *used, const
         size_t i;
 
         for (size_t k = 0; k < ARRAY_SIZE(lists); k++) {
-                const json_t *list = value_at(service, lists[k][0]);
+                const json_t *list = model_at(service, lists[k][0]);
 
                 json_array_foreach (list, i, item)
                         if (k > 0 || (str_equals(text_at(item, "type"), "volume") && json_object_get(item, "source")))
                                 use(l, model, used, lists[k][1], text_at(item, "source"),
-                                    node_of_key(l->project, item, "source"));
+                                    model_of_key(l->project, item, "source"));
         }
         for (size_t k = 0; k < ARRAY_SIZE(mappings); k++) {
                 json_t *mapping = json_object_get(service, mappings[k]);
 
                 json_object_foreach (mapping, key, item)
-                        use(l, model, used, mappings[k], key, node_of_key(l->project, mapping, key));
+                        use(l, model, used, mappings[k], key, model_of_key(l->project, mapping, key));
         }
-        json_object_foreach (value_at(service, "build.additional_contexts"), key, item) {
+        json_object_foreach (model_at(service, "build.additional_contexts"), key, item) {
                 const char *other = text_after(text_of(item), "service:");
 
                 if (other && !json_object_get(json_object_get(json_object_get(model, "services"), other), "build"))
@@ -286,20 +288,20 @@ static void check_references(Loader *l, const json_t *model, json_t *used, const
 
 static void check_mounts(Loader *l, const json_t *service) {
         static const char *const lists[] = {"tmpfs", "volumes"};
-        json_t *targets = node_new(l, service, json_object()), *item;
+        json_t *targets = model_new(l, service, json_object()), *item;
         size_t i;
 
         for (size_t k = 0; k < ARRAY_SIZE(lists); k++)
                 json_array_foreach (json_object_get(service, lists[k]), i, item) {
                         const char *target =
                                 k > 0 ? text_at(item, "target")
-                                      : text_of(node_text(l, item,
-                                                          (Slice){text_of(item), strcspn(text_of(item), ":")}));
+                                      : text_of(model_text(l, item,
+                                                           (Slice){text_of(item), strcspn(text_of(item), ":")}));
 
                         if (json_object_get(targets, target))
                                 loader_fail(l, item, "line %u mounts something at the same target",
-                                            node_place(l, json_object_get(targets, target))->line);
-                        node_put(l, targets, target, item);
+                                            model_place(l, json_object_get(targets, target))->line);
+                        model_put(l, targets, target, item);
                 }
 }
 
@@ -322,21 +324,21 @@ static void check_service(Loader *l, const char *name, const json_t *service) {
                 {"mem_reservation", "deploy.resources.reservations", "deploy.resources.reservations.memory"},
                 {"pids_limit", "deploy.resources.limits", "deploy.resources.limits.pids"},
         };
-        const json_t *test = json_array_get(value_at(service, "healthcheck.test"), 0), *item;
-        const json_t *platform = value_at(service, "platform"), *platforms = value_at(service, "build.platforms");
-        const json_t *policy = value_at(service, "pull_policy"), *score = value_at(service, "oom_score_adj");
-        const json_t *container = value_at(service, "container_name");
+        const json_t *test = json_array_get(model_at(service, "healthcheck.test"), 0), *item;
+        const json_t *platform = model_at(service, "platform"), *platforms = model_at(service, "build.platforms");
+        const json_t *policy = model_at(service, "pull_policy"), *score = model_at(service, "oom_score_adj");
+        const json_t *container = model_at(service, "container_name");
         size_t i;
 
-        if (!value_at(service, "image") && !value_at(service, "build") && !value_at(service, "provider"))
+        if (!model_at(service, "image") && !model_at(service, "build") && !model_at(service, "provider"))
                 loader_fail(l, service, "the service %s needs the key \"image\" or \"build\"", name);
-        if (value_at(service, "build.dockerfile") && value_at(service, "build.dockerfile_inline"))
-                loader_fail(l, value_at(service, "build.dockerfile"),
+        if (model_at(service, "build.dockerfile") && model_at(service, "build.dockerfile_inline"))
+                loader_fail(l, model_at(service, "build.dockerfile"),
                             "dockerfile and dockerfile_inline exclude each other");
         if (platform && platforms && !contains(platforms, platform))
                 loader_fail(l, platforms, "platforms must include the platform of the service");
-        if (value_at(service, "network_mode") && value_at(service, "networks"))
-                loader_fail(l, value_at(service, "network_mode"), "network_mode and networks exclude each other");
+        if (model_at(service, "network_mode") && model_at(service, "networks"))
+                loader_fail(l, model_at(service, "network_mode"), "network_mode and networks exclude each other");
         if (test && !is_one_of(text_of(test), "CMD CMD-SHELL NONE"))
                 loader_fail(l, test, "a test that is a list must begin with CMD, CMD-SHELL or NONE");
         if (policy && !is_one_of(text_of(policy), "always never build missing refresh daily weekly") &&
@@ -345,18 +347,18 @@ static void check_service(Loader *l, const char *name, const json_t *service) {
                             "pull_policy must be always, never, build, missing, daily, weekly, or like every_12h");
         if (json_integer_value(score) < -1000 || json_integer_value(score) > 1000)
                 loader_fail(l, score, "oom_score_adj must be between -1000 and 1000");
-        if (container && json_integer_value(value_at(service, "scale") ?: value_at(service, "deploy.replicas")) > 1)
+        if (container && json_integer_value(model_at(service, "scale") ?: model_at(service, "deploy.replicas")) > 1)
                 loader_fail(l, container, "a service with a container_name can have only one instance");
         for (i = 0; i < ARRAY_SIZE(twins); i++) {
-                item = value_at(service, twins[i][0]);
-                if (item && value_at(service, twins[i][1]) && !json_equal(item, value_at(service, twins[i][2])))
+                item = model_at(service, twins[i][0]);
+                if (item && model_at(service, twins[i][1]) && !json_equal(item, model_at(service, twins[i][2])))
                         loader_fail(l, item, "%s and %s must be equal: write only one of them", twins[i][0],
                                     twins[i][2]);
         }
         json_array_foreach (json_object_get(service, "ports"), i, item)
                 if (json_object_get(item, "host_ip") && !value_is_address(text_at(item, "host_ip")))
                         loader_fail(l, item, "the address of this port is not an IP address");
-        json_array_foreach (value_at(service, "develop.watch"), i, item)
+        json_array_foreach (model_at(service, "develop.watch"), i, item)
                 if (!json_object_get(item, "target") && !is_one_of(text_at(item, "action"), "rebuild restart"))
                         loader_fail(l, item, "this action needs the key \"target\"");
         check_mounts(l, service);
@@ -371,7 +373,7 @@ typedef struct Visit {
 /* A search in depth with a stack of its own, since a chain may be as long as the project. */
 static void check_dependencies(Loader *l, json_t *services, const json_t *disabled) {
         _cleanup_free_ Visit *stack = calloc(json_object_size(services) + 1, sizeof(*stack));
-        json_t *finished = node_new(l, services, json_object()); /* false while the service is on the stack */
+        json_t *finished = model_new(l, services, json_object()); /* false while the service is on the stack */
         size_t depth = 1;
 
         if (!stack) {
@@ -386,14 +388,14 @@ static void check_dependencies(Loader *l, json_t *services, const json_t *disabl
                 json_t *needs;
 
                 if (!name) {
-                        node_put(l, finished, stack[--depth].name, json_true());
+                        model_put(l, finished, stack[--depth].name, json_true());
                         continue;
                 }
                 top->next = json_object_iter_next(top->needs, top->next);
                 if (!json_object_get(services, name)) {
                         if (!json_object_get(disabled, name))
                                 loader_fail(l, need, "%s depends on \"%s\", which is not a service", top->name,
-                                            node_place(l, need)->substituted ? "${...}" : name);
+                                            model_place(l, need)->substituted ? "${...}" : name);
                         else if (json_is_true(json_object_get(need, "required")))
                                 loader_fail(l, need, "%s depends on %s, whose profile is not active: add --profile",
                                             top->name, name);
@@ -402,7 +404,7 @@ static void check_dependencies(Loader *l, json_t *services, const json_t *disabl
                                     top->name, name);
                 } else if (!json_object_get(finished, name)) {
                         needs = json_object_get(json_object_get(services, name), "depends_on");
-                        node_put(l, finished, name, json_false());
+                        model_put(l, finished, name, json_false());
                         stack[depth++] = (Visit){name, needs, json_object_iter(needs)};
                 }
         }
@@ -419,9 +421,10 @@ static void keep_used(Loader *l, json_t *model, const json_t *used) {
                         if (!json_object_get(json_object_get(used, resource_kinds[i]), key))
                                 (void)json_object_del(resources, key);
                         else if (!json_object_get(resource, "name") && json_object_get(resource, "external"))
-                                node_put(l, resource, "name", node_text(l, resource, slice_from(key)));
+                                model_put(l, resource, "name", model_text(l, resource, slice_from(key)));
                         else if (!json_object_get(resource, "name"))
-                                node_put(l, resource, "name", node_printf(l, resource, "%s_%s", l->project->name, key));
+                                model_put(l, resource, "name",
+                                          model_printf(l, resource, "%s_%s", l->project->name, key));
                 }
                 if (json_object_size(resources) == 0)
                         (void)json_object_del(model, resource_kinds[i]);
@@ -431,18 +434,19 @@ static void keep_used(Loader *l, json_t *model, const json_t *used) {
 
 void project_complete(Loader *l, json_t *model) {
         json_t *services = json_object_get(model, "services"), *service;
-        json_t *used = node_new(l, model, json_object()), *disabled = node_new(l, model, json_object());
+        json_t *used = model_new(l, model, json_object()), *disabled = model_new(l, model, json_object());
         const char *name;
         void *next;
 
-        l->project->container_names = node_new(l, model, json_object());
-        l->project->link_aliases = node_new(l, model, json_object());
-        node_put(l, model, "name", node_text(l, node_of_key(l->project, model, "name"), slice_from(l->project->name)));
+        l->project->container_names = model_new(l, model, json_object());
+        l->project->link_aliases = model_new(l, model, json_object());
+        model_put(l, model, "name",
+                  model_text(l, model_of_key(l->project, model, "name"), slice_from(l->project->name)));
         json_object_foreach_safe(services, next, name, service) {
                 if (is_enabled(l, service))
                         continue;
                 loader_check(l, string_list_add(&l->project->disabled, name));
-                node_put(l, disabled, name, service);
+                model_put(l, disabled, name, service);
                 (void)json_object_del(services, name);
         }
         json_object_foreach (services, name, service) {

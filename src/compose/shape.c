@@ -68,7 +68,7 @@ static json_t *expand_object(Loader *l, const Field *field, const char *name, js
                         (void)snprintf(what, sizeof(what), "%.32s.%.64s", name, key);
                 expanded = shape_expand(l, below, field->kind == FIELD_NAMED ? what : key, value);
                 if (expanded != value)
-                        node_put(l, object, key, expanded);
+                        model_put(l, object, key, expanded);
         }
         return object;
 }
@@ -97,36 +97,36 @@ static json_t *drop_repeats(Loader *l, const Field *field, json_t *items) {
         if (json_array_size(items) < 2)
                 return items;
         l->values += json_array_size(items);
-        latest = node_new(l, items, json_object());
-        list = node_new(l, items, json_array());
+        latest = model_new(l, items, json_object());
+        list = model_new(l, items, json_array());
         json_array_foreach (items, i, item)
-                node_put(l, latest, identity_of(l, field, item, &identity), item);
+                model_put(l, latest, identity_of(l, field, item, &identity), item);
         json_object_foreach (latest, key, item)
-                node_append(l, list, item);
+                model_append(l, list, item);
         return list;
 }
 
 static json_t *expand_list(Loader *l, const Field *field, const char *name, json_t *items) {
-        json_t *list = node_new(l, items, json_array()), *item;
+        json_t *list = model_new(l, items, json_array()), *item;
         char what[80];
         size_t i;
 
         if (json_is_string(items) && field->flags & FIELD_SINGLE)
-                items = node_append(l, node_new(l, items, json_array()), items);
+                items = model_append(l, model_new(l, items, json_array()), items);
         if (!json_is_array(items))
                 return loader_fail(l, items, "%s must be a list", name);
         (void)snprintf(what, sizeof(what), "an item of %.64s", name);
         json_array_foreach (items, i, item) {
                 json_t *expanded;
 
-                if (node_is_null(l, item) || json_is_array(item))
+                if (model_is_null(l, item) || json_is_array(item))
                         return loader_fail(l, item, "%s must not be %s", what,
                                            json_is_array(item) ? "a list" : "empty");
                 expanded = shape_expand(l, field->below, what, item);
                 if (json_is_array(expanded))
                         loader_check(l, json_array_extend(list, expanded) < 0 ? -ENOMEM : 0);
                 else
-                        node_append(l, list, expanded);
+                        model_append(l, list, expanded);
         }
         return field->identify ? drop_repeats(l, field, list) : list;
 }
@@ -139,33 +139,33 @@ static json_t *expand_pairs(Loader *l, const Field *field, const char *name, jso
         if (json_is_string(written))
                 return loader_fail(l, written, "%s must be a mapping, or a list of NAME=VALUE", name);
         if (json_is_array(written)) {
-                pairs = node_new(l, written, json_object());
-                node_place(l, pairs)->listed = true;
+                pairs = model_new(l, written, json_object());
+                model_place(l, pairs)->listed = true;
         }
         json_array_foreach (written, i, item) {
                 Slice value = slice_from(text_of(item)), variable;
 
                 (void)slice_split(&value, '=', &variable);
-                if (!json_is_string(item) || node_place(l, item)->type != SCALAR_STRING)
+                if (!json_is_string(item) || model_place(l, item)->type != SCALAR_STRING)
                         return loader_fail(l, item, "an item of %s must be text such as NAME=VALUE: put it in quotes",
                                            name);
                 if (field->flags & FIELD_NULLABLE && variable.length > 0 &&
                     isspace((unsigned char)variable.data[variable.length - 1]))
                         return loader_fail(l, item, "the name of this variable ends in a blank");
-                node_place(l, item)->plain = false;
-                node_put(l, pairs, text_of(node_text(l, item, variable)),
-                         value.data ? node_text(l, item, value) : node_null(l, item));
+                model_place(l, item)->plain = false;
+                model_put(l, pairs, text_of(model_text(l, item, variable)),
+                          value.data ? model_text(l, item, value) : model_null(l, item));
         }
         json_object_foreach (pairs, key, item) {
                 if (!json_is_string(item))
                         return loader_fail(l, item, "a value in %s must be text or a number: put it in quotes", name);
-                node_put(l, pairs, key, field->below ? field->below->expand(l, item) : value_spell_date(l, item));
+                model_put(l, pairs, key, field->below ? field->below->expand(l, item) : value_spell_date(l, item));
         }
         return pairs;
 }
 
 json_t *shape_expand(Loader *l, const Field *field, const char *name, json_t *value) {
-        if (l->r < 0 || node_is_null(l, value))
+        if (l->r < 0 || model_is_null(l, value))
                 return value;
         if (field->expand) {
                 json_t *written = value;
@@ -194,7 +194,7 @@ json_t *shape_expand(Loader *l, const Field *field, const char *name, json_t *va
         if (!json_is_string(value))
                 return loader_fail(l, value, "%s must be a single value, not a %s", name,
                                    json_is_array(value) ? "list" : "mapping: text with \": \" in it needs quotes");
-        if ((field->kind == FIELD_TEXT || field->kind == FIELD_COMMAND) && node_place(l, value)->type != SCALAR_STRING)
+        if ((field->kind == FIELD_TEXT || field->kind == FIELD_COMMAND) && model_place(l, value)->type != SCALAR_STRING)
                 return loader_fail(l, value, "%s must be text: put it in quotes", name);
         return value;
 }
@@ -207,19 +207,19 @@ static json_t *merge_members(Loader *l, const Field *field, json_t *base, json_t
 
         json_object_foreach (over, key, value)
                 if (field->kind == FIELD_PAIRS)
-                        node_put(l, base, key, value);
+                        model_put(l, base, key, value);
                 else
-                        node_put(l, base, key,
-                                 shape_merge(l, find_field(field, key), json_object_get(base, key), value));
+                        model_put(l, base, key,
+                                  shape_merge(l, find_field(field, key), json_object_get(base, key), value));
         /* Compose merges most pairs as lists. */
-        node_place(l, base)->listed = field->kind == FIELD_PAIRS && !(field->flags & FIELD_DISTINCT);
+        model_place(l, base)->listed = field->kind == FIELD_PAIRS && !(field->flags & FIELD_DISTINCT);
         return base;
 }
 
 json_t *shape_merge(Loader *l, const Field *field, json_t *base, json_t *over) {
-        if (l->r < 0 || node_is_null(l, base) || field->flags & FIELD_REPLACED)
+        if (l->r < 0 || model_is_null(l, base) || field->flags & FIELD_REPLACED)
                 return over;
-        if (node_is_null(l, over))
+        if (model_is_null(l, over))
                 return base;
         if (json_is_string(base))
                 return over;
@@ -244,11 +244,11 @@ json_t *shape_merge_logging(Loader *l, const Field *field, json_t *base, json_t 
 
 /* The later list counts, and each of its pools takes up the earlier one with the same subnet. */
 json_t *shape_merge_subnets(Loader *l, const Field *field, json_t *base, json_t *over) {
-        json_t *earlier = node_new(l, base, json_object()), *pool;
+        json_t *earlier = model_new(l, base, json_object()), *pool;
         size_t i;
 
         json_array_foreach (base, i, pool)
-                node_put(l, earlier, text_at(pool, "subnet"), pool);
+                model_put(l, earlier, text_at(pool, "subnet"), pool);
         json_array_foreach (over, i, pool) {
                 json_t *same = json_object_get(earlier, text_at(pool, "subnet"));
 
@@ -288,17 +288,17 @@ static void add_defaults(Loader *l, const Field *field, const char *name, json_t
                 if (row->flags & FIELD_REQUIRED)
                         loader_fail(l, object, "%s needs the key \"%s\"", name, row->name);
                 else if (row->fallback)
-                        node_put(l, object, row->name, node_text(l, object, slice_from(row->fallback)));
+                        model_put(l, object, row->name, model_text(l, object, slice_from(row->fallback)));
                 else if (row->kind == FIELD_COMMAND)
-                        node_put(l, object, row->name, node_null(l, object));
+                        model_put(l, object, row->name, model_null(l, object));
                 else
-                        (void)node_member(l, object, row->name);
+                        (void)model_member(l, object, row->name);
         }
 }
 
 static json_t *finish_object(Loader *l, const Field *field, const char *name, json_t *object) {
         const bool fixed = field->kind == FIELD_OBJECT || field->kind == FIELD_LIMIT;
-        Place *place = node_place(l, object);
+        Place *place = model_place(l, object);
         const char *key;
         json_t *value;
         void *next;
@@ -311,7 +311,7 @@ static json_t *finish_object(Loader *l, const Field *field, const char *name, js
 
                 if (below)
                         result = shape_finish(l, below, key, value);
-                else if (field->flags & FIELD_NULLABLE && node_is_null(l, value))
+                else if (field->flags & FIELD_NULLABLE && model_is_null(l, value))
                         result = json_null();
                 if (l->r < 0)
                         return NULL;
@@ -321,23 +321,23 @@ static json_t *finish_object(Loader *l, const Field *field, const char *name, js
                 }
                 if (json_is_boolean(result) || json_is_null(result)) {
                         place->keys = place->keys ?: json_object();
-                        node_put(l, place->keys, key, value);
+                        model_put(l, place->keys, key, value);
                 }
                 if (result != value)
-                        node_put(l, object, key, result);
+                        model_put(l, object, key, result);
         }
         return object;
 }
 
 static json_t *finish_list(Loader *l, const Field *field, const char *name, json_t *list) {
-        json_t *seen = field->flags & FIELD_DISTINCT ? node_new(l, list, json_object()) : NULL, *item;
+        json_t *seen = field->flags & FIELD_DISTINCT ? model_new(l, list, json_object()) : NULL, *item;
         size_t i;
 
         json_array_foreach (list, i, item) {
                 if (json_object_get(seen, text_of(item)))
                         return loader_fail(l, item, "%s has this item twice", name);
                 if (seen)
-                        node_put(l, seen, text_of(item), item);
+                        model_put(l, seen, text_of(item), item);
                 (void)json_array_set(list, i,
                                      shape_finish(l, field->kind == FIELD_ANY ? &any : field->below, name, item));
         }
@@ -348,13 +348,13 @@ static json_t *finish_list(Loader *l, const Field *field, const char *name, json
 
 /* A scalar below an x- key has the type that YAML gave it. */
 static json_t *finish_any(Loader *l, json_t *value) {
-        switch (node_place(l, value)->type) {
+        switch (model_place(l, value)->type) {
         case SCALAR_BOOL:
                 return json_boolean(value_is_true(value));
         case SCALAR_INT:
-                return node_new(l, value, json_integer(strtoll(text_of(value), NULL, 10)));
+                return model_new(l, value, json_integer(strtoll(text_of(value), NULL, 10)));
         case SCALAR_FLOAT:
-                return node_new(l, value, json_real(strtod(text_of(value), NULL)));
+                return model_new(l, value, json_real(strtod(text_of(value), NULL)));
         default:
                 return value;
         }
@@ -363,12 +363,12 @@ static json_t *finish_any(Loader *l, json_t *value) {
 json_t *shape_finish(Loader *l, const Field *field, const char *name, json_t *value) {
         if (l->r < 0)
                 return NULL;
-        if (node_is_null(l, value)) {
+        if (model_is_null(l, value)) {
                 if (!(field->flags & FIELD_NULLABLE) || field->kind == FIELD_PAIRS)
                         return loader_fail(l, value, "%s has no value: give it one, or remove the key", name);
                 if (!(field->flags & FIELD_ALWAYS) || field->kind != FIELD_OBJECT)
                         return json_null();
-                value = node_new(l, value, json_object());
+                value = model_new(l, value, json_object());
         }
         if (json_is_object(value))
                 return finish_object(l, field, name, value);
@@ -377,7 +377,7 @@ json_t *shape_finish(Loader *l, const Field *field, const char *name, json_t *va
         if (field->kind == FIELD_LIMIT) {
                 json_t *limit = value_convert(l, &amount, name, value);
 
-                return json_integer_value(limit) != 0 ? limit : node_new(l, value, json_object());
+                return json_integer_value(limit) != 0 ? limit : model_new(l, value, json_object());
         }
         return field->kind == FIELD_ANY ? finish_any(l, value) : value_convert(l, field, name, value);
 }

@@ -2,11 +2,20 @@
 #include "compose/support.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
+#include <limits.h>
 
 #define SWARM "it is for Swarm"
 #define WINDOWS "it is for Windows"
 #define HOOK "Faering runs no hooks: use the entrypoint, or a service that others depend on"
 #define GPU "Faering's engine has no drivers for GPUs: name the device files under \"devices\""
+#define DIGITS "+([0-9])"
+#define OCTET "[0-9a-f][0-9a-f]"
+#define MAC_ADDRESS OCTET "[:-]" OCTET "[:-]" OCTET "[:-]" OCTET "[:-]" OCTET "[:-]" OCTET
+#define SIGNALS                                                                                                        \
+        "ABRT|ALRM|BUS|CHLD|CLD|CONT|FPE|HUP|ILL|INT|IO|IOT|KILL|PIPE|POLL|PROF|PWR|QUIT|SEGV|STKFLT|STOP|SYS|TERM|"   \
+        "TRAP|"                                                                                                        \
+        "TSTP|TTIN|TTOU|URG|USR1|USR2|VTALRM|WINCH|XCPU|XFSZ"
 
 typedef struct Limitation {
         const char *path;
@@ -52,7 +61,7 @@ static const Limitation of_port[] = {
         {"app_protocol", false, "it only describes the port", NULL},
         {"mode", false, "a port is published on the machine that runs the service", "ingress host"},
         {"name", false, "it only describes the port", NULL},
-        {"protocol", true, "use tcp, udp or sctp", "tcp udp sctp"},
+        {"protocol", true, "use tcp or udp", "tcp udp"},
         {0},
 };
 
@@ -94,8 +103,8 @@ static const char capabilities[] = "AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_S
 
 static void apply(Loader *l, const json_t *object, const Limitation *rows) {
         for (const Limitation *row = rows; row->path; row++) {
-                const json_t *value = value_at(object, row->path);
-                const json_t *where = json_is_boolean(value) ? node_of_key(l->project, object, row->path) : value;
+                const json_t *value = model_at(object, row->path);
+                const json_t *where = json_is_boolean(value) ? model_of_key(l->project, object, row->path) : value;
 
                 if (!value || (row->allowed && is_one_of(text_of(value), row->allowed)))
                         continue;
@@ -110,6 +119,12 @@ static void apply(Loader *l, const json_t *object, const Limitation *rows) {
 static void require(Loader *l, bool holds, const json_t *where, const char *text) {
         if (!holds)
                 loader_fail(l, where, "%s", text);
+}
+
+/* The pattern is a shell's, with extglob. A long value would take long, and is left to the engine. */
+static bool matches(const json_t *value, const char *pattern) {
+        return !value || json_string_length(value) > 64 ||
+               fnmatch(pattern, text_of(value), FNM_EXTMATCH | FNM_CASEFOLD) == 0;
 }
 
 static void check_address(Loader *l, const json_t *value) {
@@ -130,8 +145,8 @@ static void check_ports(Loader *l, const json_t *service) {
                 require(l, !published || value_parse_ports(slice_from(text_of(published)), &first, &last) >= 0,
                         published, "published must be a port or a range of ports, up to 65535");
         }
-        if (value_at(service, "ports") && is_one_of(text_at(service, "network_mode"), "host none"))
-                loader_warn(l, value_at(service, "ports"), "ports has no effect with this network_mode");
+        if (model_at(service, "ports") && is_one_of(text_at(service, "network_mode"), "host none"))
+                loader_warn(l, model_at(service, "ports"), "ports has no effect with this network_mode");
 }
 
 static void check_mounts(Loader *l, const json_t *service) {
@@ -153,12 +168,12 @@ static void check_mounts(Loader *l, const json_t *service) {
                         "the source is a path of Windows: write it relative to the project");
                 require(l, !str_equals(type, "tmpfs") || !source[0], mount, "a tmpfs has no source");
                 require(l,
-                        !str_equals(text_of(value_at(mount, "bind.recursive")), "readonly") ||
-                                value_at(mount, "read_only"),
+                        !str_equals(text_of(model_at(mount, "bind.recursive")), "readonly") ||
+                                model_at(mount, "read_only"),
                         mount, "\"recursive: readonly\" needs read_only");
                 for (size_t k = 0; k < ARRAY_SIZE(types); k++)
                         if (json_object_get(mount, types[k]) && !str_equals(type, types[k]) &&
-                            !value_at(mount, "bind.selinux"))
+                            !model_at(mount, "bind.selinux"))
                                 loader_warn(l, json_object_get(mount, types[k]),
                                             "options of a %s have no effect on a %s", types[k], type);
         }
@@ -190,15 +205,15 @@ static void check_networking(Loader *l, const json_t *service) {
                                     "%s must be service:NAME, container:NAME or one of these: %s", namespaces[i][0],
                                     namespaces[i][1]);
         }
-        require(l, !value_at(service, "uts") || !value_at(service, "hostname"), value_at(service, "uts"),
+        require(l, !model_at(service, "uts") || !model_at(service, "hostname"), model_at(service, "uts"),
                 "uts and hostname exclude each other");
-        require(l, !str_equals(mode, "host") || !value_at(service, "external_links"),
-                value_at(service, "external_links"), "external_links cannot be used in the network of the host");
-        if (mode[0] && value_at(service, "links"))
-                loader_warn(l, value_at(service, "links"),
+        require(l, !str_equals(mode, "host") || !model_at(service, "external_links"),
+                model_at(service, "external_links"), "external_links cannot be used in the network of the host");
+        if (mode[0] && model_at(service, "links"))
+                loader_warn(l, model_at(service, "links"),
                             "with a network_mode, links only sets the order of starting");
-        if (mode[0] && value_at(service, "mac_address"))
-                loader_warn(l, value_at(service, "mac_address"), "mac_address has no effect with a network_mode");
+        if (mode[0] && model_at(service, "mac_address"))
+                loader_warn(l, model_at(service, "mac_address"), "mac_address has no effect with a network_mode");
         json_array_foreach (json_object_get(service, "dns"), i, item)
                 check_address(l, item);
         json_array_foreach (json_object_get(service, "extra_hosts"), i, item) {
@@ -209,6 +224,8 @@ static void check_networking(Loader *l, const json_t *service) {
         }
         json_object_foreach (json_object_get(service, "networks"), key, item) {
                 apply(l, item, of_endpoint);
+                require(l, matches(model_at(item, "mac_address"), MAC_ADDRESS), model_at(item, "mac_address"),
+                        "this is not a MAC address");
                 check_address(l, json_object_get(item, "ipv4_address"));
                 check_address(l, json_object_get(item, "ipv6_address"));
                 json_array_foreach (json_object_get(item, "link_local_ips"), i, value)
@@ -230,7 +247,7 @@ const char *support_name_capability(Loader *l, const json_t *written) {
                 return "ALL";
         name = text_after(upper, "CAP_") ?: upper;
         require(l, is_one_of(name, capabilities), written, "this is not a capability of Linux");
-        return text_of(node_printf(l, written, "CAP_%s", name));
+        return text_of(model_printf(l, written, "CAP_%s", name));
 }
 
 static void check_names(Loader *l, const json_t *service) {
@@ -246,7 +263,36 @@ static void check_names(Loader *l, const json_t *service) {
                 json_object_get(json_object_get(service, "environment"), ""), "this variable has no name");
 }
 
+static void check_formats(Loader *l, const json_t *service) {
+        static const char *const formats[][3] = {
+                {"cpuset", DIGITS "*([,-]" DIGITS ")", "a list of CPUs, such as 0-3,7"},
+                {"logging.options.max-file", "@([1-9]?([0-9])?([0-9])?([0-9])|10000)", "a number from 1 to 10000"},
+                {"logging.options.max-size", "+([0-9.])?( )?([kmgt]?(i))?(b)", "a size, such as 10m"},
+                {"logging.options.mode", "?(non-)blocking", "blocking or non-blocking"},
+                {"mac_address", MAC_ADDRESS, "like 02:42:ac:11:00:02"},
+                {"mem_swappiness", "@(-1|[0-9]?([0-9])|100)", "a number from 0 to 100"},
+                {"stop_signal", "@([1-9]?([0-9])|?(SIG)@(" SIGNALS "|RTMIN?([+]" DIGITS ")|RTMAX?(-" DIGITS ")))",
+                 "a signal, such as SIGINT"},
+        };
+        const json_t *item = model_at(service, "blkio_config.weight");
+        size_t i;
+
+        require(l, !item || (json_integer_value(item) >= 10 && json_integer_value(item) <= 1000), item,
+                "weight must be from 10 to 1000");
+        item = json_object_get(service, "working_dir");
+        require(l, !item || text_of(item)[0] == '/', item, "working_dir must be an absolute path");
+        item = json_object_get(service, "hostname");
+        require(l, json_string_length(item) <= HOST_NAME_MAX, item, "hostname is longer than 64 bytes");
+        for (i = 0; i < ARRAY_SIZE(formats); i++)
+                if (!matches(model_at(service, formats[i][0]), formats[i][1]))
+                        loader_fail(l, model_at(service, formats[i][0]), "%s must be %s", formats[i][0], formats[i][2]);
+        json_array_foreach (json_object_get(service, "device_cgroup_rules"), i, item)
+                require(l, matches(item, "[abc] @(" DIGITS "|[*]):@(" DIGITS "|[*]) +([rwm])"), item,
+                        "a rule must be like \"c 7:128 rwm\"");
+}
+
 void support_check_service(Loader *l, const json_t *service) {
+        check_formats(l, service);
         apply(l, service, of_service);
         check_ports(l, service);
         check_mounts(l, service);
@@ -256,29 +302,29 @@ void support_check_service(Loader *l, const json_t *service) {
 
 void support_check_limits(Loader *l, const json_t *service, const json_t *host) {
         enum { MEMORY_MIN = 6 * 1024 * 1024, CFS_MIN = 1000, CFS_MAX = 1000000 };
-        const json_int_t memory = json_integer_value(value_at(host, "Memory")),
-                         swap = json_integer_value(value_at(host, "MemorySwap"));
-        const json_int_t reserved = json_integer_value(value_at(host, "MemoryReservation"));
-        const json_int_t period = json_integer_value(value_at(host, "CpuPeriod")),
-                         quota = json_integer_value(value_at(host, "CpuQuota"));
-        const json_t *limit = value_at(service, "deploy.resources.limits.memory") ?: value_at(service, "mem_limit");
+        const json_int_t memory = json_integer_value(model_at(host, "Memory")),
+                         swap = json_integer_value(model_at(host, "MemorySwap"));
+        const json_int_t reserved = json_integer_value(model_at(host, "MemoryReservation"));
+        const json_int_t period = json_integer_value(model_at(host, "CpuPeriod")),
+                         quota = json_integer_value(model_at(host, "CpuQuota"));
+        const json_t *limit = model_at(service, "deploy.resources.limits.memory") ?: model_at(service, "mem_limit");
         const json_t *reservation =
-                value_at(service, "deploy.resources.reservations.memory") ?: value_at(service, "mem_reservation");
+                model_at(service, "deploy.resources.reservations.memory") ?: model_at(service, "mem_reservation");
 
         require(l, memory <= 0 || memory >= MEMORY_MIN, limit,
                 "a memory limit must be at least 6m: without a unit it counts bytes");
         require(l, reserved <= 0 || reserved >= MEMORY_MIN, reservation,
                 "a memory reservation must be at least 6m: without a unit it counts bytes");
         require(l, memory <= 0 || reserved <= memory, reservation, "the reservation is larger than the memory limit");
-        require(l, swap <= 0 || (memory > 0 && swap >= memory), value_at(service, "memswap_limit"),
+        require(l, swap <= 0 || (memory > 0 && swap >= memory), model_at(service, "memswap_limit"),
                 "memswap_limit needs a memory limit that is not larger");
-        require(l, !value_at(host, "NanoCpus") || (period <= 0 && quota <= 0),
-                value_at(service, period > 0 ? "cpu_period" : "cpu_quota"), "cpus excludes cpu_period and cpu_quota");
-        require(l, period == 0 || (period >= CFS_MIN && period <= CFS_MAX), value_at(service, "cpu_period"),
+        require(l, !model_at(host, "NanoCpus") || (period <= 0 && quota <= 0),
+                model_at(service, period > 0 ? "cpu_period" : "cpu_quota"), "cpus excludes cpu_period and cpu_quota");
+        require(l, period == 0 || (period >= CFS_MIN && period <= CFS_MAX), model_at(service, "cpu_period"),
                 "cpu_period must be from 1000 to 1000000 microseconds");
-        require(l, quota <= 0 || quota >= CFS_MIN, value_at(service, "cpu_quota"),
+        require(l, quota <= 0 || quota >= CFS_MIN, model_at(service, "cpu_quota"),
                 "cpu_quota must be at least 1000 microseconds");
-        require(l, json_integer_value(value_at(host, "ShmSize")) >= 0, value_at(service, "shm_size"),
+        require(l, json_integer_value(model_at(host, "ShmSize")) >= 0, model_at(service, "shm_size"),
                 "shm_size must not be negative");
 }
 
@@ -322,7 +368,7 @@ static void check_subnet(Loader *l, const json_t *value) {
         require(l,
                 !value ||
                         (bits.data && str_parse_u64(bits, strchr(address.data, ':') ? 128 : 32, &(uint64_t){0}) >= 0 &&
-                         value_is_address(text_of(node_text(l, value, address)))),
+                         value_is_address(text_of(model_text(l, value, address)))),
                 value, "this must be an address with a prefix length, such as 172.20.0.0/24");
 }
 
@@ -331,9 +377,9 @@ void support_check_network(Loader *l, const json_t *network) {
         size_t i, ipv4 = 0;
 
         apply(l, network, of_network);
-        require(l, !json_is_false(value_at(network, "enable_ipv4")), node_of_key(l->project, network, "enable_ipv4"),
+        require(l, !json_is_false(model_at(network, "enable_ipv4")), model_of_key(l->project, network, "enable_ipv4"),
                 "a network without IPv4 is not supported");
-        json_array_foreach (value_at(network, "ipam.config"), i, pool) {
+        json_array_foreach (model_at(network, "ipam.config"), i, pool) {
                 const bool ipv6 = strchr(text_at(pool, "subnet"), ':') != NULL;
 
                 check_subnet(l, json_object_get(pool, "subnet"));
@@ -357,7 +403,7 @@ void support_check_volume(Loader *l, const json_t *volume) {
                 require(l, is_one_of(key, "type device o"), value, "the options of a volume are type, device and o");
         require(l, !options || (text_at(options, "type")[0] && text_at(options, "device")[0]), options,
                 "driver_opts needs type and device");
-        if (node_place(l, json_object_get(options, "device"))->relative)
+        if (model_place(l, json_object_get(options, "device"))->relative)
                 loader_warn(l, json_object_get(options, "device"),
                             "this folder is not copied: it must exist at the same path on the application's machine");
 }

@@ -46,7 +46,7 @@ json_t *value_spell_date(Loader *l, json_t *text) {
         char day[NUMBER_TEXT], zone[8] = "+0000";
         int digits = 0;
 
-        if (strspn(at, "0123456789") != 4 || !node_place(l, text)->plain || !(at = strptime(at, "%Y-%m-%d", &time)))
+        if (strspn(at, "0123456789") != 4 || !model_place(l, text)->plain || !(at = strptime(at, "%Y-%m-%d", &time)))
                 return text;
         if (*at) {
                 const char separator = *at;
@@ -69,8 +69,8 @@ json_t *value_spell_date(Loader *l, json_t *text) {
                 return text;
         loader_warn(l, text,
                     "as in Compose, this date is rewritten with a time and a zone: put it in quotes to keep it");
-        return node_printf(l, text, "%s%.*s %s %s", day, digits, fraction, zone,
-                           str_equals(zone, "+0000") ? "UTC" : zone);
+        return model_printf(l, text, "%s%.*s %s %s", day, digits, fraction, zone,
+                            str_equals(zone, "+0000") ? "UTC" : zone);
 }
 
 static bool is_word(const char *text, const char *words) {
@@ -180,7 +180,7 @@ static json_t *spell_duration(Loader *l, const json_t *from, int64_t time) {
                       (int)(time % unit * (BILLION / unit)));
         while (text[n - 1] == '0')
                 n--;
-        return node_printf(l, from, "%.*s%s", n - (text[n - 1] == '.'), text, name);
+        return model_printf(l, from, "%.*s%s", n - (text[n - 1] == '.'), text, name);
 }
 
 static int parse_bytes(const char *text, int64_t *ret) {
@@ -205,7 +205,7 @@ static int parse_bytes(const char *text, int64_t *ret) {
 /* Splits as Compose does: like a shell that expands nothing, and stops at the first operator. */
 static json_t *split_command(Loader *l, const char *name, const json_t *text) {
         _cleanup_buffer_ Buffer word = BUFFER_INIT;
-        json_t *words = node_new(l, text, json_array());
+        json_t *words = model_new(l, text, json_array());
         char quote = 0, group = 0; /* `group` closes a `...` or $(...), which stays in one word */
         bool begun = false;
 
@@ -229,7 +229,7 @@ static json_t *split_command(Loader *l, const char *name, const json_t *text) {
 
                         loader_check(l, buffer_failed(&word));
                         if (begun && !descriptor)
-                                node_append(l, words, node_text(l, text, buffer_text(&word)));
+                                model_append(l, words, model_text(l, text, buffer_text(&word)));
                         if (c && !isspace((unsigned char)c))
                                 loader_warn(l, text,
                                             "as in Compose, %s ends at its first \"%c\", because no shell reads it: "
@@ -268,24 +268,24 @@ json_t *value_convert(Loader *l, const Field *field, const char *name, json_t *t
                 if (parse_integer(written, 10, &whole) < 0 || (whole < 0 && field->flags & FIELD_UNSIGNED))
                         return loader_fail(l, text, "%s must be a whole number%s", name,
                                            field->flags & FIELD_UNSIGNED ? ", 0 or more" : "");
-                return node_new(l, text, json_integer(whole));
+                return model_new(l, text, json_integer(whole));
         case FIELD_NUMBER:
                 if (scalar_parse_float(slice_from(written), &number) < 0 || fabs(number) > 1e9)
                         return loader_fail(l, text, "%s must be a number", name);
                 (void)shortest((float)number, true, digits);
-                return node_new(l, text, json_real(strtod(digits, NULL)));
+                return model_new(l, text, json_real(strtod(digits, NULL)));
         case FIELD_BYTES:
                 if (parse_bytes(written, &whole) < 0)
                         return loader_fail(l, text, "%s must be a size, such as 512m or 2g", name);
-                return node_printf(l, text, "%" PRId64, whole);
+                return model_printf(l, text, "%" PRId64, whole);
         case FIELD_DURATION:
                 if (value_parse_duration(written, &whole) < 0)
                         return loader_fail(l, text, "%s must be a duration with a unit, such as 30s or 1m30s", name);
                 return spell_duration(l, text, whole);
         case FIELD_MODE:
-                if (parse_integer(written, node_place(l, text)->type == SCALAR_INT ? 10 : 8, &whole) < 0 || whole < 0)
+                if (parse_integer(written, model_place(l, text)->type == SCALAR_INT ? 10 : 8, &whole) < 0 || whole < 0)
                         return loader_fail(l, text, "%s must be an octal number, such as 0440", name);
-                return node_printf(l, text, "0%" PRIo64, (uint64_t)whole);
+                return model_printf(l, text, "0%" PRIo64, (uint64_t)whole);
         case FIELD_COMMAND:
                 return split_command(l, name, text);
         default:

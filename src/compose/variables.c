@@ -127,13 +127,13 @@ json_t *variables_substitute(Loader *l, json_t *text, const Lookup *lookup) {
 
         if (!strchr(text_of(text), '$'))
                 return text;
-        node_place(l, text)->substituted = true;
-        node_place(l, text)->plain = false;
+        model_place(l, text)->substituted = true;
+        model_place(l, text)->plain = false;
         substitute(&s, text_of(text), text_of(text) + json_string_length(text), 0);
         if (buffer_failed(&s.result) == -EMSGSIZE)
                 loader_fail(l, text, "this value grows to more than %d MiB", COMPOSE_FILE_MAX >> 20);
         loader_check(l, buffer_failed(&s.result));
-        text = node_text(l, text, buffer_text(&s.result));
+        text = model_text(l, text, buffer_text(&s.result));
         buffer_deinit(&s.result);
         return text;
 }
@@ -175,7 +175,7 @@ static json_t *read_value(Loader *l, const json_t *where, const char **cursor, c
                 end = memmem(at, (size_t)(end - at), " #", 2) ?: end;
                 while (end > at && strchr(BLANKS, end[-1]))
                         end--;
-                return variables_substitute(l, node_text(l, where, (Slice){at, (size_t)(end - at)}), lookup);
+                return variables_substitute(l, model_text(l, where, (Slice){at, (size_t)(end - at)}), lookup);
         }
         for (at++; *at != quote; at++) {
                 if (!*at)
@@ -189,7 +189,7 @@ static json_t *read_value(Loader *l, const json_t *where, const char **cursor, c
         }
         *cursor = at + 1;
         loader_check(l, buffer_failed(&value));
-        text = node_text(l, where, buffer_text(&value));
+        text = model_text(l, where, buffer_text(&value));
         return quote == '"' ? variables_substitute(l, text, lookup) : text;
 }
 
@@ -216,17 +216,17 @@ static const char *read_statement(Loader *l, const json_t *where, const char *at
         if (*end == '\n' || !*end) {
                 const char *inherited = look_up(lookup, name);
 
-                value = inherited ? node_text(l, where, slice_from(inherited)) : NULL;
+                value = inherited ? model_text(l, where, slice_from(inherited)) : NULL;
         } else if (raw) {
                 at = end + 1;
                 end = strchrnul(at, '\n');
-                value = node_text(l, where, (Slice){at, (size_t)(end - at) - (end[-1] == '\r')});
+                value = model_text(l, where, (Slice){at, (size_t)(end - at) - (end[-1] == '\r')});
         } else {
                 end++;
                 value = read_value(l, where, &end, lookup);
         }
         if (value)
-                node_put(l, into, text_of(node_text(l, where, name)), value);
+                model_put(l, into, text_of(model_text(l, where, name)), value);
         return end;
 }
 
@@ -236,7 +236,7 @@ void variables_read(Loader *l, const json_t *path, bool optional, bool raw, cons
         const json_t *start = file_load(l, path, optional, &file);
         const Lookup lookup = {{first, second, into}};
         const char *text = buffer_string(&file), *at = text, *counted = text;
-        Place place = *node_place(l, start);
+        Place place = *model_place(l, start);
 
         if (!start || !text) {
                 loader_check(l, text ? 0 : -ENOMEM);
@@ -252,10 +252,10 @@ void variables_read(Loader *l, const json_t *path, bool optional, bool raw, cons
                 if (at == text + buffer_length(&file))
                         return;
                 if (!*at)
-                        loader_fail(l, node_adopt(l, json_string(""), &place), "the file has a NUL: it is not text");
+                        loader_fail(l, model_adopt(l, json_string(""), &place), "the file has a NUL: it is not text");
                 else if (*at == '#')
                         at = strchrnul(at, '\n');
                 else
-                        at = read_statement(l, node_adopt(l, json_string(""), &place), at, raw, &lookup, into);
+                        at = read_statement(l, model_adopt(l, json_string(""), &place), at, raw, &lookup, into);
         }
 }
