@@ -55,9 +55,10 @@ json_t *file_parse(Loader *l, const json_t *path, ConfigTree *tree) {
                 return NULL;
         r = config_tree_read(buffer_text(&text), &rules, tree, &problem, &why);
         if (r == -EINVAL && strstr(why.text, "expected alphabetic"))
-                return loader_fail(l, mark(l, file, problem.at_line, problem.at_column),
-                                   "invalid YAML: the name of an anchor may only have letters, digits, \"-\" and \"_\", "
-                                   "and text that begins with \"*\" or \"&\" needs quotes");
+                return loader_fail(
+                        l, mark(l, file, problem.at_line, problem.at_column),
+                        "invalid YAML: the name of an anchor may only have letters, digits, \"-\" and \"_\", "
+                        "and text that begins with \"*\" or \"&\" needs quotes");
         if (r < 0 && r != -ENOMEM)
                 return loader_fail(l, mark(l, file, problem.at_line, problem.at_column), "%s%s",
                                    r == -EINVAL ? "invalid YAML: " : "", strchr(why.text, ':') + 2);

@@ -15,9 +15,9 @@
 
 typedef struct Frame {
         ConfigNode *node;
-        char *key; /* of a mapping: the key whose value comes next; NULL: a key comes next. Owned by the tree */
+        char *key;     /* of a mapping: the key whose value comes next; NULL: a key comes next. Owned by the tree */
         char *written; /* the same, before rename_key() */
-        Map names; /* of a mapping: key → 1 + the position of the entry that counts */
+        Map names;     /* of a mapping: key → 1 + the position of the entry that counts */
         unsigned key_line, key_column;
         bool has_key;
 } Frame;
@@ -253,7 +253,8 @@ static void note_oddity(ConfigTree *tree, const yaml_event_t *event) {
 
 static int take_key(Reader *reader, const yaml_event_t *event) {
         Frame *frame = &reader->stack[reader->depth - 1];
-        char *name = slice_dup((Slice){(const char *)event->data.scalar.value, event->data.scalar.length}), *written = name;
+        char *name = slice_dup((Slice){(const char *)event->data.scalar.value, event->data.scalar.length}),
+             *written = name;
         int r = config_tree_keep(reader->tree, name);
 
         if (r >= 0 && reader->rules->rename_key) {
@@ -362,7 +363,8 @@ static int take_alias(Reader *reader, const yaml_event_t *event) {
                 return error_set(reader->error, -EINVAL, "line %u: unknown anchor '%s' referenced", line, name);
         if (!node->complete)
                 return error_set(reader->error, -EINVAL, "line %u: anchor '%s' value contains itself", line, name);
-        return count_nodes(reader, node->weight, line) ?: place(reader, node, line, (unsigned)event->start_mark.column + 1);
+        return count_nodes(reader, node->weight, line)
+                       ?: place(reader, node, line, (unsigned)event->start_mark.column + 1);
 }
 
 static int take_event(Reader *reader, const yaml_event_t *event) {
@@ -420,7 +422,8 @@ static int yaml_failed(const yaml_parser_t *parser, Slice input, YamlProblem *re
         problem = (YamlProblem){.text = text, .line = mark.line, .column = mark.column};
         find_cause(input, &problem);
         problem.at_line = (unsigned)(problem.cause ? problem.cause_line : parser->problem_mark.line + 1);
-        problem.at_column = problem.at_line == parser->problem_mark.line + 1 ? (unsigned)parser->problem_mark.column + 1 : 1;
+        problem.at_column =
+                problem.at_line == parser->problem_mark.line + 1 ? (unsigned)parser->problem_mark.column + 1 : 1;
         if (!problem.cause && parser->error == YAML_READER_ERROR)
                 for (size_t i = 0; i < parser->problem_offset && i < input.length; i++) {
                         problem.at_line += input.data[i] == '\n';
@@ -443,8 +446,8 @@ static void note_second_document(ConfigTree *tree, yaml_parser_t *parser) {
                         return;
                 if (event.type == YAML_MAPPING_START_EVENT || event.type == YAML_SEQUENCE_START_EVENT)
                         tree->oddities[tree->n_oddities++] = (ConfigOddity){
-                                (unsigned)event.start_mark.line + 1,
-                                "a second YAML document begins here, which is not carried out: remove the line \"---\""};
+                                (unsigned)event.start_mark.line + 1, "a second YAML document begins here, which is not "
+                                                                     "carried out: remove the line \"---\""};
                 yaml_event_delete(&event);
         }
 }

@@ -43,9 +43,9 @@ struct ConfigNode {
         ConfigKind kind;
         ScalarType type; /* of a scalar */
         unsigned line, column;
-        Slice text; /* of a scalar, NUL-terminated; a !!binary one is decoded */
+        Slice text;      /* of a scalar, NUL-terminated; a !!binary one is decoded */
         const char *tag; /* a local tag, such as "!reset", or NULL */
-        bool plain; /* a scalar without quotes, block style or tag */
+        bool plain;      /* a scalar without quotes, block style or tag */
         ConfigEntry *entries;
         size_t length, capacity;
         size_t weight; /* nodes that can be reached from here, itself included */
@@ -73,11 +73,11 @@ typedef struct ConfigTree {
 
 /* Where and why a text is no YAML. */
 typedef struct YamlProblem {
-        const char *text; /* static */
-        size_t line;      /* from 0; libyaml's place of the problem */
-        size_t column;    /* from 0 */
-        const char *cause; /* static: a character that people do not see, or NULL */
-        size_t cause_line; /* from 1 */
+        const char *text;            /* static */
+        size_t line;                 /* from 0; libyaml's place of the problem */
+        size_t column;               /* from 0 */
+        const char *cause;           /* static: a character that people do not see, or NULL */
+        size_t cause_line;           /* from 1 */
         unsigned at_line, at_column; /* from 1: the place that the Error describes, also for a limit */
 } YamlProblem;
 
