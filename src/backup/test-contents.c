@@ -35,6 +35,7 @@ static void write_backup(Tree *tree, Buffer *bytes) {
         BackupHead head = {.cluster = (char *)"a41c3f9e", .machine = (char *)"m1", .without_users = true};
 
         assert_int_equal(backup_head_format(&head, bytes), 0);
+        assert_null(memmem(buffer_data(bytes), buffer_length(bytes), "filesKeys", strlen("filesKeys")));
         assert_int_equal(export_write(export, bytes, SIZE_MAX), 0);
 }
 
@@ -68,6 +69,8 @@ static const struct {
         {"/1/_coreos.com/fleet/states/1/web.service", false},
         {"/1/_coreos.com/fleet/schedule/1/web.service", false},
         {"/1/_coreos.com/fleet/lease/engine-leader", false},
+        {"/1/_coreos.com/fleet/secrets/1", false},
+        {"/1/_faering/files/shared/keys", true},
         {"/1/own/fleet/unit/4711", true},
         {"/1/own/fleet/machines/1/object", false},
         {"/1/_faering/guarded/own", true},

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from fleets import wait_for
+from fleets import Fleet, wait_for
 from machines import Machines
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
@@ -131,6 +131,7 @@ def test_bad_bundles_are_refused(three: Machines) -> None:
         assert status == 400 and words in answer["error"]["message"], answer
 
 
+@pytest.mark.full
 def test_the_largest_bundle_passes_and_a_larger_one_does_not(three: Machines) -> None:
     three.sh("m1", "mkdir -p /run/large/d; cd /run/large/d; head -c 4194304 /dev/urandom >big; seq -f %0190g 9998 | xargs touch")
     reference = three.sh("m1", "faering files add large /run/large/d").strip()
@@ -247,3 +248,18 @@ def test_no_disk_and_no_log_has_a_secret_and_the_store_has_no_key(three: Machine
         assert three.sh(name, grep_for("ExecStart=/bin/sleep", "/var/lib/faering/store")) != ""
         assert three.sh(name, grep_for(SECRET, "/var/lib/faering", "/var/log", "/run/faering/init", "/run/faering/fleet")) == ""
         assert three.sh(name, grep_for(keys_on(three, name)[0], "/var/lib/faering/store")) == ""
+
+
+def test_without_certificates_only_a_single_machine_seals(tmp_path: Path) -> None:
+    with Fleet(tmp_path, 2) as fleet:
+        one, two = fleet.machines
+        wait_for("both are listed", lambda: one.ok("list-machines", "--no-legend").count("\n") == 2)
+        status, answer = one.api("POST", "/faering/v1/files/a", bundle(file("a", SECRET)))
+        assert status == 412 and "faering cluster secure" in answer["error"]["message"]
+        assert two.api("GET", "/faering/v1/files") == (200, {"files": []})
+    (tmp_path / "alone").mkdir()
+    with Fleet(tmp_path / "alone", 1) as fleet:
+        [one] = fleet.machines
+        version = one.api("POST", "/faering/v1/files/a", bundle(file("a", SECRET)))[1]["version"]
+        assert one.api("POST", "/faering/v1/files-key")[0] == 204
+        assert one.api("GET", f"/faering/v1/files/a@{version}") == (200, bundle(file("a", SECRET)))

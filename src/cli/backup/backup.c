@@ -13,6 +13,7 @@
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
 #include "cluster/system.h"
+#include "fleet/files/seal.h"
 
 enum { REFUSAL_MAX = 4096, HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };
 
@@ -58,7 +59,8 @@ static int describe(Backup *backup, Error *error) {
         head->machine = strdup(self.own.name);
         if (!head->cluster || !head->machine)
                 return -ENOMEM;
-        (void)system_read(system, MACHINE_FILES_KEYS, &head->files_keys, NULL); /* finish() notices if they are missed */
+        (void)system_read(system, MACHINE_FILES_KEYS, &head->files_keys,
+                          NULL); /* finish() notices if they are missed */
         if (r == -ENOENT)
                 return 0;
         backup->is_worker = self.own.role == MACHINE_WORKER;
@@ -136,8 +138,9 @@ static int finish(Backup *backup) {
         if (r < 0)
                 return error_prefix(&backup->error, r, "it could not be restored, so it is not saved");
         backup->without_files_key = restored_lacks_files_key(&restored);
-        if (backup->without_files_key && *restored.head.files_keys)
-                return error_set(&backup->error, -EAGAIN, "the key of the sealed files has just been replaced: try again");
+        if (backup->without_files_key && strlen(restored.head.files_keys) > strlen(KEYRING_EMPTY))
+                return error_set(&backup->error, -EAGAIN,
+                                 "the key of the sealed files has just been replaced: try again");
         return sealed_writer_finish(backup->sealed, &backup->error);
 }
 
@@ -231,7 +234,8 @@ static void print_done(const Backup *backup) {
                       *cluster ? "\" " : "", (unsigned long long)backup->index, backup->target.path ? " in " : "",
                       backup->target.path ?: "", (unsigned long long)(backup->target.written + 1023) / 1024);
         if (backup->without_files_key)
-                (void)fprintf(to, "The backup lacks the key of the sealed files, which only root on a voter can read.\n");
+                (void)fprintf(to,
+                              "The backup lacks the key of the sealed files, which only root on a voter can read.\n");
         if (backup->is_worker)
                 (void)fprintf(to,
                               "%s is a worker: the backup lacks the cluster's users, roles and CA. One made on a "

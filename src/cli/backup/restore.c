@@ -27,10 +27,18 @@ void restored_deinit(Restored *restored) {
                 tree_deinit(&restored->tree);
 }
 
-bool restored_lacks_files_key(const Restored *restored) {
+/* NULL: the cluster has never sealed anything. */
+static const Node *find_files_keys(const Restored *restored) {
         const Node *record;
 
-        return tree_find(&restored->tree, slice_from(TREE_KEYS VAULT_KEYS), &record, NULL) == 0 && !record->dir &&
+        return tree_find(&restored->tree, slice_from(TREE_KEYS VAULT_KEYS), &record, NULL) == 0 && !record->dir ? record
+                                                                                                                : NULL;
+}
+
+bool restored_lacks_files_key(const Restored *restored) {
+        const Node *record = find_files_keys(restored);
+
+        return record &&
                !vault_record_opens(value_slice(record->value), restored->head.files_keys, restored->head.authority_key);
 }
 
@@ -110,12 +118,13 @@ static int write_data(void *userdata, const char *peer_url, Error *error) {
         _cleanup_(disk_directory_freep) Disk *disk = NULL;
         _cleanup_free_ char *attributes = str_printf("{\"peerURLs\":[\"%s\"]}", peer_url);
         Restored *restored = userdata;
-        const char *keys = restored->head.files_keys;
+        /* Even an empty list makes fleet look for the keys, which the CA may open. */
+        const char *keys = *restored->head.files_keys ? restored->head.files_keys : KEYRING_EMPTY;
         const ReplicaConfig config = new_member_config();
         /* the store's user has to reach what is in it */
         int r = attributes ? file_make_folder(MACHINE_STATE, 0755, error) : -ENOMEM;
 
-        if (r >= 0 && *keys)
+        if (r >= 0 && find_files_keys(restored))
                 r = file_make_folder(MACHINE_FLEET_DATA, 0755, error)
                             ?: file_replace(MACHINE_FILES_KEYS, 0600, slice_from(keys), true, error);
         if (r >= 0)
@@ -176,8 +185,8 @@ static int restore(const ClusterGroup *group, const char *path, const char *pass
         cli_flush();
         if (!newcomer)
                 return 0;
-        return command_restore(group->system, newcomer,
-                               &(Restoration){authority_of(&restored), write_data, &restored}, error);
+        return command_restore(group->system, newcomer, &(Restoration){authority_of(&restored), write_data, &restored},
+                               error);
 }
 
 int backup_verb_restore(void *group, int argc, char **argv) {

@@ -159,6 +159,16 @@ static void look(Sealing *sealing, Usec pause) {
         sealing_submit(sealing, sealing->look);
 }
 
+/* After a restore no machine has a permission, but the disk has the keys. */
+static bool may_be_in_use(const Sealing *sealing) {
+        _cleanup_free_ char *keys = str_printf("%s/" VAULT_KEY_FILE, sealing->config.state_dir);
+
+        map_foreach (registry_machines(sealing->registry), entry)
+                if (((const RegistryMachine *)entry->value)->secrets_allowed)
+                        return true;
+        return !keys || access(keys, F_OK) == 0;
+}
+
 void sealing_registry_changed(Sealing *sealing, StoreClient *client, RegistryChange change, const char *subject) {
         const RegistryMachine *self = registry_machine(sealing->registry, sealing->config.machine);
         const bool is_allowed = self && self->secrets_allowed, has_changed = is_allowed != sealing->was_allowed;
@@ -175,7 +185,7 @@ void sealing_registry_changed(Sealing *sealing, StoreClient *client, RegistryCha
                 sealing->is_starting |= !sealing->client && is_allowed;
                 sealing->client = client;
         }
-        if (change == REGISTRY_LOADED || has_changed ||
+        if (has_changed || (change == REGISTRY_LOADED && may_be_in_use(sealing)) ||
             (other && other->secrets_allowed && !sealing->config.is_worker && !sealing->watches[0].call))
                 notice(sealing);
 }

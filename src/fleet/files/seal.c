@@ -108,7 +108,7 @@ int keyring_read(Slice text, Keyring *ring, Error *error) {
 }
 
 int keyring_write(const Keyring *ring, Buffer *to) {
-        (void)buffer_append_string(to, FORMAT "\n");
+        (void)buffer_append_string(to, KEYRING_EMPTY);
         for (size_t i = 0; i < ring->count; i++) {
                 (void)encode_hex(to, ring->keys[i].bytes, SEAL_KEY_BYTES);
                 (void)buffer_append_byte(to, '\n');

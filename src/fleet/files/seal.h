@@ -36,6 +36,7 @@ int keyring_add(Keyring *ring, const SealKey *key, Error *error);
 /* Adds the keys of a text of keyring_write(). -EBADMSG, -E2BIG, or -ENOTSUP for a later format. */
 int keyring_read(Slice text, Keyring *ring, Error *error);
 int keyring_write(const Keyring *ring, Buffer *to);
+#define KEYRING_EMPTY "1\n"
 
 /* Appends one line of text. Its length shows that of `clear` only in steps of 256 bytes. */
 int seal(const SealKey *key, const char *label, Slice clear, Buffer *to);

@@ -25,6 +25,8 @@ typedef struct Local {
 } Local;
 
 static void local_deinit(Local *local) {
+        if (local->lock >= 0) /* a child that another thread has just made shares the descriptor */
+                (void)flock(local->lock, LOCK_UN);
         cleanup_close(&local->lock);
         free(local->path);
         explicit_bzero(local, sizeof(*local));

@@ -1,0 +1,220 @@
+"""Sealed files in a cluster of `faering cluster`, on hosts with systemd: workers, renewals, backups and lost voters."""
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from hosts import Host, Hosts, needs_hosts, wait_until
+from stores import BUILD
+from test_hosts_docs_laptop import as_keyholder, keyholder, prepare_ssh
+from test_hosts_fall_back import boot, released_fixture  # noqa: F401  pylint: disable=unused-import
+from test_hosts_safety import invitation
+from test_sealed import FILES, KEYS, RECORD, SECRET, STORE, grep_for
+
+pytestmark = [needs_hosts, pytest.mark.in_order]
+
+PASSPHRASE = ("--passphrase-file", "/root/passphrase")
+CLUSTER = "/etc/faering/cluster"
+
+
+def add(host: Host, name: str, text: str = SECRET) -> str:
+    host.write("/run/password", text)
+    return host.ok("faering", "files", "add", name, "/run/password").strip()
+
+
+def start(host: Host, name: str, *fleet: str) -> None:
+    host.write(f"/root/{name}.service", "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\n" + "".join(f"{line}\n" for line in fleet))
+    host.ok("faering", "fleet", "start", "--no-block", f"/root/{name}.service")
+
+
+def wait_for_files(host: Host, name: str) -> None:
+    wait_until(f"{name} runs on {host.name}", lambda: host.is_active(f"{name}.service"))
+    assert host.ok("cat", f"{FILES}/{name}.service/password") == SECRET
+
+
+def ask(host: Host, voter: Host, path: str, folder: str = CLUSTER, certificate: str = "machine", key: str = "machine-key") -> str:
+    """The status of a GET at the voter's port, with one of the host's certificates."""
+    return host.sh(f"curl -sS -o /dev/null -w '%{{http_code}}' --cacert {folder}/ca.pem --cert {folder}/{certificate}.pem "
+                   f"--key {folder}/{key}.pem https://{voter.address}:49154/faering/v1/{path}")
+
+
+def allowed(host: Host) -> set[str]:
+    return {key.rsplit("/", 1)[1] for key in host.run(*STORE.split(), "ls", "/_coreos.com/fleet/secrets").stdout.split()}
+
+
+def key_of(host: Host) -> str:
+    [key] = json.loads(host.sh(f"{STORE} get {RECORD}"))["keys"]
+    return key
+
+
+def join(host: Host, voter: Host, *options: str) -> None:
+    host.ok("faering", "cluster", *invitation(voter, *options))
+    wait_until("it is listed", lambda: host.id[:8] in voter.run("fleetctl", "list-machines").stdout)
+
+
+def serve_registry(host: Host) -> None:
+    host.write("/opt/registry.py", Path(__file__).with_name("registries.py").read_text())
+    host.sh("systemd-run -q --unit registry python3 /opt/registry.py 5000 /tmp")
+    wait_until("the registry listens", lambda: host.run("curl", "-s", "http://127.0.0.1:5000/v2/").returncode == 0)
+
+
+@pytest.fixture(scope="module", name="hosts")
+def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
+    """A voter, a worker, and a machine that is free."""
+    with Hosts(tmp_path_factory.mktemp("sealed"), 3) as made:
+        made.power_on()
+        made[0].ok("faering", "cluster", "init")
+        join(made[1], made[0], "--worker")
+        yield made
+
+
+def test_a_worker_gets_nothing_until_it_is_allowed_and_then_only_its_own(hosts: Hosts) -> None:
+    voter, worker, _ = hosts
+    own, other, everywhere = add(voter, "own"), add(voter, "other"), add(voter, "everywhere")
+    start(voter, "other", f"Files={other}", f"MachineID={voter.id}")
+    start(voter, "own", f"Files={own}", f"MachineID={worker.id}")
+    start(voter, "everywhere", f"Files={everywhere}", "Global=true")
+    wait_for_files(voter, "other")
+    assert "noexec" not in voter.ok("findmnt", "-n", "-o", "OPTIONS", "-T", FILES).splitlines()[-1]
+    assert "allow-secrets" in voter.run("faering", "fleet", "explain", "own").stdout
+    assert [ask(worker, voter, f"sealed/{what}") for what in (own, everywhere, "logins")] == ["403"] * 3
+    assert "is a worker" in worker.run("faering", "machine", "allow-secrets", worker.name).stderr
+    assert worker.run(*STORE.split(), "set", f"/_coreos.com/fleet/secrets/{worker.id}", "voter").returncode != 0
+    assert "not a worker" in voter.run("faering", "machine", "disallow-secrets", voter.name).stderr
+
+    voter.ok("faering", "machine", "allow-secrets", worker.name)
+    wait_for_files(worker, "own")
+    wait_for_files(worker, "everywhere")
+    assert [ask(worker, voter, path) for path in (f"sealed/{own}", f"sealed/{other}", f"files/{own}", "files")] == ["200", "403", "403", "403"]
+    assert "is a worker" in worker.run("faering", "files", "list").stderr
+    assert worker.run("test", "-e", KEYS).returncode == 1
+
+
+def test_an_allowed_worker_has_the_login_until_it_is_disallowed(hosts: Hosts) -> None:
+    voter, worker, _ = hosts
+    for host in (voter, worker):
+        serve_registry(host)
+    voter.sh("echo secret | faering registry login 127.0.0.1:5000 -u me --password-stdin")
+    wait_until("the worker has it", lambda: worker.run("test", "-e", f"{FILES}/logins.json").returncode == 0)
+    worker.ok("docker", "pull", "127.0.0.1:5000/private")
+    voter.ok("faering", "machine", "disallow-secrets", worker.name)
+    wait_until("the worker has no secret", lambda: worker.ok("ls", FILES) == "")
+    assert ask(worker, voter, "sealed/logins") == "403"
+
+
+def test_only_client_certificates_with_full_access_read_bundles(hosts: Hosts) -> None:
+    voter = hosts[0]
+    voter.sh("cd /root; faering cert create full; faering cert create --read-only reader")
+    for path in (f"files/{add(voter, 'own')}", "files", "logins"):
+        assert [ask(voter, voter, path, f"/root/{name}", "cert", "key") for name in ("full", "reader")] == ["200", "403"]
+
+
+def test_the_permission_of_a_worker_goes_when_it_leaves(hosts: Hosts) -> None:
+    voter, worker, _ = hosts
+    voter.ok("faering", "machine", "allow-secrets", worker.name)
+    assert allowed(voter) == {voter.id, worker.id}
+    worker.ok("faering", "cluster", "leave")
+    wait_until("it is gone", lambda: allowed(voter) == {voter.id})
+
+
+@pytest.mark.full
+def test_a_renewal_and_the_removal_of_a_voter_replace_the_key(hosts: Hosts) -> None:
+    voter, _, late = hosts
+    listing, first = voter.ok("faering", "files", "list"), key_of(voter)
+    join(late, voter)
+    wait_for_files(late, "everywhere")
+    voter.ok("faering", "cluster", "renew", "--yes")
+    second = key_of(voter)
+    assert second != first and late.ok("faering", "files", "list") == listing
+    late.power_off()
+    voter.ok("faering", "machine", "remove", "--yes", late.name)
+    assert key_of(voter) not in (first, second) and allowed(voter) == {voter.id}
+    assert voter.ok("faering", "files", "list") == listing
+
+
+@pytest.mark.full
+def test_a_restore_brings_the_bundles_back(hosts: Hosts) -> None:
+    voter, free, _ = hosts
+    for host in (voter, free):
+        host.write("/root/passphrase", "a long passphrase\n", 0o600)
+    voter.ok("faering", "backup", *PASSPHRASE, "/root/backup")
+    assert voter.sh(grep_for(SECRET, "/root/backup", "/var/lib/faering", "/var/log", "/run/log")) == ""
+    free.path("/root/backup").write_bytes(voter.path("/root/backup").read_bytes())
+    assert "lacks" not in free.ok("faering", "restore", *PASSPHRASE, "/root/backup")
+    wait_for_files(free, "everywhere")
+    assert allowed(free) == {free.id} and "127.0.0.1:5000" in free.ok("faering", "registry", "list")
+    free.ok("faering", "cluster", "leave", "--end-cluster", "--yes")
+    assert free.run("test", "-e", KEYS).returncode == free.run("test", "-e", f"{FILES}/logins.json").returncode == 1
+
+    voter.sh(f"mv {CLUSTER}/ca-key.pem /root; faering backup {' '.join(PASSPHRASE)} /root/without-ca; mv /root/ca-key.pem {CLUSTER}")
+    free.path("/root/backup").write_bytes(voter.path("/root/without-ca").read_bytes())
+    assert "so a new one is made" in free.ok("faering", "restore", *PASSPHRASE, "/root/backup")
+    wait_for_files(free, "everywhere")
+
+
+@pytest.mark.full
+def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path: Path) -> None:
+    with Hosts(tmp_path, 3) as made:
+        one, two, three = made
+        made.power_on()
+        one.ok("faering", "cluster", "init")
+        join(two, one)
+        join(three, one)
+        wait_until("all vote", lambda: one.run("faering", "cluster", "status").stdout.count("voter") >= 2)
+        three.power_off()
+        start(one, "everywhere", f"Files={add(one, 'everywhere')}", "Global=true")
+        one.ok("faering", "cluster", "renew", "--yes")
+        three.power_on()
+        wait_for_files(three, "everywhere")
+        before = key_of(three)
+        one.pull_plug()
+        two.pull_plug()
+        three.sh(f"systemctl stop faering-fleet; rm {KEYS}")  # as if its fleet had never seen the key
+        three.ok("faering", "cluster", "recover", "--others-are-lost", "--yes")
+        wait_for_files(three, "everywhere")
+        assert key_of(three) != before and allowed(three) == {three.id}
+
+
+@pytest.mark.full
+def test_units_with_files_wait_during_a_fall_back_and_a_renewal_by_the_release(released: Path, tmp_path: Path) -> None:
+    with Hosts(tmp_path, 1) as made:
+        host = made[0]
+        boot(host, released)
+        host.ok("faering", "cluster", "init")
+        boot(host, BUILD)
+        wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
+        start(host, "sealed", f"Files={add(host, 'sealed')}")
+        wait_for_files(host, "sealed")
+        before = key_of(host)
+        boot(host, released)
+        wait_until("fleet answers", lambda: host.run("fleetctl", "list-units").returncode == 0)
+        start(host, "plain")
+        wait_until("the other unit runs", lambda: host.is_active("plain.service"))
+        assert not host.is_active("sealed.service")
+        host.ok("faering", "cluster", "renew")
+        boot(host, BUILD)
+        wait_for_files(host, "sealed")
+        wait_until("the key is replaced", lambda: before not in host.sh(f"{STORE} get {RECORD}"))
+
+
+@pytest.mark.full
+def test_all_commands_work_with_a_context(tmp_path: Path) -> None:
+    with Hosts(tmp_path, 3) as made:
+        voter, worker, laptop = made
+        made.power_on()
+        voter.ok("faering", "cluster", "init")
+        join(worker, voter, "--worker")
+        prepare_ssh([voter], laptop)
+        serve_registry(voter)
+        keyholder(laptop, "context", "add", "prod", f"root@{voter.address}")
+        laptop.write("/run/password", SECRET)
+        reference = keyholder(laptop, "files", "add", "own", "/run/password").strip()
+        keyholder(laptop, "machine", "allow-secrets", worker.name)
+        keyholder(laptop, "files", "replace-key")
+        done = laptop.run(*as_keyholder("faering", "registry", "login", "-u", "me", "--password-stdin", "127.0.0.1:5000"), input="secret")
+        assert "127.0.0.1:5000" in keyholder(laptop, "registry", "list"), done.stderr
+        start(voter, "own", f"Files={reference}", f"MachineID={worker.id}")
+        wait_for_files(worker, "own")
+        assert "own.service" in keyholder(laptop, "files", "list")
+        laptop.write("/run/passphrase", "a long passphrase\n")
+        assert "lacks" not in keyholder(laptop, "backup", "--passphrase-file", "/run/passphrase", "backup")
