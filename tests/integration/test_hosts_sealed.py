@@ -1,5 +1,6 @@
 """Sealed files in a cluster of `faering cluster`, on hosts with systemd: workers, renewals, backups and lost voters."""
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -160,7 +161,7 @@ def test_a_voter_that_missed_a_renewal_gets_the_key_and_recovers_alone(tmp_path:
         one.ok("faering", "cluster", "init")
         join(two, one)
         join(three, one)
-        wait_until("all vote", lambda: one.run("faering", "cluster", "status").stdout.count("voter") >= 2)
+        wait_until("all vote", lambda: len(re.findall(r" (?:leader|voter) ", one.run("faering", "cluster", "status").stdout)) == 3)
         three.power_off()
         start(one, "everywhere", f"Files={add(one, 'everywhere')}", "Global=true")
         one.ok("faering", "cluster", "renew", "--yes")
