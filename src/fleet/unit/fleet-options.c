@@ -278,9 +278,12 @@ static const KeySpellings spellings_health = {{"HealthCheck"}};
 static const KeySpellings spellings_health_interval = {{"HealthInterval"}};
 static const KeySpellings spellings_health_timeout = {{"HealthTimeout"}};
 static const KeySpellings spellings_volume = {{"Volume"}};
-static const KeySpellings spellings_application[] = {
-        {{"Together"}}, {{"Port"}}, {{"MachineName"}}, {{"Files"}}, {{"Needs"}}, {{"Once"}},
-};
+static const KeySpellings spellings_together = {{"Together"}};
+static const KeySpellings spellings_port = {{"Port"}};
+static const KeySpellings spellings_name = {{"MachineName"}};
+static const KeySpellings spellings_files = {{"Files"}};
+static const KeySpellings spellings_needs = {{"Needs"}};
+static const KeySpellings spellings_once = {{"Once"}};
 
 static const KeySpellings *const spellings_all[] = {
         &spellings_machine,        &spellings_peers,
@@ -292,9 +295,9 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_partition,      &spellings_overlap,
         &spellings_health,         &spellings_health_interval,
         &spellings_health_timeout, &spellings_volume,
-        &spellings_application[0], &spellings_application[1],
-        &spellings_application[2], &spellings_application[3],
-        &spellings_application[4], &spellings_application[5],
+        &spellings_together, &spellings_port,
+        &spellings_name, &spellings_files,
+        &spellings_needs, &spellings_once,
 };
 
 bool unit_requirement_is_known(const char *key) {

@@ -186,8 +186,8 @@ static void test_units_of_fleet_have_no_errors(void **state) {
 
 static char *lint_there(const char *name, const char *fleet) {
         const LintMachine machines[] = {
-                {"11111111aa", (const char *const[]){"zone", "east", "disk", "ssd", NULL}, (uint64_t)1 << 30, 2000},
-                {"22222222bb", (const char *const[]){"zone", "west", NULL}, (uint64_t)2 << 30, 4000},
+                {"11111111aa", "m1", (const char *const[]){"zone", "east", "disk", "ssd", NULL}, (uint64_t)1 << 30, 2000},
+                {"22222222bb", "m2", (const char *const[]){"zone", "west", NULL}, (uint64_t)2 << 30, 4000},
         };
         const LintCluster cluster = {machines, ARRAY_SIZE(machines)};
         _cleanup_free_ char *text = str_printf(EXEC "[X-Fleet]\nOnPartition=stop\n%s\n", fleet);
