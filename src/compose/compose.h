@@ -54,3 +54,6 @@ int compose_warn(ComposeProject *project, const json_t *node, const char *key, c
 /* Whether the source of this entry of a service's `volumes` was written relative to the project, with ~, or starting with
  * $PWD or ${PWD}. */
 bool compose_bind_is_relative(const ComposeProject *project, const json_t *volume);
+
+/* Whether it was written with ~. */
+bool compose_bind_is_in_home(const ComposeProject *project, const json_t *volume);

@@ -24,6 +24,7 @@ static bool is_drive(const char *text) {
 
 json_t *form_path(Loader *l, json_t *value) {
         const char *path = text_of(value), *home = text_at(l->variables, "HOME");
+        const bool in_home = path[0] == '~';
         _cleanup_free_ char *whole = NULL;
 
         if (!path[0] || path[0] == '/' || (is_drive(path) && path[2] && strchr("/\\", path[2])) ||
@@ -36,6 +37,7 @@ json_t *form_path(Loader *l, json_t *value) {
         loader_check(l, whole ? 0 : -ENOMEM);
         value = model_text(l, value, slice_from(whole ?: ""));
         model_place(l, value)->relative = true;
+        model_place(l, value)->in_home = in_home;
         return value;
 }
 

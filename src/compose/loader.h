@@ -38,6 +38,7 @@ typedef struct Place {
         bool plain;       /* written without quotes */
         bool substituted; /* may hold the value of a variable */
         bool relative;    /* see compose_bind_is_relative() */
+        bool in_home;     /* it was written with ~ */
         bool listed;      /* a mapping that Compose holds as a list of NAME=VALUE */
 } Place;
 

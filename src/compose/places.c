@@ -85,6 +85,12 @@ bool compose_bind_is_relative(const ComposeProject *project, const json_t *volum
         return place && place->relative;
 }
 
+bool compose_bind_is_in_home(const ComposeProject *project, const json_t *volume) {
+        const Place *place = find_place(project, json_object_get(volume, "source"));
+
+        return place && place->in_home;
+}
+
 const char *model_shown(const ComposeProject *project, const json_t *node) {
         const Place *place = find_place(project, node);
 
