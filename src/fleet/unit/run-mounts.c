@@ -21,8 +21,7 @@ static bool is_listed(const char *list, Slice word) {
 
 /* ---- what counts as data ---- */
 
-/* Every machine has its own of these, or they hold settings that the container only reads. */
-static bool is_system_path(const char *path) {
+bool volume_is_system_path(const char *path) {
         static const char *const trees[] = {
                 "/bin",
                 "/boot",
@@ -49,14 +48,20 @@ static bool is_system_path(const char *path) {
                 "/var/lib/faering/containers",
                 "/opt/bin",
         };
-        const char *ending = strrchr(strrchr(path, '/'), '.');
 
         for (size_t i = 0; i < ARRAY_SIZE(trees); i++)
                 if (volume_contains(trees[i], path))
                         return true;
         return is_listed("/ /etc /etc/environment /etc/group /etc/hostname /etc/hosts /etc/localtime /etc/machine-id "
                          "/etc/os-release /etc/passwd /etc/timezone /usr /var/log",
-                         slice_from(path)) ||
+                         slice_from(path));
+}
+
+/* Files with these endings hold settings that the container only reads. */
+static bool is_system_path(const char *path) {
+        const char *ending = strrchr(strrchr(path, '/'), '.');
+
+        return volume_is_system_path(path) ||
                (ending && is_listed(".cfg .cnf .conf .crt .env .ini .key .pem .sh .sock .socket .toml .xml .yaml .yml",
                                     slice_from(ending)));
 }

@@ -17,6 +17,9 @@ void run_mounts_deinit(RunMounts *mounts);
 /* Fills a zeroed `mounts`. A command line that cannot be read has no mounts. -ENOMEM. */
 int run_mounts_find(const UnitFile *file, RunMounts *mounts);
 
+/* Whether every machine has its own of this normalized, absolute path, as of /etc/localtime. */
+bool volume_is_system_path(const char *path);
+
 /* Whether the unit may be moved to another machine. */
 bool unit_may_move(const UnitRequirements *requirements);
 

@@ -1,0 +1,136 @@
+/* Flattens each side into a mapping from phrases to values, and compares the two mappings. */
+#include "app/diff.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/encode.h"
+
+json_t *app_container_of(const json_t *files) {
+        for (size_t i = 0; i < json_array_size(files); i++) {
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+                const json_t *file = json_array_get(files, i);
+
+                if (str_equals(app_text(file, "path"), "container.json") &&
+                    decode_base64(&text, BASE64_STANDARD, slice_from(app_text(file, "data"))) == 0)
+                        return json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
+        }
+        return NULL;
+}
+
+const char *app_network_settings(const json_t *body) {
+        return app_text(json_object_get(body, "Labels"), APP_SETTINGS_LABEL);
+}
+
+bool app_network_changes(const json_t *from, const json_t *to, const char *name) {
+        const json_t *old = json_object_get(json_object_get(from, "networks"), name);
+        const json_t *new = json_object_get(json_object_get(to, "networks"), name);
+
+        return old && new && !str_equals(app_network_settings(old), app_network_settings(new));
+}
+
+/* Control characters of a name must not reach a terminal. */
+static int put(json_t *flat, const char *what, Slice name, json_t *value) {
+        _cleanup_free_ char *phrase = str_printf("%s%.*s", what, (int)name.length, name.data);
+
+        if (!phrase)
+                return -ENOMEM;
+        for (char *at = phrase; *at; at++)
+                if ((unsigned char)*at < ' ' || *at == '\x7f')
+                        *at = '?';
+        return json_object_set_nocheck(flat, phrase, value ?: json_null()) < 0 ? -ENOMEM : 0;
+}
+
+static int put_members(json_t *flat, const char *what, json_t *object, const char *but) {
+        const char *key;
+        json_t *value;
+
+        json_object_foreach (object, key, value)
+                if (slice_find_word(slice_from(but), ' ', slice_from(key)) < 0 &&
+                    put(flat, what, slice_from(key), value) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+/* mounts.c has encoded the path in the container as the first part of the name. */
+static int put_file(json_t *flat, json_t *file) {
+        const char *path = app_text(file, "path");
+        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+        const char *end;
+
+        if (!str_starts_with(path, "files/"))
+                return 0;
+        path += strlen("files/");
+        for (end = path + strcspn(path, "/"); path < end; path++)
+                if (*path == '%' && end - path > 2 && decode_hex(&name, (Slice){path + 1, 2}) == 0)
+                        path += 2;
+                else
+                        (void)buffer_append_byte(&name, *path);
+        (void)buffer_append_string(&name, end);
+        return buffer_failed(&name) ?: put(flat, "file ", buffer_text(&name), file);
+}
+
+static int flatten_bundle(const json_t *files, json_t *flat) {
+        json_auto_t *container = app_container_of(files);
+        json_t *body = json_object_get(container, "create"), *value;
+        size_t i;
+
+        json_array_foreach (json_object_get(body, "Env"), i, value) {
+                const char *text = json_string_value(value) ?: "";
+
+                if (put(flat, "variable ", (Slice){text, strcspn(text, "=")}, value) < 0)
+                        return -ENOMEM;
+        }
+        json_array_foreach (files, i, value)
+                if (put_file(flat, value) < 0)
+                        return -ENOMEM;
+        json_array_foreach (json_object_get(container, "seeds"), i, value)
+                if (json_object_get(value, "incoming") &&
+                    put(flat, "files in ", slice_from(app_text(value, "to")), value) < 0)
+                        return -ENOMEM;
+        return put_members(flat, "label ", json_object_get(body, "Labels"), "")
+               ?: put_members(flat, "setting ", body, "Env Labels Image HostConfig NetworkingConfig")
+               ?: put_members(flat, "setting ", json_object_get(body, "HostConfig"), "PortBindings")
+               ?: put(flat, "ports", slice_from(""), json_object_get(json_object_get(body, "HostConfig"), "PortBindings"))
+               ?: put(flat, "names in networks", slice_from(""), json_object_get(body, "NetworkingConfig"))
+               ?: put(flat, "networks", slice_from(""), json_object_get(container, "networks"))
+               ?: put(flat, "volumes", slice_from(""), json_object_get(container, "volumes"));
+}
+
+static int flatten(AppSide side, bool with_bundle, json_t *flat) {
+        static const char *const keys[][2] = {
+                {"replicas", "number of instances"}, {"needs", "dependencies"}, {"schedule", "schedule"}};
+
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                if (put(flat, keys[i][1], slice_from(""), json_object_get(side.record, keys[i][0])) < 0)
+                        return -ENOMEM;
+        return put(flat, "image", slice_from(""), json_object_get(json_object_get(side.record, "image"), "use"))
+                       ?: with_bundle ? flatten_bundle(side.files, flat)
+                                      : 0;
+}
+
+int app_diff(AppSide from, AppSide to, json_t *phrases) {
+        const bool with_bundles = from.files && to.files;
+        const size_t before = json_array_size(phrases);
+        json_auto_t *old = json_object(), *new = json_object();
+        const char *phrase;
+        json_t *value;
+
+        if (flatten(from, with_bundles, old) < 0 || flatten(to, with_bundles, new) < 0)
+                return -ENOMEM;
+        json_object_foreach (new, phrase, value)
+                if (!json_equal(value, json_object_get(old, phrase)) &&
+                    json_array_append_new(
+                            phrases, json_sprintf("%s%s", phrase, json_object_get(old, phrase) ? "" : " (new)")) < 0)
+                        return -ENOMEM;
+        json_object_foreach (old, phrase, value)
+                if (!json_object_get(new, phrase) &&
+                    json_array_append_new(phrases, json_sprintf("%s (removed)", phrase)) < 0)
+                        return -ENOMEM;
+        if (json_array_size(phrases) > before || str_equals(app_text(from.record, "unit"), app_text(to.record, "unit")))
+                return 0;
+        return app_list_add(phrases,
+                            with_bundles || str_equals(app_text(from.record, "bundle"), app_text(to.record, "bundle"))
+                                    ? "its unit file"
+                                    : "settings or files");
+}

@@ -1,0 +1,364 @@
+/* Puts the services in order, and drafts each: its dependencies, networks and container. Other files do its mounts and its unit. */
+#include <errno.h>
+
+#include "app/internal.h"
+#include "base/app-labels.h"
+#include "compose/container.h"
+#include "fleet/unit/volume-name.h"
+
+/* Docker's defaults for a health check. */
+enum { INTERVAL_MSEC = 30000, TIMEOUT_MSEC = 30000, RETRIES = 3, NSEC_PER_MSEC = 1000000 };
+
+void app_draft_deinit(AppDraft *draft) {
+        json_decref(draft->version);
+        json_decref(draft->work);
+        *draft = (AppDraft){0};
+}
+
+/* ---- dependencies ---- */
+
+/* Kahn's algorithm, in the order of the model. The reader has refused cycles. */
+static int put_in_order(const json_t *services, json_t *order) {
+        json_auto_t *waiting = json_object(), *followers = json_object();
+        const json_t *service, *how;
+        const char *name, *other;
+
+        json_object_foreach ((json_t *)services, name, service) {
+                json_int_t count = 0;
+
+                json_object_foreach (json_object_get(service, "depends_on"), other, how) {
+                        if (!json_object_get(services, other))
+                                continue;
+                        if (!json_object_get(followers, other) &&
+                            json_object_set_new(followers, other, json_array()) < 0)
+                                return -ENOMEM;
+                        if (json_array_append_new(json_object_get(followers, other), json_string(name)) < 0)
+                                return -ENOMEM;
+                        count++;
+                }
+                if ((count > 0 ? json_object_set_new(waiting, name, json_integer(count))
+                               : json_array_append_new(order, json_string(name))) < 0)
+                        return -ENOMEM;
+        }
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const json_t *next = json_object_get(followers, app_item(order, i));
+
+                for (size_t k = 0; k < json_array_size(next); k++) {
+                        json_t *count = json_object_get(waiting, app_item(next, k));
+
+                        (void)json_integer_set(count, json_integer_value(count) - 1);
+                        if (json_integer_value(count) == 0 && json_array_append(order, json_array_get(next, k)) < 0)
+                                return -ENOMEM;
+                }
+        }
+        return json_array_size(order) == json_object_size(services) ? 0 : -ELOOP;
+}
+
+static const char *condition_of(const json_t *how) {
+        const char *condition = app_text(how, "condition");
+
+        return str_equals(condition, "service_healthy")                  ? "healthy"
+               : str_equals(condition, "service_completed_successfully") ? "done"
+                                                                         : "started";
+}
+
+static int read_needs(Drafting *service, const json_t *records, Error *error) {
+        json_t *all = json_object_get(service->model, "depends_on"), *how;
+        const char *other;
+
+        json_object_foreach (all, other, how) {
+                const json_t *record = json_object_get(records, other);
+                const char *kind = app_text(record, "kind");
+
+                if (!record)
+                        continue;
+                if (str_equals(kind, "scheduled"))
+                        return compose_refuse(service->project, all, other, error,
+                                              "%s runs on a schedule, so %s cannot wait for it", other, service->name);
+                if (json_is_false(json_object_get(how, "required")) &&
+                    compose_warn(service->project, how, "required",
+                                 "%s waits for %s all the same, since that is deployed", service->name, other) < 0)
+                        return -ENOMEM;
+                /* A job that has finished is not started again, so others can wait only for its end. */
+                if (json_object_set_new(json_object_get(service->record, "needs"), other,
+                                        json_string(str_equals(kind, "job") ? "done" : condition_of(how))) < 0 ||
+                    (json_is_true(json_object_get(how, "restart")) &&
+                     app_list_add(json_object_get(service->unit, "follows"), other) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* The names of the services whose end another one waits for. */
+static json_t *find_jobs(const json_t *services) {
+        json_t *jobs = json_object();
+        const json_t *service, *how;
+        const char *name, *other;
+
+        json_object_foreach ((json_t *)services, name, service)
+                json_object_foreach (json_object_get(service, "depends_on"), other, how)
+                        if (str_equals(condition_of(how), "done"))
+                                (void)json_object_set_new(jobs, other, json_true());
+        return jobs;
+}
+
+/* ---- networks ---- */
+
+/* Removes what only repeats a default, so that equal networks have equal digests. */
+// NOLINTNEXTLINE(misc-no-recursion): the bodies of networks are three levels deep
+static bool prune_defaults(json_t *value) {
+        const char *key, *text = json_string_value(value);
+        json_t *member;
+        void *next;
+
+        json_object_foreach_safe(value, next, key, member) {
+                if (prune_defaults(member))
+                        (void)json_object_del(value, key);
+        }
+        return json_is_null(value) || json_is_false(value) || (json_is_object(value) && json_object_size(value) == 0) ||
+               (json_is_array(value) && json_array_size(value) == 0) ||
+               (text && (!*text || str_equals(text, "bridge") || str_equals(text, "default")));
+}
+
+static int label_network(json_t *body, const char *app) {
+        json_auto_t *settings = json_deep_copy(body);
+        char digest[APP_DIGEST_TEXT];
+
+        (void)json_object_del(settings, "Name");
+        (void)json_object_del(settings, "Labels");
+        (void)json_object_del(settings, "CheckDuplicate");
+        (void)json_object_del(settings, "Attachable");
+        (void)prune_defaults(settings);
+        if (!settings || app_digest_json(settings, digest) < 0 ||
+            (!json_is_object(json_object_get(body, "Labels")) &&
+             json_object_set_new(body, "Labels", json_object()) < 0))
+                return -ENOMEM;
+        return json_object_update_new(json_object_get(body, "Labels"),
+                                      json_pack("{s:s, s:s}", APPLICATION_LABEL, app, APP_SETTINGS_LABEL, digest)) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
+/* An external network is made on demand, as its own application defines it or else with the defaults. */
+static int read_network(Drafting *service, const char *key, json_t *defined, Error *error) {
+        const json_t *declared = json_object_get(json_object_get(service->project->model, "networks"), key);
+        const bool is_external = json_is_true(json_object_get(declared, "external"));
+        const char *name = app_text(declared, "name");
+        json_auto_t *body = json_incref(json_object_get(is_external ? service->input->shared : defined, name));
+        int r = 0;
+
+        if (is_external && slice_find_word(slice_from("bridge host none"), ' ', slice_from(name)) >= 0)
+                return 0;
+        if (!body) {
+                if (is_external)
+                        body = json_pack("{s:s}", "Name", name);
+                else
+                        r = compose_network(service->project, key, &body, error);
+                r = r ?: body ? label_network(body, service->app) : -ENOMEM;
+        }
+        if (r < 0)
+                return r;
+        if (!is_external && json_object_set(defined, name, body) < 0)
+                return -ENOMEM;
+        if (json_array_append_new(json_object_get(service->container, "networks"),
+                                  json_pack("{s:O, s:b}", "create", body, "external", is_external)) < 0)
+                return -ENOMEM;
+        return app_list_add(json_object_get(service->record, "networks"), name);
+}
+
+/* ---- a service ---- */
+
+static int read_replicas(Drafting *service, Error *error) {
+        const json_t *deploy = json_object_get(service->model, "deploy");
+        const json_t *count = json_object_get(service->model, "scale") ?: json_object_get(deploy, "replicas");
+        const json_int_t replicas = count ? json_integer_value(count) : 1;
+        Error why = ERROR_NONE;
+
+        if (app_check_replicas(service->name, service->record, (uint64_t)replicas, &why) < 0)
+                return compose_refuse(
+                        service->project, json_object_get(service->model, "scale") ? service->model : deploy,
+                        json_object_get(service->model, "scale") ? "scale" : "replicas", error, "%s", why.text);
+        return json_object_set_new(service->record, "replicas", json_integer(replicas)) < 0 ? -ENOMEM : 0;
+}
+
+int app_check_replicas(const char *name, const json_t *record, uint64_t replicas, Error *error) {
+        const json_t *ports = json_object_get(record, "ports");
+
+        if (replicas > APP_REPLICAS_MAX)
+                return error_set(error, -EINVAL, "a service can have 0 to %d instances", APP_REPLICAS_MAX);
+        if (replicas > 1 && json_array_size(ports) > 0)
+                return error_set(error, -EINVAL,
+                                 "%s can have only one instance, because it publishes the port %s and its instances "
+                                 "share a machine. Put a proxy in front of it, or publish a range",
+                                 name, app_item(ports, 0));
+        return 0;
+}
+
+static int draft_service(Drafting *service, AppDraft *draft, const json_t *sources, Error *error) {
+        json_auto_t *mounts = json_array(), *body = NULL;
+        const char *key;
+        json_t *value;
+        int r;
+
+        if (strlen(service->name) > APP_SERVICE_MAX)
+                return compose_refuse(service->project, service->model, NULL, error,
+                                      "the name of a service may have %d characters, as a name in DNS",
+                                      APP_SERVICE_MAX);
+        r = app_draft_own_keys(service, error)
+                    ?: read_needs(service, json_object_get(draft->version, "services"), error);
+        r = r ?: app_draft_image(service, error) ?: app_draft_mounts(service, sources, mounts, error);
+        r = r ?: compose_container(service->project, service->name, mounts, service->input->disk, &body, error);
+        r = r ?: app_draft_unit(service, body, error) ?: read_replicas(service, error);
+        if (r < 0)
+                return r;
+        json_object_foreach (json_object_get(service->model, "networks"), key, value) {
+                r = read_network(service, key, json_object_get(draft->version, "networks"), error);
+                if (r < 0)
+                        return r;
+        }
+        if (json_object_set_new(json_object_get(body, "Labels"), APPLICATION_LABEL, json_string(service->app)) < 0 ||
+            json_object_set(service->container, "create", body) < 0)
+                return -ENOMEM;
+        return 0;
+}
+
+static int add_service(const AppInput *input, AppDraft *draft, const char *name, bool is_job, const json_t *sources,
+                       Error *error) {
+        Drafting service = {.input = input, .project = input->project, .app = input->project->name, .name = name};
+
+        service.model = json_object_get(json_object_get(input->project->model, "services"), name);
+        service.record =
+                json_pack("{s:s, s:{}, s:[], s:[], s:[], s:[], s:[], s:{}}", "kind", is_job ? "job" : "service",
+                          "needs", "ports", "links", "networks", "volumes", "ownVolumes", "data");
+        if (json_object_set_new(json_object_get(draft->version, "services"), name, service.record) < 0)
+                return -ENOMEM;
+        service.work = json_pack(
+                "{s:{s:i, s:s, s:s, s:[], s:[], s:[]}, s:{s:[], s:[], s:[], s:[], s:[]}, s:[], s:[], s:[], s:O}",
+                "container", "format", APP_FORMAT, "application", service.app, "service", name, "networks", "volumes",
+                "seeds", "unit", "Unit", "Service", "X-Fleet", "calendars", "follows", "files", "uploads", "external",
+                "model", service.model);
+        if (json_object_set_new(draft->work, name, service.work) < 0)
+                return -ENOMEM;
+        service.container = json_object_get(service.work, "container");
+        service.unit = json_object_get(service.work, "unit");
+        return draft_service(&service, draft, sources, error);
+}
+
+int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
+        const json_t *services = json_object_get(input->project->model, "services");
+        json_auto_t *jobs = find_jobs(services), *sources = NULL;
+        json_t *order;
+        int r = app_name_check(input->project->name, error);
+
+        if (r < 0)
+                return error_prefix(error, r, "choose another name with --name");
+        if (json_object_get(input->project->model, "x-faering"))
+                return compose_refuse(input->project, input->project->model, "x-faering", error,
+                                      "x-faering belongs into a service. Give a template for several another name");
+        draft->version = json_pack("{s:i, s:s, s:[], s:{}, s:{}}", "format", APP_FORMAT, "name", input->project->name,
+                                   "order", "networks", "services");
+        draft->work = json_object();
+        order = json_object_get(draft->version, "order");
+        r = jobs && order && draft->work ? put_in_order(services, order) : -ENOMEM;
+        if (r == -ELOOP)
+                return compose_refuse(input->project, services, NULL, error,
+                                      "the services depend on each other in a circle");
+        r = r ?: app_survey_sources(input, &sources, error);
+        for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
+                r = add_service(input, draft, app_item(order, i), json_object_get(jobs, app_item(order, i)), sources,
+                                error);
+        return r;
+}
+
+/* ---- the image ---- */
+
+static json_int_t health_setting(const json_t *own, const json_t *image, const char *key) {
+        return app_number(own, key) ?: app_number(image, key);
+}
+
+/* How long the engine may take to call the container healthy or unhealthy. 0: it has no check. */
+static json_int_t health_msec(const json_t *own, const json_t *image) {
+        const json_t *test = json_array_size(json_object_get(own, "Test")) > 0 ? json_object_get(own, "Test")
+                                                                               : json_object_get(image, "Test");
+        const double round = (double)(health_setting(own, image, "Interval") / NSEC_PER_MSEC ?: INTERVAL_MSEC) +
+                             (double)(health_setting(own, image, "Timeout") / NSEC_PER_MSEC ?: TIMEOUT_MSEC);
+        const double msec = (double)health_setting(own, image, "StartPeriod") / NSEC_PER_MSEC +
+                            round * ((double)(health_setting(own, image, "Retries") ?: RETRIES) + 1);
+
+        if (json_array_size(test) == 0 || str_equals(app_item(test, 0), "NONE"))
+                return 0;
+        return msec < INT32_MAX ? (json_int_t)max_of(msec, 1.0) : INT32_MAX;
+}
+
+static bool is_mounted(const json_t *work, const char *path) {
+        const json_t *host =
+                json_object_get(json_object_get(json_object_get(work, "container"), "create"), "HostConfig");
+        const json_t *mounts = json_object_get(json_object_get(work, "model"), "volumes");
+
+        for (size_t i = 0; i < json_array_size(mounts); i++)
+                if (volume_contains(path, app_text(json_array_get(mounts, i), "target")) &&
+                    strlen(app_text(json_array_get(mounts, i), "target")) <= strlen(path) + 1)
+                        return true;
+        return json_object_get(json_object_get(host, "Tmpfs"), path);
+}
+
+/* With volumes_from, a service takes the mounts of another. */
+static bool gets_from_other(const AppDraft *draft, const json_t *work, const char *path) {
+        const json_t *others = json_object_get(json_object_get(work, "model"), "volumes_from");
+
+        for (size_t i = 0; i < json_array_size(others); i++) {
+                const char *name = app_item(others, i);
+                const json_t *record =
+                        json_object_getn(json_object_get(draft->version, "services"), name, strcspn(name, ":"));
+
+                if (json_object_get(json_object_get(record, "data"), path))
+                        return true;
+        }
+        return false;
+}
+
+static int add_image_volume(AppDraft *draft, const char *service, const char *written) {
+        json_t *record = json_object_get(json_object_get(draft->version, "services"), service);
+        json_t *work = json_object_get(draft->work, service);
+        json_t *host = json_object_get(json_object_get(json_object_get(work, "container"), "create"), "HostConfig");
+        _cleanup_free_ char *path = str_printf("/%s", written), *name = NULL;
+        int r;
+
+        if (!path)
+                return -ENOMEM;
+        volume_name_normalize(path);
+        if (is_mounted(work, path) || gets_from_other(draft, work, path))
+                return 0;
+        r = app_add_unnamed_volume(app_text(draft->version, "name"), service, path, record, work, &name);
+        if (r < 0 ||
+            (!json_is_array(json_object_get(host, "Mounts")) && json_object_set_new(host, "Mounts", json_array()) < 0))
+                return -ENOMEM;
+        return json_array_append_new(json_object_get(host, "Mounts"),
+                                     json_pack("{s:s, s:s, s:s}", "Type", "volume", "Source", name, "Target", path)) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
+int app_draft_set_image(AppDraft *draft, const char *service, json_t *image, Error *error) {
+        json_t *record = json_object_get(json_object_get(draft->version, "services"), service);
+        json_t *container = json_object_get(json_object_get(draft->work, service), "container");
+        json_t *body = json_object_get(container, "create");
+        const json_t *volumes = json_object_get(image, "volumes");
+        const json_int_t msec = health_msec(json_object_get(body, "Healthcheck"), json_object_get(image, "health"));
+
+        for (size_t i = 0; i < json_array_size(volumes); i++)
+                if (add_image_volume(draft, service, app_item(volumes, i)) < 0)
+                        return -ENOMEM;
+        if (json_array_size(json_object_get(record, "volumes")) > UNIT_VOLUMES_MAX)
+                return error_set(error, -EINVAL, "%s has more than %d volumes, with those of its image", service,
+                                 UNIT_VOLUMES_MAX);
+        if (json_object_set(record, "image", image) < 0 ||
+            json_object_set_new(record, "healthMsec", json_integer(msec)) < 0 ||
+            json_object_set(body, "Image", json_object_get(image, "use")) < 0)
+                return -ENOMEM;
+        return json_object_set_new(container, "image",
+                                   json_pack("{s:s, s:s}", "tag", app_text(image, "tag"), "platform",
+                                             app_text(image, "platform"))) < 0
+                       ? -ENOMEM
+                       : 0;
+}

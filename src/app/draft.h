@@ -1,0 +1,71 @@
+#pragma once
+/*
+ * Turns a Compose project into the draft of an application's version: for each service its unit, the description of its
+ * container, and the list of files that must travel with it. Pure. The caller then supplies what only the cluster knows:
+ * each service's image, and the version of its sealed bundle.
+ */
+#include "app/names.h"
+#include "compose/compose.h"
+
+typedef enum AppSourceKind {
+        APP_SOURCE_MISSING,
+        APP_SOURCE_FILE,
+        APP_SOURCE_FOLDER,
+        APP_SOURCE_SPECIAL, /* a socket, a pipe or a device */
+} AppSourceKind;
+
+/* What lies at a path of the computer that deploys. */
+typedef struct AppSource {
+        AppSourceKind kind;
+        size_t bytes, entries; /* below it; counting may end once either is above what a bundle holds */
+} AppSource;
+
+/* What the files of one service may take of its bundle. The rest is left for container.json and secrets. */
+#define APP_BUNDLE_BYTES ((size_t)3 << 20)
+enum { APP_BUNDLE_ENTRIES = 9000 };
+
+typedef struct AppInput {
+        ComposeProject *project; /* gets the warnings */
+        const ComposeDisk *disk;
+        int (*look)(void *userdata, const char *path, AppSource *ret, Error *error); /* with disk->userdata */
+        const char *home;      /* the user's home directory; may be NULL */
+        const json_t *renamed; /* Compose's name of a volume → the cluster's, after a takeover; may be NULL */
+        const json_t *shared;  /* name of a network → its body, as other applications define it; may be NULL */
+} AppInput;
+
+typedef struct AppDraft {
+        json_t *version; /* the record of docs/formats/applications.md, which holds no secret */
+        /*
+         * For each service, what is not stored in clear:
+         *   "container"  container.json
+         *   "files"      [{"path" in the bundle, and "source" or "text"; optional "mode", "uid", "gid", "keepsOwner"}]
+         *   "uploads"    [{"source", "to" in the folder volume, "mirror"}], which are too large for the bundle
+         *   "external"   the names of the volumes that must exist already
+         *   "image"      {"name", "platform", "pull": "always", "never" or "missing"}; for a build also "arguments" of
+         *                "docker build", the Dockerfile's "text" if it is inline, and the "variables" of its secrets
+         *   "unit"       the settings that unit-text.c writes
+         *   "model"      the service in Compose's model
+         */
+        json_t *work;
+} AppDraft;
+
+void app_draft_deinit(AppDraft *draft);
+#define _cleanup_app_draft_ _cleanup_(app_draft_deinit)
+
+/* Fills the zeroed `draft`. -EINVAL with "FILE:LINE:COLUMN: reason". */
+int app_draft(const AppInput *input, AppDraft *draft, Error *error);
+
+/*
+ * `image` has "name" as people read it, "use" for the container, "tag", and from the image's settings "volumes" and
+ * "health". The paths of its VOLUME lines get volumes, unless the service mounts something there.
+ */
+int app_draft_set_image(AppDraft *draft, const char *service, json_t *image, Error *error);
+
+/*
+ * Writes the service's units into the version. `earlier` is the service in the version that runs, or NULL. A job that
+ * differs from it is marked with `number`, so that it runs again. Services must be finished in the version's order.
+ */
+int app_draft_finish(AppDraft *draft, const char *service, const char *bundle, const json_t *earlier, unsigned number);
+
+/* Whether the service, as a version has it, can run so many times. -EINVAL with `error`. */
+int app_check_replicas(const char *name, const json_t *record, uint64_t replicas, Error *error);

@@ -1,0 +1,100 @@
+/* Reads an entry of fleet's list of instances. */
+#include "app/instance.h"
+
+enum {
+        STEADY_MSEC = 500,
+        STEADY_AFTER_CRASH_SEC = 5,
+        CRASHING_SEC = 30,
+        LONG_AGO_SEC = 10,
+};
+
+static const char *first_text(const json_t *entry, const char *first, const char *second) {
+        return *app_text(entry, first) ? app_text(entry, first) : app_text(entry, second);
+}
+
+static Instance judge_active(const json_t *entry, const char *kind) {
+        const char *health = app_text(entry, "health");
+
+        if (str_equals(app_text(entry, "sub"), "exited")) /* a job is done when the cluster has recorded that */
+                return (Instance){INSTANCE_STARTING, ""};
+        if (str_equals(health, "failing"))
+                return (Instance){INSTANCE_UNHEALTHY, app_text(entry, "healthText")};
+        if (str_equals(health, "pending"))
+                return (Instance){INSTANCE_STARTING, "its health check has not passed yet"};
+        return (Instance){str_equals(kind, "job") ? INSTANCE_STARTING : INSTANCE_RUNNING, ""};
+}
+
+Instance instance_judge(const json_t *entry, const char *kind) {
+        const char *active = app_text(entry, "active"), *desired = app_text(entry, "desired");
+        const bool is_scheduled = str_equals(kind, "scheduled");
+
+        if (json_is_true(json_object_get(entry, "done")))
+                return (Instance){INSTANCE_DONE, ""};
+        if (!str_equals(desired, "launched") && !(is_scheduled && str_equals(desired, "loaded")))
+                return (Instance){INSTANCE_STOPPED, ""};
+        if (*app_text(entry, "waiting"))
+                return (Instance){INSTANCE_WAITING, app_text(entry, "waiting")};
+        if (!str_equals(app_text(entry, "stateHash"), app_text(entry, "hash")))
+                return (Instance){INSTANCE_WAITING, app_text(entry, "progress")};
+        if (app_number(entry, "retries") > 0 && !*app_text(entry, "progress"))
+                return (Instance){INSTANCE_FAILED, first_text(entry, "why", "ended")};
+        if (str_starts_with(app_text(entry, "sub"), "auto-restart"))
+                return (Instance){INSTANCE_RESTARTING, first_text(entry, "ended", "why")};
+        if (*app_text(entry, "progress") || (!is_scheduled && !json_is_true(json_object_get(entry, "launched"))))
+                return (Instance){INSTANCE_WAITING, app_text(entry, "progress")};
+        if (str_equals(active, "failed"))
+                return (Instance){INSTANCE_FAILED, first_text(entry, "why", "ended")};
+        if (str_equals(active, "active") || (str_equals(active, "activating") && !str_equals(kind, "service")))
+                return judge_active(entry, kind);
+        if (is_scheduled)
+                return (Instance){INSTANCE_WAITING, "for its schedule"};
+        if (str_equals(active, "inactive") && str_equals(kind, "service") && app_number(entry, "since") > 0)
+                return (Instance){INSTANCE_DONE, "it has ended by itself"};
+        return (Instance){INSTANCE_WAITING, ""};
+}
+
+bool instance_has_stopped(const json_t *entry) {
+        const char *active = app_text(entry, "active");
+
+        return !json_is_true(json_object_get(entry, "launched")) &&
+               (!*active || str_equals(active, "inactive") || str_equals(active, "failed"));
+}
+
+const char *instance_state_name(InstanceState state) {
+        static const char *const names[] = {
+                [INSTANCE_STOPPED] = "stopped", [INSTANCE_WAITING] = "waiting",   [INSTANCE_STARTING] = "running",
+                [INSTANCE_RUNNING] = "running", [INSTANCE_UNHEALTHY] = "running", [INSTANCE_RESTARTING] = "failed",
+                [INSTANCE_DONE] = "done",       [INSTANCE_FAILED] = "failed",
+        };
+
+        return names[state];
+}
+
+Verdict instance_watch(InstanceWatch *watch, const json_t *entry, const char *kind, Usec now, WallUsec wall) {
+        const InstanceState state = instance_judge(entry, kind).state;
+        const json_int_t start = app_number(entry, "since");
+        const bool has_crashed = state == INSTANCE_RESTARTING || *app_text(entry, "ended");
+        const Usec steady = has_crashed ? STEADY_AFTER_CRASH_SEC * USEC_PER_SEC : STEADY_MSEC * USEC_PER_MSEC;
+
+        watch->look_again = 0;
+        if (state == INSTANCE_DONE || (state == INSTANCE_RUNNING && *app_text(entry, "health")))
+                return VERDICT_GOOD;
+        if (state == INSTANCE_FAILED || state == INSTANCE_UNHEALTHY ||
+            json_is_true(json_object_get(entry, "unplaceable")))
+                return VERDICT_BAD;
+        if (has_crashed && watch->troubled_since == 0)
+                watch->troubled_since = now;
+        if (state == INSTANCE_RESTARTING && now - watch->troubled_since >= CRASHING_SEC * USEC_PER_SEC)
+                return VERDICT_BAD;
+        if (state != INSTANCE_RUNNING) {
+                watch->running_since = 0;
+                return VERDICT_OPEN;
+        }
+        if (watch->running_since == 0 || watch->start != start)
+                watch->running_since = now;
+        watch->start = start;
+        watch->look_again = watch->running_since + steady;
+        if (now >= watch->look_again || (start > 0 && (json_int_t)(wall / USEC_PER_SEC) - start >= LONG_AGO_SEC))
+                return VERDICT_GOOD;
+        return VERDICT_OPEN;
+}

@@ -1,0 +1,13 @@
+app_sources = files(
+  'build.c',
+  'diff.c',
+  'draft.c',
+  'instance.c',
+  'mounts.c',
+  'names.c',
+  'schedule.c',
+  'unit-settings.c',
+  'unit-text.c',
+)
+libapp = static_library('app', app_sources, dependencies: [compose_dep, fleet_unit_dep])
+app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, fleet_unit_dep])

@@ -1,0 +1,83 @@
+/* Forms the names of units, containers and volumes. */
+#include "app/names.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdio.h>
+
+int app_name_check(const char *name, Error *error) {
+        const size_t length = strlen(name);
+
+        if (length > 0 && length <= APP_NAME_MAX && !strchr("_-", name[0]) &&
+            strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-") == length)
+                return 0;
+        return error_set(error, -EINVAL,
+                         "\"%.100s\" cannot be the name of an application. A name has up to %d small letters, digits, "
+                         "dashes and underscores, and begins with a letter or digit",
+                         name, APP_NAME_MAX);
+}
+
+AppName app_unit_name(const char *app, const char *service, unsigned instance, const char *type) {
+        AppName name;
+
+        /* With a precision of 0, printf prints no digit for the number 0. */
+        (void)snprintf(name.text, sizeof(name.text), "%s%c%s@%.0u.%s", app, strchr(service, '-') ? '.' : '-', service,
+                       instance, type);
+        return name;
+}
+
+AppName app_container_name(const char *app, const char *service, unsigned instance) {
+        AppName name;
+
+        (void)snprintf(name.text, sizeof(name.text), "%s.%s%s%.0u", app, service, instance > 0 ? "." : "", instance);
+        return name;
+}
+
+AppName app_folder_volume(const char *app) {
+        return app_container_name(app, "folder", 0);
+}
+
+bool app_owns_unit(const char *app, const char *text) {
+        char mark[APP_NAME_MAX + 32];
+
+        (void)snprintf(mark, sizeof(mark), "\n[X-Faering]\nApplication=%s\n", app);
+        return strstr(text, mark);
+}
+
+void app_put_instance(const char *text, unsigned instance, Buffer *to) {
+        for (const char *at; (at = strstr(text, APP_INSTANCE)); text = at + strlen(APP_INSTANCE))
+                (void)buffer_printf(to, "%.*s%u", (int)(at - text), text, instance);
+        (void)buffer_append_string(to, text);
+}
+
+int app_digest(Slice bytes, char ret[static APP_DIGEST_TEXT]) {
+        unsigned char digest[EVP_MAX_MD_SIZE];
+
+        if (EVP_Digest(bytes.data, bytes.length, digest, NULL, EVP_sha256(), NULL) != 1)
+                return -ENOMEM;
+        for (size_t i = 0; i < APP_DIGEST_TEXT / 2; i++)
+                (void)snprintf(ret + 2 * i, 3, "%02x", digest[i]);
+        return 0;
+}
+
+int app_digest_json(const json_t *value, char ret[static APP_DIGEST_TEXT]) {
+        _cleanup_free_ char *text = json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS | JSON_ENCODE_ANY);
+
+        return text ? app_digest(slice_from(text), ret) : -ENOMEM;
+}
+
+bool app_list_has(const json_t *array, const char *text) {
+        for (size_t i = 0; i < json_array_size(array); i++)
+                if (str_equals(app_item(array, i), text))
+                        return true;
+        return false;
+}
+
+int app_list_add(json_t *array, const char *text) {
+        return app_list_has(array, text) || json_array_append_new(array, json_string(text)) == 0 ? 0 : -ENOMEM;
+}
+
+void app_list_join(const json_t *array, const char *separator, Buffer *to) {
+        for (size_t i = 0; i < json_array_size(array); i++)
+                (void)buffer_printf(to, "%s%s", i > 0 ? separator : "", app_item(array, i));
+}

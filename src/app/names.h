@@ -1,0 +1,78 @@
+#pragma once
+/*
+ * The names that an application's parts have in the cluster, and small helpers for its JSON records. The name of an
+ * application has no dot, so a dot behind it keeps the names of two applications apart.
+ */
+#include <jansson.h>
+
+#include "base/buffer.h"
+#include "base/error.h"
+
+enum {
+        APP_FORMAT = 1, /* of heads, versions and container.json (docs/formats/applications.md) */
+        APP_NAME_MAX = 63,
+        APP_SERVICE_MAX = 63,
+        APP_REPLICAS_MAX = 1000,
+        APP_CONFLICTS_MAX = 100, /* in that label; the unit's log has all */
+        APP_DIGEST_TEXT = 25,
+};
+
+/* In container.json, the sources of binds begin with one of these until the container is created. */
+#define APP_IN_BUNDLE "/@bundle/"
+#define APP_IN_FOLDER "/@folder/"
+
+/* The label of a network or container with the digest of its settings. */
+#define APP_SETTINGS_LABEL "faering.settings"
+
+/* The label of a container with the files that have changed both at the source and in the volume, one on a line. */
+#define APP_CONFLICTS_LABEL "faering.conflicts"
+
+/* It stands for the number of the instance in the names of volumes. */
+#define APP_INSTANCE "%i"
+
+typedef struct AppName {
+        char text[APP_NAME_MAX + APP_SERVICE_MAX + 32];
+} AppName;
+
+/* -EINVAL with `error`. */
+int app_name_check(const char *name, Error *error);
+
+/* "shop-web@2.service", or "shop.web-ui@2.service" for a service with a dash. Instance 0 gives the template. */
+AppName app_unit_name(const char *app, const char *service, unsigned instance, const char *type);
+
+/* "shop.web.2". Instance 0 gives "shop.web", which is also the name of the service's bundle. */
+AppName app_container_name(const char *app, const char *service, unsigned instance);
+
+/* "shop.folder": the volume with the data beside the Compose file. */
+AppName app_folder_volume(const char *app);
+
+/* Whether the text of a unit file says that the unit belongs to the application. */
+bool app_owns_unit(const char *app, const char *text);
+
+/* Appends `text` with the number in place of each APP_INSTANCE. */
+void app_put_instance(const char *text, unsigned instance, Buffer *to);
+
+/* The beginning of the SHA-256, in hexadecimal. For JSON the order of keys does not matter. -ENOMEM. */
+int app_digest(Slice bytes, char ret[static APP_DIGEST_TEXT]);
+int app_digest_json(const json_t *value, char ret[static APP_DIGEST_TEXT]);
+
+/* A member as text, and "" if it is none. */
+static inline const char *app_text(const json_t *object, const char *key) {
+        return json_string_value(json_object_get(object, key)) ?: "";
+}
+
+static inline json_int_t app_number(const json_t *object, const char *key) {
+        return json_integer_value(json_object_get(object, key));
+}
+
+static inline const char *app_item(const json_t *array, size_t index) {
+        return json_string_value(json_array_get(array, index)) ?: "";
+}
+
+bool app_list_has(const json_t *array, const char *text);
+
+/* Appends the text unless the array has it. -ENOMEM. */
+int app_list_add(json_t *array, const char *text);
+
+/* Appends the items with the separator between them. */
+void app_list_join(const json_t *array, const char *separator, Buffer *to);
