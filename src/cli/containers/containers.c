@@ -194,6 +194,17 @@ void containers_add_query(Buffer *target, const char *name, const char *value) {
         (void)url_encode(target, URL_SEGMENT, slice_from(value));
 }
 
+int containers_ask_about(ContainersGroup *group, const char *method, const char *kind, const char *name, const char *action,
+                         json_t *body, CliAnswer *ret) {
+        _cleanup_free_ char *target = containers_target(kind, name, action);
+        Error error = ERROR_NONE;
+
+        cli_answer_deinit(ret);
+        if (!target || containers_ask(group, method, target, body, ret, &error) < 0)
+                return containers_complain_unreachable(group, &error);
+        return ret->status < 400 || ret->status == 404 || ret->status == 409 ? 0 : containers_complain(group, ret);
+}
+
 int containers_each(ContainersGroup *group, const StringList *names, const char *method, const char *kind,
                     const char *action) {
         return containers_each_with(group, names, method, kind, action, NULL);

@@ -24,6 +24,7 @@ typedef struct ContainersGroup {
         CliTls tls;
         bool uses_tls; /* for an address at tcp:// */
         bool keeps_signals;  /* --sig-proxy=false */
+        bool stops_container, was_stopped; /* by SIGTERM, in "run --from" */
         bool absent_is_fine; /* for containers_each() */
         bool passes_status;  /* the exit code is that of a command in a container */
         bool asks_again;     /* an engine that cannot be reached is no failure, and is not reported */
@@ -64,6 +65,10 @@ int containers_complain_unreachable(const ContainersGroup *group, const Error *e
 /* "/containers/NAME/ACTION", encoded; the caller frees. NULL without memory. */
 char *containers_target(const char *kind, const char *name, const char *action);
 
+/* A request for such a target, whose answer replaces the one in `ret`. The statuses 404 and 409 are left to the caller. 0 or the exit code. */
+int containers_ask_about(ContainersGroup *group, const char *method, const char *kind, const char *name, const char *action,
+                         json_t *body, CliAnswer *ret);
+
 /* Does the same to each of the arguments and prints those that it was done to. The exit code. */
 int containers_each(ContainersGroup *group, const StringList *names, const char *method, const char *kind,
                     const char *action);
@@ -79,6 +84,9 @@ int containers_add_time(Buffer *target, const char *name, const char *text);
 /* The body of an answer goes to a file, which gets its name when it is whole (NULL: standard output), or to an open one. The exit code. */
 int containers_download(ContainersGroup *group, const char *target, const char *path);
 int containers_download_to(ContainersGroup *group, const char *target, int file);
+
+/* Writes a file or folder as an archive. `name`: what the topmost one is called there; NULL: what is in the folder comes alone. The exit code. */
+int containers_pack(const ContainersGroup *group, const char *path, const char *name, bool follow, int file);
 
 /* Sends an archive. The exit code. */
 int containers_upload(ContainersGroup *group, const char *method, const char *target, int file);

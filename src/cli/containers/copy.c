@@ -253,7 +253,7 @@ static int add_file(struct archive *to, const struct archive_entry *entry) {
         int fd = open(archive_entry_sourcepath((struct archive_entry *)(uintptr_t)entry), O_RDONLY | O_CLOEXEC);
         ssize_t n = fd < 0 ? -1 : 0;
 
-        while (fd >= 0 && (n = read(fd, block, sizeof(block))) > 0)
+        while (n >= 0 && (n = read(fd, block, sizeof(block))) > 0)
                 if (archive_write_data(to, block, (size_t)n) < 0)
                         n = -1;
         if (fd >= 0)
@@ -261,8 +261,7 @@ static int add_file(struct archive *to, const struct archive_entry *entry) {
         return n < 0 ? ARCHIVE_FATAL : ARCHIVE_OK;
 }
 
-/* `name`: what the topmost one is called there; NULL: what is in the folder comes alone. */
-static int pack(const ContainersGroup *group, const char *path, const char *name, bool follow, int file) {
+int containers_pack(const ContainersGroup *group, const char *path, const char *name, bool follow, int file) {
         struct archive *from = archive_read_disk_new(), *to = archive_write_new();
         _cleanup_free_ char *plain = strdup(path);
         struct archive_entry *entry = archive_entry_new();
@@ -334,7 +333,7 @@ static int copy_in(ContainersGroup *group, const char *from, const Place *to, bo
         file = open_temporary(group);
         if (file < 0)
                 return CLI_FAILED;
-        code = pack(group, from, !into ? name : means_contents(from) ? NULL : source_name, follow, file);
+        code = containers_pack(group, from, !into ? name : means_contents(from) ? NULL : source_name, follow, file);
         if (code == CLI_OK && lseek(file, 0, SEEK_SET) >= 0)
                 code = send_to(group, to, into ? to->path : folder, to_user, file);
         (void)close(file);

@@ -5,6 +5,7 @@
 
 #include "base/unit-clients.h"
 #include "cli/containers/docker-config.h"
+#include "cli/containers/instance.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
 
@@ -105,7 +106,10 @@ static void on_signal(uv_signal_t *handle, int number) {
                 (void)signal(number, SIG_DFL);
                 (void)raise(number);
         }
-        if (number == SIGWINCH)
+        if (number == SIGTERM && proxy->group->stops_container) {
+                proxy->group->was_stopped = true;
+                send_post(proxy, str_printf("/containers/%s/stop", proxy->id));
+        } else if (number == SIGWINCH)
                 send_size(proxy);
         else
                 send_post(proxy, str_printf("/containers/%s/kill?signal=%d", proxy->id, number));
@@ -235,6 +239,34 @@ static void label_for_fleet(json_t *body) {
                                   json_sprintf("%s.%d", getenv("INVOCATION_ID"), (int)getpid()));
 }
 
+/* The file has all settings, so any other option would be ignored. */
+static int create_from_file(ContainersGroup *group, int argc, char **argv, ContainersSpec *spec, char **ret_id) {
+        const Option options[] = {{"name", 0, OPTION_STRING, "NAME", NULL, NULL, &spec->name, NULL},
+                                  {"from", 0, OPTION_STRING, "FILE", NULL, NULL, &spec->from, NULL},
+                                  {0}};
+        _cleanup_string_list_ StringList arguments = {0};
+
+        if (options_parse(options, OPTIONS_GNU, argc, argv, &arguments, NULL) < 0 || arguments.length > 0 || !spec->name) {
+                cli_complain(group->program, "--from needs --name, and takes no other option and no image");
+                return CONTAINERS_EXIT_ENGINE;
+        }
+        return instance_prepare(group, spec->name, spec->from, ret_id) == 0 ? 0 : CONTAINERS_EXIT_ENGINE;
+}
+
+/* SIGTERM stops the container with its own signal and grace period. This program then ends by SIGTERM, which is a clean
+ * end for a service, and which keeps an interrupted job from counting as finished. */
+static int run_instance(ContainersGroup *group, const char *id) {
+        int code;
+
+        group->stops_container = true;
+        code = containers_follow(group, id, true, false, NULL);
+        if (group->was_stopped) {
+                (void)signal(SIGTERM, SIG_DFL);
+                (void)raise(SIGTERM);
+        }
+        return code;
+}
+
 static int parse_and_create(ContainersGroup *group, const char *verb_name, int argc, char **argv, ContainersSpec *spec,
                             char **ret_id) {
         const Verb *verb = verb_find(containers_verbs, verb_name, false);
@@ -247,6 +279,8 @@ static int parse_and_create(ContainersGroup *group, const char *verb_name, int a
         if (verb_parse(verb, group->program, containers_spec_options(spec), OPTIONS_STOP_AT_ARGUMENT, argc, argv,
                        &arguments, &exit_code) < 0)
                 return exit_code == CLI_OK ? -1 : refused;
+        if (spec->from)
+                return create_from_file(group, argc, argv, spec, ret_id);
         if (arguments.length == 0) {
                 cli_complain(group->program, "%s needs the name of an image; see \"%s %s --help\"", verb_name,
                              group->program, verb_name);
@@ -464,6 +498,8 @@ int containers_verb_run(void *userdata, int argc, char **argv) {
 
         if (code != 0)
                 return code < 0 ? CLI_OK : code;
+        if (spec.from)
+                return run_instance(group, id);
         if (!spec.detach)
                 return run_attached(group, &spec, id, true);
         printf("%s\n", id);

@@ -18,7 +18,8 @@ void containers_spec_deinit(ContainersSpec *spec) {
                            spec->detach_keys, spec->stop_timeout,  spec->restart,       spec->stop_signal,
                            spec->pull,        spec->cid_file,      spec->ipc,           spec->pid_mode,
                            spec->pids_limit,  spec->cpus,          spec->address,       spec->mac,
-                           spec->log_driver,  spec->cgroup_parent, spec->health_command};
+                           spec->log_driver,  spec->cgroup_parent, spec->health_command,
+                           spec->from};
         StringList *lists[] = {&spec->environment, &spec->environment_files,
                                &spec->volumes,     &spec->ports,
                                &spec->expose,      &spec->labels,
@@ -135,6 +136,7 @@ const Option *containers_spec_options(ContainersSpec *s) {
                  "seconds that docker stop "
                  "waits",
                  &s->stop_timeout, NULL},
+                {"from", 0, OPTION_STRING, "FILE", NULL, "take all settings from a container.json of \"faering deploy\"", &s->from, NULL},
                 {"cidfile", 0, OPTION_STRING, "FILE", NULL, "write the container ID to a file", &s->cid_file, NULL},
                 {"pull", 0, OPTION_STRING, "WHEN", NULL,
                  "when to pull the image: missing (default), always or "

@@ -4,7 +4,7 @@
 
 #include "base/options.h"
 
-#define CONTAINERS_SPEC_OPTIONS 110
+#define CONTAINERS_SPEC_OPTIONS 111
 #define CONTAINERS_PLAIN_FLAGS 29
 
 /* Targets of the options; owns its strings. */
@@ -12,7 +12,7 @@ typedef struct ContainersSpec {
         char *name, *host_name, *user, *directory, *entrypoint, *restart, *stop_signal, *pull, *cid_file, *ipc,
                 *pid_mode, *address, *mac, *cgroup_parent, *log_driver, *health_command;
         Usec health_interval, health_timeout, health_start, health_start_interval;
-        char *domain, *address6, *platform, *detach_keys, *stop_timeout;
+        char *domain, *address6, *platform, *detach_keys, *stop_timeout, *from;
         StringList networks, mounts, label_files, link_local, plain[CONTAINERS_PLAIN_FLAGS];
         bool quiet, passes_signals, no_oom_kill;
         uint64_t health_retries;

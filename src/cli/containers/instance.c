@@ -1,0 +1,311 @@
+/* Carries out container.json (docs/formats/applications.md) on this machine. It never removes what is not the application's. */
+#include "cli/containers/instance.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "app/names.h"
+#include "base/app-labels.h"
+#include "cli/containers/seed.h"
+
+typedef struct Making {
+        ContainersGroup *group;
+        const char *name, *app;
+        unsigned number;
+        json_t *plan, *body; /* container.json, and the body in it */
+        char *bundle;        /* its directory */
+        char *folder;        /* of the folder volume; NULL: the service has none */
+        json_t *networks;    /* their IDs */
+        StringList conflicts;
+} Making;
+
+static void making_deinit(Making *making) {
+        json_decref(making->plan);
+        json_decref(making->networks);
+        free(making->bundle);
+        free(making->folder);
+        string_list_deinit(&making->conflicts);
+}
+
+static int out_of_memory(const Making *making) {
+        cli_complain(making->group->program, "out of memory");
+        return CLI_FAILED;
+}
+
+static const char *label_of(const json_t *thing, const char *label) {
+        return app_text(json_object_get(json_object_get(thing, "Config") ?: thing, "Labels"), label);
+}
+
+/* The tag keeps the image from being pruned, and lets a later deploy collect it. */
+static int provide_image(Making *making) {
+        const json_t *image = json_object_get(making->plan, "image");
+        const char *use = app_text(making->body, "Image"), *tag = app_text(image, "tag");
+        const char *platform = *app_text(image, "platform") ? app_text(image, "platform") : NULL;
+        _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = action ? containers_ask_about(making->group, "GET", "images", use, "/json", NULL, &answer)
+                          : out_of_memory(making);
+
+        if (code != 0 || app_list_has(json_object_get(answer.json, "RepoTags"), tag))
+                return code;
+        if (answer.status == 404) {
+                (void)fprintf(stderr, "Unable to find image '%s' locally\n", use);
+                code = containers_pull(making->group, use, platform, false, stderr);
+        }
+        return code != 0 || str_equals(use, tag)
+                       ? code
+                       : containers_ask_about(making->group, "POST", "images", use, action, NULL, &answer);
+}
+
+/* ---- volumes and files ---- */
+
+/* Replaces the placeholders in a text of the plan. Only the names of volumes and the sources of binds have any. */
+static int fill_in(const Making *making, json_t *value) {
+        const char *text = json_string_value(value);
+        _cleanup_buffer_ Buffer filled = BUFFER_INIT;
+        size_t length;
+
+        if (!text)
+                return 0;
+        length = strcspn(text, ":");
+        if (str_starts_with(text, APP_IN_BUNDLE)) {
+                (void)buffer_printf(&filled, "%s/%s", making->bundle, text + strlen(APP_IN_BUNDLE));
+        } else if (str_starts_with(text, APP_IN_FOLDER) && making->folder) {
+                (void)buffer_printf(&filled, "%s/%s", making->folder, text + strlen(APP_IN_FOLDER));
+        } else if (text[0] != '/' && memchr(text, '%', length)) {
+                _cleanup_free_ char *volume = slice_dup((Slice){text, length});
+
+                app_put_instance(volume ?: "", making->number, &filled);
+                (void)buffer_append_string(&filled, text + length);
+        } else {
+                return 0;
+        }
+        return buffer_failed(&filled) || json_string_set(value, buffer_string(&filled)) < 0 ? -ENOMEM : 0;
+}
+
+static int provide_volumes(Making *making) {
+        const char *folder = app_text(making->plan, "folder");
+        json_auto_t *own = json_pack("{s:s, s:{s:s}}", "Name", folder, "Labels", APPLICATION_LABEL, making->app);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_t *volume;
+        size_t i;
+        int code;
+
+        json_array_foreach (json_object_get(making->plan, "volumes"), i, volume) {
+                code = fill_in(making, json_object_get(volume, "Name")) < 0
+                               ? out_of_memory(making)
+                               : containers_ask_about(making->group, "POST", "volumes", "create", "", volume, &answer);
+                if (code != 0)
+                        return code;
+        }
+        if (!*folder)
+                return 0;
+        code = containers_ask_about(making->group, "POST", "volumes", "create", "", own, &answer);
+        if (code != 0)
+                return code;
+        making->folder = strdup(cli_text(answer.json, "Mountpoint"));
+        return making->folder && making->folder[0] == '/' ? 0 : containers_complain(making->group, &answer);
+}
+
+/* An upload lies in a volume of its own, which ends with the file "complete". */
+static int merge_seed(Making *making, const json_t *entry) {
+        const char *incoming = app_text(entry, "incoming");
+        Seed seed = {.volume = making->folder, .to = app_text(entry, "to"), .mirror = cli_flag(entry, "mirror")};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_free_ char *from = NULL, *mark = NULL;
+        Error error = {.text = "out of memory"};
+        int r = *incoming ? containers_ask_about(making->group, "GET", "volumes", incoming, "", NULL, &answer) : 0;
+
+        if (r != 0)
+                return r;
+        from = *incoming ? str_printf("%s/files", cli_text(answer.json, "Mountpoint"))
+                         : str_printf("%s/%s", making->bundle, app_text(entry, "from"));
+        mark = str_printf("%s/complete", cli_text(answer.json, "Mountpoint"));
+        seed.version = *incoming ? incoming : NULL;
+        seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
+        r = from && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
+        if (r < 0) {
+                cli_complain(making->group->program, "%s", error.text);
+                return CLI_FAILED;
+        }
+        if (r == SEED_NOT_AT_HAND)
+                cli_complain(making->group->program,
+                             "%s keeps the files of a later version, as it is too large for a rollback", seed.to);
+        return *incoming && seed.from
+                       ? containers_ask_about(making->group, "DELETE", "volumes", incoming, "", NULL, &answer)
+                       : 0;
+}
+
+static int provide_files(Making *making) {
+        json_t *seed;
+        size_t i;
+
+        json_array_foreach (json_object_get(making->plan, "seeds"), i, seed) {
+                const int code = merge_seed(making, seed);
+
+                if (code != 0)
+                        return code;
+        }
+        for (i = 0; i < making->conflicts.length; i++)
+                cli_complain(making->group->program,
+                             "%s has changed both at the source and in the volume, and stays as it is",
+                             making->conflicts.items[i]);
+        return 0;
+}
+
+/* ---- networks ---- */
+
+/* A network that somebody else has made is used as it is. So is an external one, whatever its settings are. */
+static int provide_network(Making *making, const json_t *entry) {
+        json_t *body = json_object_get(entry, "create");
+        const char *name = app_text(body, "Name"), *settings;
+        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        int code = containers_ask_about(making->group, "GET", "networks", name, "", NULL, &found);
+        bool is_there = found.status == 200 && str_equals(cli_text(found.json, "Name"), name);
+
+        settings = label_of(found.json, APP_SETTINGS_LABEL);
+        if (code == 0 && is_there && *settings && !cli_flag(entry, "external") &&
+            !str_equals(settings, label_of(body, APP_SETTINGS_LABEL))) {
+                if (json_object_size(json_object_get(found.json, "Containers")) > 0) {
+                        cli_complain(
+                                making->group->program,
+                                "the network %s has other settings, and cannot be changed while containers use it. "
+                                "Stop the applications that are in it, and deploy again",
+                                name);
+                        return CLI_FAILED;
+                }
+                code = containers_ask_about(making->group, "DELETE", "networks", cli_text(found.json, "Id"), "", NULL,
+                                            &answer);
+                is_there = false;
+        }
+        if (code == 0 && !is_there) /* another service may be faster, which gives 409 */
+                code = containers_ask_about(making->group, "POST", "networks", "create", "", body, &answer)
+                               ?: containers_ask_about(making->group, "GET", "networks", name, "", NULL, &found);
+        if (code == 0 && found.status != 200)
+                return containers_complain(making->group, answer.status >= 400 ? &answer : &found);
+        return code ?: app_list_add(making->networks, cli_text(found.json, "Id")) < 0 ? out_of_memory(making) : 0;
+}
+
+/* ---- the container ---- */
+
+/* Other containers may use the name that Compose would have given to this one. */
+static int complete_body(Making *making) {
+        json_t *host = json_object_get(making->body, "HostConfig"), *value;
+        json_auto_t *alias = json_sprintf("%s-%s-%u", making->app, app_text(making->plan, "service"), making->number);
+        const char *key;
+        size_t i;
+
+        json_array_foreach (json_object_get(host, "Binds"), i, value)
+                if (fill_in(making, value) < 0)
+                        return -ENOMEM;
+        json_array_foreach (json_object_get(host, "Mounts"), i, value)
+                if (fill_in(making, json_object_get(value, "Source")) < 0)
+                        return -ENOMEM;
+        json_object_foreach (json_object_get(json_object_get(making->body, "NetworkingConfig"), "EndpointsConfig"), key,
+                             value)
+                if (json_is_array(json_object_get(value, "Aliases")) &&
+                    json_array_insert(json_object_get(value, "Aliases"), 0, alias) < 0)
+                        return -ENOMEM;
+        return json_object_set_new(json_object_get(making->body, "Labels"), "com.docker.compose.container-number",
+                                   json_sprintf("%u", making->number));
+}
+
+/* A container that joins another would stay with that one's predecessor. */
+static bool joins_another(const json_t *body) {
+        static const char *const keys[] = {"NetworkMode", "IpcMode", "PidMode"};
+        const json_t *host = json_object_get(body, "HostConfig");
+
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                if (str_starts_with(app_text(host, keys[i]), "container:"))
+                        return true;
+        return json_array_size(json_object_get(host, "VolumesFrom")) > 0;
+}
+
+/* *ret_id stays NULL unless the container of an earlier start can run again. */
+static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
+        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        int code = containers_ask_about(making->group, "GET", "containers", making->name, "/json", NULL, &found);
+        const char *id = cli_text(found.json, "Id");
+
+        if (code != 0 || found.status != 200 || !str_equals(cli_text(found.json, "Name") + 1, making->name))
+                return code;
+        if (!str_equals(label_of(found.json, APPLICATION_LABEL), making->app)) {
+                cli_complain(making->group->program,
+                             "the container %s on this machine does not belong to %s. Rename it", making->name,
+                             making->app);
+                return CLI_FAILED;
+        }
+        if (cli_flag(json_object_get(found.json, "State"), "Running"))
+                code = containers_ask_about(making->group, "POST", "containers", id, "/stop", NULL, &answer);
+        if (code != 0 || !str_equals(label_of(found.json, APP_SETTINGS_LABEL), digest) || joins_another(making->body))
+                return code
+                               ?: containers_ask_about(making->group, "DELETE", "containers", id, "?force=1", NULL,
+                                                       &answer);
+        *ret_id = strdup(id);
+        return *ret_id ? 0 : out_of_memory(making);
+}
+
+static int provide_container(Making *making, char **ret_id) {
+        json_t *labels = json_object_get(making->body, "Labels"), *warning;
+        json_auto_t *all = complete_body(making) < 0 ? NULL : json_pack("[O, O]", making->plan, making->networks);
+        _cleanup_buffer_ Buffer action = BUFFER_INIT, conflicts = BUFFER_INIT;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        char digest[APP_DIGEST_TEXT];
+        size_t i;
+        int code = all && app_digest_json(all, digest) == 0 ? look_at_earlier(making, digest, ret_id)
+                                                            : out_of_memory(making);
+
+        if (code != 0 || *ret_id)
+                return code;
+        for (i = 0; i < min_of(making->conflicts.length, (size_t)APP_CONFLICTS_MAX); i++)
+                (void)buffer_printf(&conflicts, "%s\n", making->conflicts.items[i]);
+        (void)buffer_append_byte(&action, '?');
+        containers_add_query(&action, "name", making->name);
+        if (!buffer_string(&action) || json_object_set_new(labels, APP_SETTINGS_LABEL, json_string(digest)) < 0 ||
+            (i > 0 && json_object_set_new(labels, APP_CONFLICTS_LABEL, json_string(buffer_string(&conflicts))) < 0))
+                return out_of_memory(making);
+        code = containers_ask_about(making->group, "POST", "containers", "create", buffer_string(&action), making->body,
+                                    &answer);
+        if (code != 0 || answer.status >= 400)
+                return code ?: containers_complain(making->group, &answer);
+        json_array_foreach (json_object_get(answer.json, "Warnings"), i, warning)
+                (void)fprintf(stderr, "WARNING: %s\n", json_string_value(warning) ?: "");
+        *ret_id = strdup(cli_text(answer.json, "Id"));
+        return *ret_id ? 0 : out_of_memory(making);
+}
+
+static int read_plan(Making *making, const char *path) {
+        const char *number = strrchr(making->name, '.');
+        uint64_t value = 0;
+
+        making->bundle = realpath(path, NULL);
+        making->plan = making->bundle ? json_load_file(making->bundle, 0, NULL) : NULL;
+        making->body = json_object_get(making->plan, "create");
+        making->app = app_text(making->plan, "application");
+        if (app_number(making->plan, "format") > APP_FORMAT)
+                cli_complain(making->group->program, "%s has format %lld, and this release knows formats up to %d",
+                             path, (long long)app_number(making->plan, "format"), APP_FORMAT);
+        else if (!making->bundle)
+                cli_complain(making->group->program, "cannot read %s: %s", path, strerror(errno));
+        else if (!*making->app || !json_is_object(json_object_get(making->body, "Labels")))
+                cli_complain(making->group->program, "%s is not a container.json of \"faering deploy\"", path);
+        else if (!number || str_parse_u64(slice_from(number + 1), UINT32_MAX, &value) < 0)
+                cli_complain(making->group->program,
+                             "with --from, the name must end with a dot and the instance's number");
+        else {
+                *strrchr(making->bundle, '/') = '\0';
+                making->number = (unsigned)value;
+                return 0;
+        }
+        return CLI_FAILED;
+}
+
+int instance_prepare(ContainersGroup *group, const char *name, const char *path, char **ret_id) {
+        _cleanup_(making_deinit) Making making = {.group = group, .name = name, .networks = json_array()};
+        int code = read_plan(&making, path) ?: provide_image(&making) ?: provide_volumes(&making) ?: provide_files(&making);
+        const json_t *networks = json_object_get(making.plan, "networks");
+
+        for (size_t i = 0; code == 0 && i < json_array_size(networks); i++)
+                code = provide_network(&making, json_array_get(networks, i));
+        return code ?: provide_container(&making, ret_id);
+}

@@ -1,0 +1,26 @@
+#pragma once
+/*
+ * Brings the files that lie beside a Compose file into a folder that containers write to. A list in the volume remembers
+ * what was brought last time, so a file is replaced only if it has changed at the source and not in the volume.
+ */
+#include <jansson.h>
+
+#include "base/error.h"
+#include "base/str.h"
+
+typedef struct Seed {
+        const char *volume; /* the directory of the application's folder volume */
+        const char *to;     /* relative to it */
+        const char *from;   /* a file or directory; NULL: these files are not at hand */
+        const char
+                *version; /* of files that were uploaded, which are merged once; NULL: they are merged at each start */
+        bool mirror;      /* containers only read the files, so those that the source has lost are removed */
+} Seed;
+
+enum { SEED_NOT_AT_HAND = 1 /* `from` is NULL, and the volume has another version */ };
+
+/*
+ * Appends to `conflicts` the paths of the files that have changed on both sides. Those stay as they are in the volume.
+ * No symbolic link in the volume is followed. -ENOENT: `from` is NULL, and the volume never got these files.
+ */
+int seed_merge(const Seed *seed, StringList *conflicts, Error *error);
