@@ -12,16 +12,21 @@
 enum { ANSWER_MAX = 64 };
 
 int cli_confirm(const char *facts, bool yes, Error *error) {
+        cli_flush();
+        (void)fprintf(stderr, "%s\n", facts);
+        return cli_ask("Go on?", yes, error);
+}
+
+int cli_ask(const char *question, bool yes, Error *error) {
         char answer[ANSWER_MAX] = "";
 
         cli_flush();
-        (void)fprintf(stderr, "%s\n", facts);
         if (yes)
                 return 0;
         if (!isatty(STDIN_FILENO))
                 return error_set(error, -ECANCELED,
                                  "nothing was changed, as there is no terminal to ask on. To go on, add --yes");
-        (void)fprintf(stderr, "Go on? [y/N] ");
+        (void)fprintf(stderr, "%s [y/N] ", question);
         if (fgets(answer, sizeof(answer), stdin))
                 answer[strcspn(answer, " \t\r\n")] = '\0';
         if (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)

@@ -3,6 +3,7 @@
 #include <signal.h>
 
 #include "base/version.h"
+#include "cli/app/verbs.h"
 #include "cli/backup/backup.h"
 #include "cli/boot/boot.h"
 #include "cli/cluster/cluster.h"
@@ -40,6 +41,10 @@ static int backup_main(const char *program, int argc, char **argv) {
 static const TopCommand commands[] = {
         {"status", PROGRAM, NULL, "show whether everything is all right, and what to do if not",
          status_main, NULL, false},
+        {"deploy", "faering deploy", NULL, "run a Compose file on the cluster",
+         deploy_main, NULL, false},
+        {"app", "faering app", NULL, "look at, stop, scale, roll back and remove what was deployed",
+         app_group_main, app_verbs, false},
         {"fleet", "faering fleet", "fleetctl", "start, update and stop units, and read their logs",
          fleet_group_main, fleet_verbs, false},
         {"machine", "faering machine", NULL, "list, drain and remove the cluster's machines",

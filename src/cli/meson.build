@@ -5,6 +5,7 @@ cli_sources = files(
   'table.c',
   'verb.c',
 )
+subdir('app')
 subdir('backup')
 subdir('boot')
 subdir('cluster')

@@ -682,6 +682,10 @@ HttpClient *http_client_new(uv_loop_t *loop, const HttpClientConfig *config) {
         return client;
 }
 
+const HttpClientConfig *http_client_config(const HttpClient *client) {
+        return &client->config;
+}
+
 void http_client_set_tls(HttpClient *client, TlsContext *tls) {
         client->config.tls = tls;
 }

@@ -61,6 +61,9 @@ typedef struct HttpCallSpec {
 /* NULL without memory. */
 HttpClient *http_client_new(uv_loop_t *loop, const HttpClientConfig *config);
 
+/* For another client that is to reach the same servers from another loop. */
+const HttpClientConfig *http_client_config(const HttpClient *client);
+
 /* For connections from now on; borrowed. */
 void http_client_set_tls(HttpClient *client, TlsContext *tls);
 void http_client_set_server_name(HttpClient *client, const char *name);

@@ -1,0 +1,167 @@
+#pragma once
+/*
+ * An application as the cluster has it: its records, its lock and its units. docs/formats/applications.md describes the
+ * records. Unless a comment says otherwise, functions return 0, or the exit code after they have said why.
+ */
+#include "app/instance.h"
+#include "cli/fleet/fleet.h"
+
+typedef struct AppLock {
+        char *holder; /* the lock's value; NULL: it is not held */
+        pid_t keeper; /* the process that renews it */
+        int pipe;     /* the keeper releases the lock when this is closed */
+        Usec checked;
+} AppLock;
+
+/* Zeroed but for `group` and `name`, it is ready. Owns its JSON. */
+typedef struct App {
+        FleetGroup *group;
+        const char *name;
+        json_t *head;
+        json_int_t index;     /* of the head in the store; 0: there is none yet */
+        json_t *scale_before; /* the head's "scale" as it was read */
+        json_t *current;      /* the version that was last deployed with success, or NULL */
+        json_t *pending;      /* the version of a deploy that has not ended well, or NULL */
+        json_t *units;        /* name → entry of /faering/v1/instances, for the application's own units */
+        json_t *foreign;      /* name → true, for other units whose names begin alike */
+        json_int_t changes;
+        AppLock lock;
+} App;
+
+void app_deinit(App *app);
+#define _cleanup_app_ _cleanup_(app_deinit)
+
+/* Says that, and returns the exit code. */
+int app_out_of_memory(const App *app);
+
+/* fleet_request() with a body of JSON, which may be NULL, and a formatted target. The answer replaces the one in `ret`. */
+int app_request(FleetGroup *group, const char *method, const json_t *body, CliAnswer *ret, const char *format, ...)
+        _printf_(5, 6);
+
+/* ---- records.c ---- */
+
+/* All heads, also those of removed applications, by name. The caller releases them. */
+int app_read_heads(FleetGroup *group, json_t **ret);
+
+/* Reads the head, its two versions and the units. With `must_exist`, an unknown application is an error. */
+int app_read(App *app, bool must_exist);
+
+/* Takes the lock if `changes`, and reads an application that must exist. */
+int app_open(App *app, FleetGroup *group, const char *name, bool changes);
+
+int app_read_version(App *app, json_int_t number, json_t **ret);
+int app_write_version(App *app, const json_t *version);
+int app_write_head(App *app);
+
+/* The pending version, or else the current one. Borrowed. */
+const json_t *app_latest(const App *app);
+
+static inline json_t *app_service(const json_t *version, const char *name) {
+        return json_object_get(json_object_get(version, "services"), name);
+}
+
+/* How many instances a service has: what "scale" has set, or else what the version says. */
+unsigned app_replicas(const App *app, const json_t *version, const char *service);
+
+/* Says which services the version has, unless `service` is one of them. */
+int app_check_service(const App *app, const json_t *version, const char *service);
+
+/* Notes "SERVICE=N" in the head, without writing that. */
+int app_set_scale(App *app, const json_t *version, const char *argument);
+
+/* The entries of the bundle NAME@VERSION, which the caller releases. *ret is NULL if it cannot be read. */
+int app_read_bundle(App *app, const char *bundle, json_t **ret);
+
+/* ---- lock.c ---- */
+
+/* Waits until no other command changes the application. The lock is renewed until app_unlock(). */
+int app_lock(App *app);
+void app_unlock(App *app);
+
+/* Before each change: fails if the lock has run out, as it does while a laptop sleeps. */
+int app_check_lock(App *app);
+
+/* "USER@HOST", which the caller frees. */
+char *app_user(void);
+
+/* ---- units.c ---- */
+
+/* Reads the units again. */
+int app_look(App *app);
+
+/* Waits until the cluster has changed since the last look, at most until the monotonic time `until` (0: some seconds), and looks. */
+int app_wait(App *app, Usec until);
+
+/* The service and the number of one of the application's units. */
+AppName app_service_of(const App *app, const char *unit, unsigned *ret_number);
+
+/* Whether the unit is an instance of a service. The one-off units of "app run" have higher numbers. */
+bool app_is_instance(const App *app, const char *unit);
+
+/* Says that services may still run on the application's machine, if that is away. */
+void app_warn_if_away(const App *app);
+
+/* The ID of the machine where the application is placed, or NULL. Borrowed until the next look. */
+const char *app_machine(const App *app);
+
+/* The options of a unit file as fleet's API takes them, and its hash. Both results may be NULL. */
+int app_parse_unit(const App *app, const char *text, json_t **ret_options, char *ret_hash);
+
+/* Sets the desired state. With a `text`, it also creates or replaces the unit. */
+int app_put_unit(App *app, const char *unit, const char *text, const char *desired);
+
+/* Stops the units, each before those that it depends on, and waits for that. With `destroy` they are removed, too. */
+int app_stop_units(App *app, const StringList *units, bool destroy);
+
+/* ---- apply.c ---- */
+
+typedef struct AppChange {
+        const json_t *version;
+        const json_t *earlier; /* the version that the units have; may be NULL */
+        const StringList
+                *only;      /* the services to look at; NULL: all, and the units that the version lacks are removed */
+        const json_t *work; /* AppDraft.work, for its uploads; may be NULL */
+        const StringList *restarts; /* the services whose instances are restarted; may be NULL */
+        bool is_undo;               /* fleet is not asked to undo a replacement that fails */
+        bool yes;                   /* to questions about volumes */
+
+        /* What came of it. */
+        size_t touched; /* units */
+        bool has_failed; /* something that was changed does not work. Neither flag is set if the cluster stopped answering */
+        bool is_applied; /* all that was changed works, even if the exit code reports a service that was broken before */
+} AppChange;
+
+/* Brings the units in line with the version, in the order of their dependencies, and waits until they work. */
+int app_apply(App *app, AppChange *change);
+
+/* ---- switch.c ---- */
+
+/* Makes the version the current one, or goes back to that if it fails. The caller may set `only`, `work` and `yes` of `change`. */
+int app_switch(App *app, json_t *version, AppChange *change);
+
+/* Whether the version was current once, and is still kept. */
+bool app_keeps_version(const App *app, json_int_t number);
+
+/* ---- plan.c ---- */
+
+/*
+ * Prints what a switch to the version would do, and fails if the cluster cannot run it. `bundles` has the entries of the
+ * bundles that are not stored yet, by service; it may be NULL. *ret_changes: there is anything to confirm.
+ */
+int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *ret_changes);
+
+/* Appends the phrases of app_diff() for one service. `files` are the entries of the second bundle; NULL: it is stored. */
+int app_compare(App *app, const json_t *from, const json_t *to, const json_t *files, json_t *phrases);
+
+/* ---- control.c and run.c ---- */
+
+/* Adds the services that those in the list depend on, directly or not. */
+int app_add_dependencies(const App *app, const json_t *version, StringList *services);
+
+/* Removes the units that a command "app run" has left behind because it was killed, once their containers have ended. */
+int app_sweep_one_offs(App *app);
+
+/* ---- collect.c ---- */
+
+/* Forgets the versions beyond the last ten, and removes what only those needed from the store and from all machines. */
+int app_collect(App *app);

@@ -1,0 +1,511 @@
+/*
+ * Brings an application's units in line with a version. A service begins when those that it depends on are ready, and its
+ * instances are replaced one by one. Each replacement is a trial that fleet judges and undoes by itself, so this command
+ * may die at any moment. It keeps no state of its own: the next run compares the units again, and does what is left.
+ */
+#include <errno.h>
+
+#include "app/diff.h"
+#include "base/array.h"
+#include "cli/app/app.h"
+#include "cli/app/upload.h"
+#include "cli/fleet/log-tail.h"
+#include "cli/fleet/names.h"
+#include "cli/fleet/volumes.h"
+
+enum {
+        TRIAL_STEADY_MSEC = 3000,
+        TRIAL_MARGIN_MSEC = 120000, /* for stopping the old container and creating the new one */
+        TELL_SEC = 3,               /* a shorter wait is not worth a line */
+};
+
+typedef enum Phase {
+        PHASE_PENDING,
+        PHASE_STOPPING, /* for a restart */
+        PHASE_TRIAL,
+        PHASE_WATCHED,
+        PHASE_GOOD,
+        PHASE_BAD,
+} Phase;
+
+/* One unit. */
+typedef struct Step {
+        AppName unit;
+        const char *service, *kind, *text, *desired;
+        const json_t *record;
+        unsigned number;
+        char hash[UNIT_HASH_HEX_SIZE];
+        Phase phase;
+        bool is_touched, is_alone; /* alone: no other instance of the service may change meanwhile */
+        InstanceWatch watch;
+        Usec began;
+        char *told; /* what it was last said to wait for */
+} Step;
+
+typedef struct Applying {
+        App *app;
+        AppChange *change;
+        Step *steps; /* in the order of the services */
+        size_t length, capacity;
+        json_t *ready; /* service → "started", or "good" when all its steps are */
+        int width;     /* of the names that are printed */
+        bool has_failed, has_acted;
+        Usec look_again;
+} Applying;
+
+static void applying_deinit(Applying *run) {
+        for (size_t i = 0; i < run->length; i++)
+                free(run->steps[i].told);
+        free(run->steps);
+        json_decref(run->ready);
+}
+
+static const json_t *entry_of(const Applying *run, const Step *step) {
+        return json_object_get(run->app->units, step->unit.text);
+}
+
+/* "web", or "web 2" if there are several. */
+static AppName label_of(const Applying *run, const Step *step) {
+        AppName label;
+
+        (void)snprintf(label.text, sizeof(label.text), "%s", step->service);
+        if (app_replicas(run->app, run->change->version, step->service) > 1)
+                (void)snprintf(label.text, sizeof(label.text), "%s %u", step->service, step->number);
+        return label;
+}
+
+static void say(const Applying *run, const Step *step, const char *what, const char *more) {
+        _cleanup_free_ char *named = machine_names_apply(fleet_names(), more);
+
+        printf("  %-*s  %s%s\n", run->width, label_of(run, step).text, what, named ?: more);
+}
+
+/* ---- the steps ---- */
+
+static int add_step(Applying *run, const char *service, unsigned number, bool is_timer) {
+        const json_t *record = app_service(run->change->version, service);
+        const bool is_scheduled = str_equals(app_text(record, "kind"), "scheduled");
+        Step *step;
+
+        if (array_reserve(&run->steps, &run->capacity, run->length + 1) < 0)
+                return app_out_of_memory(run->app);
+        step = &run->steps[run->length++];
+        *step = (Step){.unit = app_unit_name(run->app->name, service, number, is_timer ? "timer" : "service"),
+                       .service = service,
+                       .kind = is_timer ? "timer" : app_text(record, "kind"),
+                       .text = app_text(record, is_timer ? "timer" : "unit"),
+                       .desired = is_scheduled && !is_timer ? "loaded" : "launched",
+                       .record = record,
+                       .number = number};
+        run->width = max_of(run->width, (int)strlen(label_of(run, step).text));
+        return app_parse_unit(run->app, step->text, NULL, step->hash);
+}
+
+static int list_steps(Applying *run) {
+        const json_t *version = run->change->version, *order = json_object_get(version, "order");
+
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const char *service = app_item(order, i);
+                const unsigned replicas = app_replicas(run->app, version, service);
+                const bool has_timer = json_object_get(app_service(version, service), "timer");
+
+                if (run->change->only && !string_list_contains(run->change->only, service))
+                        continue;
+                for (unsigned k = 0; k < (has_timer ? 2 * replicas : replicas); k++) {
+                        const int code = add_step(run, service, k % replicas + 1, k >= replicas);
+
+                        if (code != 0)
+                                return code;
+                }
+        }
+        return 0;
+}
+
+/* ---- what must go first ---- */
+
+/* Whether the service, as it runs, holds a port that another one wants, or is in a network whose settings change. */
+static bool is_in_the_way(const json_t *version, const json_t *earlier, const char *service,
+                          const json_t *wanted_ports) {
+        const json_t *ports = json_object_get(app_service(earlier, service), "ports");
+        const json_t *networks = json_object_get(app_service(earlier, service), "networks");
+
+        for (size_t i = 0; i < json_array_size(ports); i++)
+                if (json_object_get(wanted_ports, app_item(ports, i)) &&
+                    !str_equals(app_text(wanted_ports, app_item(ports, i)), service))
+                        return true;
+        for (size_t i = 0; i < json_array_size(networks); i++)
+                if (app_network_changes(earlier, version, app_item(networks, i)))
+                        return true;
+        return false;
+}
+
+/* A finished job that the version lacks stays until the end, so that going back does not run it again. */
+static int remove_units(Applying *run, bool is_end) {
+        App *app = run->app;
+        const json_t *version = run->change->version, *earlier = run->change->earlier;
+        json_auto_t *wanted = json_object(), *ports = json_object();
+        _cleanup_string_list_ StringList units = {0};
+        const char *unit;
+        json_t *entry;
+
+        for (size_t i = 0; i < run->length; i++) {
+                const Step *step = &run->steps[i];
+
+                (void)json_object_set_new(wanted, step->unit.text, json_string(step->hash));
+                for (size_t k = 0; k < json_array_size(json_object_get(step->record, "ports")); k++)
+                        (void)json_object_set_new(ports, app_item(json_object_get(step->record, "ports"), k),
+                                                  json_string(step->service));
+        }
+        if (json_object_size(wanted) != run->length)
+                return app_out_of_memory(app);
+        json_object_foreach (app->units, unit, entry) {
+                const AppName service = app_service_of(app, unit, NULL);
+                const bool is_wanted = json_object_get(wanted, unit);
+
+                if (!app_is_instance(app, unit) || (!is_end && cli_flag(entry, "done")) ||
+                    (run->change->only && !string_list_contains(run->change->only, service.text)))
+                        continue;
+                if (is_wanted && (is_end || str_equals(app_text(wanted, unit), cli_text(entry, "hash")) ||
+                                  !(is_in_the_way(version, earlier, service.text, ports) ||
+                                    is_in_the_way(version, app->current, service.text, ports))))
+                        continue;
+                printf("  %-*s  %s\n", run->width, service.text,
+                       is_wanted ? "stopping, to free its network or port" : "removing an instance");
+                if (string_list_add(&units, unit) < 0)
+                        return app_out_of_memory(app);
+        }
+        run->change->touched += units.length;
+        return app_stop_units(app, &units, true);
+}
+
+/* fleet must know all units before it chooses the machine for the first. */
+static int submit_new(Applying *run) {
+        for (size_t i = 0; i < run->length; i++) {
+                const Step *step = &run->steps[i];
+                const int code =
+                        entry_of(run, step) ? 0 : app_put_unit(run->app, step->unit.text, step->text, "inactive");
+
+                if (code != 0)
+                        return code;
+        }
+        return app_look(run->app);
+}
+
+/* Only a person can say which data counts. */
+static int settle_volumes(Applying *run, const Step *step) {
+        if (!cli_flag(entry_of(run, step), "needsDecision"))
+                return 0;
+        run->has_acted = true;
+        return fleet_wait_volumes(run->app->group, step->unit.text, &(FleetWaiting){.yes = run->change->yes});
+}
+
+/* Large folders go to the application's machine before their service starts, so that machine must be chosen first. */
+static int send_uploads(Applying *run) {
+        json_auto_t *sent = json_array();
+        App *app = run->app;
+
+        for (size_t i = 0; i < run->length; i++) {
+                const Step *step = &run->steps[i];
+                const json_t *work = json_object_get(run->change->work, step->service);
+                const InstanceState state = instance_judge(entry_of(run, step), step->kind).state;
+                int code = 0;
+
+                if (step->number > 1 || json_array_size(json_object_get(work, "uploads")) == 0 ||
+                    str_equals(step->kind, "timer"))
+                        continue;
+                if (str_equals(cli_text(entry_of(run, step), "hash"), step->hash) && state >= INSTANCE_STARTING &&
+                    state != INSTANCE_FAILED && state != INSTANCE_RESTARTING) /* it has got its files */
+                        continue;
+                if (!app_machine(app))
+                        code = app_put_unit(app, step->unit.text, NULL, "loaded") ?: app_look(app);
+                while (code == 0 && !app_machine(app) && !cli_flag(entry_of(run, step), "unplaceable"))
+                        code = settle_volumes(run, step) ?: app_wait(app, 0);
+                code = code ?: app_machine(app) ? app_upload(app, step->record, work, sent) : 0;
+                if (code != 0)
+                        return code;
+        }
+        return 0;
+}
+
+/* ---- one unit ---- */
+
+static int begin_trial(Applying *run, Step *step) {
+        const json_int_t timeout =
+                str_equals(step->kind, "job") ? 0 : app_number(step->record, "healthMsec") + TRIAL_MARGIN_MSEC;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_auto_t *options = NULL, *body = NULL;
+        int code = app_check_lock(run->app) ?: app_parse_unit(run->app, step->text, &options, NULL);
+
+        if (code != 0)
+                return code;
+        step->phase = PHASE_TRIAL;
+        body = json_pack("{s:O, s:i, s:I}", "options", options, "steadyMsec", TRIAL_STEADY_MSEC, "timeoutMsec",
+                         timeout);
+        return body ? app_request(run->app->group, "PUT", body, &answer, "/faering/v1/trials/%s", step->unit.text)
+                    : app_out_of_memory(run->app);
+}
+
+static int begin_restart(Applying *run, Step *step) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+        step->phase = PHASE_STOPPING;
+        return app_put_unit(run->app, step->unit.text, NULL, "loaded")
+                       ?: str_equals(step->kind, "job") ? app_request(run->app->group, "DELETE", NULL, &answer,
+                                                                      "/faering/v1/done/%s", step->unit.text)
+                                                        : 0;
+}
+
+static bool is_on_trial(const json_t *entry) {
+        return str_equals(cli_text(json_object_get(entry, "trial"), "state"), "running");
+}
+
+/* `is_busy`: another instance of the service is under way. */
+static int begin(Applying *run, Step *step, bool is_busy) {
+        const json_t *entry = entry_of(run, step);
+        const InstanceState state = instance_judge(entry, step->kind).state;
+        const bool is_same = str_equals(cli_text(entry, "hash"), step->hash),
+                   is_launched = str_equals(step->desired, "launched");
+        const bool restarts =
+                is_same && is_launched &&
+                (state == INSTANCE_FAILED || (state != INSTANCE_STOPPED && run->change->restarts &&
+                                              string_list_contains(run->change->restarts, step->service)));
+
+        step->is_alone = state != INSTANCE_STOPPED && (restarts || !is_same);
+        if (is_busy && (step->is_alone || str_equals(step->kind, "timer")))
+                return 0;
+        if (is_on_trial(entry) && !is_same && !run->change->is_undo) /* an earlier command has left it to fleet */
+                return 0;
+        step->began = clock_monotonic();
+        step->phase = is_on_trial(entry) && is_same ? PHASE_TRIAL : PHASE_WATCHED;
+        if (is_same && !restarts && str_equals(cli_text(entry, "desired"), step->desired)) {
+                step->is_alone = step->is_touched = step->phase == PHASE_TRIAL;
+                return 0;
+        }
+        step->is_touched = run->has_acted = true;
+        run->change->touched++;
+        if (restarts) {
+                say(run, step, "restarting", "");
+                return begin_restart(run, step);
+        }
+        if (is_launched && !str_equals(step->kind, "timer"))
+                say(run, step, step->is_alone ? "replacing" : "starting", "");
+        if (!is_same && !run->change->is_undo && is_launched && !str_equals(step->kind, "timer") &&
+            str_equals(cli_text(entry, "desired"), "launched") && (state == INSTANCE_RUNNING || state == INSTANCE_DONE))
+                return begin_trial(run, step);
+        return app_put_unit(run->app, step->unit.text, is_same ? NULL : step->text, step->desired);
+}
+
+static void fail(Applying *run, Step *step, const char *why, const char *machine) {
+        step->phase = PHASE_BAD;
+        run->has_failed |= step->is_touched;
+        fleet_complain(run->app->group, "%s of %s %s: %s", label_of(run, step).text, run->app->name,
+                       step->is_touched ? "has failed" : "has not changed, and does not work",
+                       *why ? why : "it does not run");
+        if (*machine)
+                fleet_print_log_tail(run->app->group, step->unit.text, machine, 2 * FLEET_TAIL_LINES, "    ", stderr);
+}
+
+static void succeed(Applying *run, Step *step) {
+        const json_t *entry = entry_of(run, step);
+        const bool is_done = instance_judge(entry, step->kind).state == INSTANCE_DONE;
+
+        step->phase = PHASE_GOOD;
+        if (!step->is_touched || str_equals(step->kind, "scheduled"))
+                return;
+        if (str_equals(step->kind, "timer"))
+                say(run, step, "scheduled: ", app_text(step->record, "schedule"));
+        else if (is_done && str_equals(step->kind, "service"))
+                say(run, step, "done",
+                    ". It runs again after each boot, unless you give it \"x-faering: {once: true}\"");
+        else
+                say(run, step, is_done ? "done" : *cli_text(entry, "health") ? "healthy" : "running", "");
+}
+
+static void look_again_at(Applying *run, Usec time) {
+        if (time > 0 && (run->look_again == 0 || time < run->look_again))
+                run->look_again = time;
+}
+
+static void tell_wait(Applying *run, Step *step, Instance instance) {
+        const Usec due = step->began + TELL_SEC * USEC_PER_SEC;
+
+        if (!*instance.why || str_equals(step->told ?: "", instance.why))
+                return;
+        if (instance.state != INSTANCE_RESTARTING && clock_monotonic() < due) {
+                look_again_at(run, due + USEC_PER_SEC);
+                return;
+        }
+        free(step->told);
+        step->told = strdup(instance.why);
+        say(run, step,
+            instance.state == INSTANCE_RESTARTING ? "has ended, and starts again: " : "waiting: ", instance.why);
+}
+
+static void follow_trial(Applying *run, Step *step) {
+        const json_t *trial = json_object_get(entry_of(run, step), "trial");
+        const bool is_ours = str_equals(cli_text(trial, "to"), step->hash);
+
+        if (is_ours && str_equals(cli_text(trial, "state"), "passed"))
+                succeed(run, step);
+        else if (is_ours && str_equals(cli_text(trial, "state"), "undone"))
+                fail(run, step, cli_text(trial, "why"), cli_text(trial, "machine"));
+        else if (!is_ours)
+                fail(run, step, "somebody else has changed its unit meanwhile", "");
+}
+
+static void follow_start(Applying *run, Step *step, Instance instance) {
+        const json_t *entry = entry_of(run, step);
+        const Usec now = clock_monotonic();
+        /* A service that was unhealthy before may recover through the change of another, but only at its next check. */
+        const Usec patience = step->began + (Usec)app_number(step->record, "healthMsec") * USEC_PER_MSEC / 2;
+        Verdict verdict = instance_watch(&step->watch, entry, step->kind, now, clock_wall());
+
+        if (!str_equals(cli_text(entry, "hash"), step->hash) ||
+            !str_equals(cli_text(entry, "desired"), step->desired)) {
+                fail(run, step, "somebody else has changed its unit meanwhile", "");
+                return;
+        }
+        if (str_equals(step->kind, "scheduled") && str_equals(cli_text(entry, "stateHash"), step->hash))
+                verdict = VERDICT_GOOD;
+        if (str_equals(step->kind, "timer") && instance.state == INSTANCE_RUNNING)
+                verdict = VERDICT_GOOD;
+        if (instance.state == INSTANCE_UNHEALTHY && !step->is_touched && run->change->touched > 0 && now < patience) {
+                look_again_at(run, patience);
+                return;
+        }
+        look_again_at(run, verdict == VERDICT_OPEN ? step->watch.look_again : 0);
+        if (verdict == VERDICT_GOOD)
+                succeed(run, step);
+        else if (verdict == VERDICT_BAD ||
+                 (*cli_text(entry, "machine") && !cli_flag(entry, "present") && *instance.why &&
+                  json_array_size(json_object_get(step->record, "volumes")) > 0))
+                fail(run, step, instance.why, cli_flag(entry, "present") ? cli_text(entry, "machine") : "");
+}
+
+static int follow(Applying *run, Step *step) {
+        const json_t *entry = entry_of(run, step);
+        const Instance instance = instance_judge(entry, step->kind);
+
+        if (step->phase == PHASE_STOPPING) {
+                if (!instance_has_stopped(entry))
+                        return 0;
+                step->phase = PHASE_WATCHED;
+                run->has_acted = true;
+                return app_put_unit(run->app, step->unit.text, NULL, step->desired);
+        }
+        if (step->phase == PHASE_TRIAL)
+                follow_trial(run, step);
+        else
+                follow_start(run, step, instance);
+        if (step->phase >= PHASE_GOOD)
+                return 0;
+        tell_wait(run, step, instance);
+        return settle_volumes(run, step);
+}
+
+/* ---- all units ---- */
+
+static bool is_under_way(const Step *step) {
+        return step->phase > PHASE_PENDING && step->phase < PHASE_GOOD;
+}
+
+/* A service that has no steps is not in `ready`, and holds up nobody. */
+static bool may_begin(const Applying *run, const Step *step) {
+        const json_t *condition;
+        const char *other;
+
+        json_object_foreach (json_object_get(step->record, "needs"), other, condition) {
+                const char *reached = json_string_value(json_object_get(run->ready, other)) ?: "good";
+
+                if (!str_equals(reached, "good") && !str_equals(reached, json_string_value(condition) ?: ""))
+                        return false;
+        }
+        return !run->has_failed;
+}
+
+/* Works on the `count` steps of one service. */
+static int advance(Applying *run, Step *steps, size_t count) {
+        bool is_busy = false, is_good = true, is_started = true;
+
+        for (size_t i = 0; i < count; i++) {
+                Step *step = &steps[i];
+                InstanceState state;
+                int code = step->phase == PHASE_PENDING && may_begin(run, step) ? begin(run, step, is_busy) : 0;
+                const bool is_new = step->phase != PHASE_PENDING && step->is_touched && run->has_acted;
+
+                /* What was just changed is judged after the next look. */
+                code = code ?: is_under_way(step) && !is_new ? follow(run, step) : 0;
+                if (code != 0)
+                        return code;
+                state = instance_judge(entry_of(run, step), step->kind).state;
+                is_busy |= step->phase < PHASE_GOOD;
+                is_good &= step->phase == PHASE_GOOD;
+                is_started &= step->phase == PHASE_GOOD ||
+                              (step->phase == PHASE_WATCHED && !is_new && state >= INSTANCE_STARTING &&
+                               state <= INSTANCE_RESTARTING) ||
+                              (step->phase == PHASE_BAD && state == INSTANCE_UNHEALTHY);
+        }
+        return json_object_set_new(run->ready, steps->service,
+                                   json_string(is_good      ? "good"
+                                               : is_started ? "started"
+                                                            : "")) < 0
+                       ? app_out_of_memory(run->app)
+                       : 0;
+}
+
+/* After a failure, only what fleet or a job is in the middle of is waited for. */
+static bool goes_on(const Applying *run) {
+        for (size_t i = 0; i < run->length; i++) {
+                const Step *step = &run->steps[i];
+
+                if (is_under_way(step) &&
+                    (!run->has_failed || step->phase != PHASE_WATCHED ||
+                     (str_equals(step->kind, "job") && !cli_flag(entry_of(run, step), "unplaceable") &&
+                      instance_judge(entry_of(run, step), "job").state == INSTANCE_STARTING)))
+                        return true;
+                if (step->phase == PHASE_PENDING && !run->has_failed && is_on_trial(entry_of(run, step)))
+                        return true;
+        }
+        return run->has_acted;
+}
+
+static int run_steps(Applying *run) {
+        for (;;) {
+                int code = 0;
+
+                run->has_acted = false;
+                run->look_again = 0;
+                for (size_t first = 0, end = 0; code == 0 && first < run->length; first = end) {
+                        while (end < run->length && run->steps[end].service == run->steps[first].service)
+                                end++;
+                        code = advance(run, run->steps + first, end - first);
+                }
+                if (code != 0 || !goes_on(run))
+                        return code;
+                code = run->has_acted ? app_look(run->app) : app_wait(run->app, run->look_again);
+                if (code != 0)
+                        return code;
+        }
+}
+
+int app_apply(App *app, AppChange *change) {
+        _cleanup_(applying_deinit) Applying run = {.app = app, .change = change, .ready = json_object()};
+        bool is_well = true;
+        int code = list_steps(&run) ?: remove_units(&run, false) ?: submit_new(&run) ?: send_uploads(&run) ?: run_steps(&run);
+
+        if (code != 0)
+                return code;
+        change->has_failed = run.has_failed;
+        for (size_t i = 0; i < run.length; i++) {
+                const Step *step = &run.steps[i];
+                const json_t *entry = entry_of(&run, step);
+
+                is_well &= step->phase == PHASE_GOOD;
+                change->has_failed |=
+                        step->phase == PHASE_PENDING && (!str_equals(cli_text(entry, "hash"), step->hash) ||
+                                                         !str_equals(cli_text(entry, "desired"), step->desired));
+        }
+        code = change->has_failed ? 0 : remove_units(&run, true);
+        change->is_applied = code == 0 && !change->has_failed;
+        return code ?: is_well ? CLI_OK : CLI_FAILED;
+}

@@ -1,0 +1,101 @@
+/* Compose joins the names of a project and its volume with an underscore, so "a_b" with "c" meets "a" with "b_c". */
+#include "cli/app/claims.h"
+
+#include <errno.h>
+
+#include "app/diff.h"
+#include "cli/app/engine.h"
+#include "cli/fleet/volumes.h"
+
+static bool is_named_after(const char *name, const char *app) {
+        return str_starts_with(name, app) && name[strlen(app)] == '_';
+}
+
+int app_rename_volume(App *app, const char *name) {
+        const char *key = is_named_after(name, app->name) ? name + strlen(app->name) + 1 : name;
+
+        return json_object_set_new(json_object_get(app->head, "renamed"), name,
+                                   json_sprintf("%s.volume.%s", app->name, key)) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
+static int yield_volumes(App *app, const json_t *version, const json_t *other) {
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(version, "services"), service, record)
+                for (size_t i = 0; i < json_array_size(json_object_get(record, "ownVolumes")); i++) {
+                        const char *name = app_item(json_object_get(record, "ownVolumes"), i);
+
+                        if (app_list_has(json_object_get(other, "volumes"), name) && app_rename_volume(app, name) < 0)
+                                return app_out_of_memory(app);
+                }
+        return 0;
+}
+
+static int check_networks(App *app, const json_t *version, const char *other_name, const json_t *other) {
+        const json_t *body;
+        const char *name;
+
+        json_object_foreach (json_object_get(version, "networks"), name, body) {
+                const bool is_accident = is_named_after(name, app->name) && is_named_after(name, other_name);
+
+                if (!json_object_get(json_object_get(other, "networks"), name) ||
+                    (!is_accident && !app_network_changes(version, other, name)))
+                        continue;
+                fleet_complain(
+                        app->group,
+                        "the application %s has a network %s, too%s. Give yours another name, or join that one with "
+                        "\"external: true\"",
+                        other_name, name, is_accident ? "" : ", with other settings");
+                return CLI_FAILED;
+        }
+        return 0;
+}
+
+/* Without this check, fleet would make an empty one. */
+static int check_external(App *app, const char *name) {
+        _cleanup_string_list_ StringList machines = {0};
+        json_auto_t *all = NULL;
+        int code = fleet_get_volumes(app->group, &all);
+
+        if (code != 0 || fleet_find_volume(all, name))
+                return code;
+        code = app_list_machines(app->group, &machines);
+        for (size_t i = 0; code == 0 && i < machines.length; i++) {
+                _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machines.items[i]);
+                _cleanup_cli_answer_ CliAnswer answer = {0};
+
+                if (engine && containers_ask_about(engine, "GET", "volumes", name, "", NULL, &answer) == 0 &&
+                    answer.status == 200)
+                        return 0;
+        }
+        if (code == 0)
+                fleet_complain(
+                        app->group,
+                        "no machine that is on has the external volume %s. Run \"docker volume create %s\" on the one "
+                        "that is to hold it",
+                        name, name);
+        return CLI_FAILED;
+}
+
+int app_settle_claims(App *app, Project *project) {
+        json_auto_t *heads = NULL, *shared = json_object();
+        const json_t *renamed = json_object_get(app->head, "renamed");
+        const char *name;
+        json_t *value;
+        int code = app_read_heads(app->group, &heads);
+
+        (void)json_object_del(heads, app->name);
+        json_object_foreach (heads, name, value) {
+                code = code ?: yield_volumes(app, project->draft.version, value) ?: check_networks(app, project->draft.version, name, value);
+                (void)json_object_update(shared, json_object_get(value, "networks"));
+        }
+        if (code == 0 && json_object_size(renamed) + json_object_size(shared) > 0)
+                code = project_redraft(app->group, project, renamed, shared);
+        json_object_foreach (project->draft.work, name, value)
+                for (size_t i = 0; code == 0 && i < json_array_size(json_object_get(value, "external")); i++)
+                        code = check_external(app, app_item(json_object_get(value, "external"), i));
+        return code;
+}

@@ -1,0 +1,177 @@
+/* Removes what no kept version needs: records and bundles from the store, and containers, networks and images from the machines. */
+#include "cli/app/engine.h"
+#include "cli/app/images.h"
+
+enum { VERSIONS_KEPT = 10 };
+
+/* Sets the tags of the version's images and the names of its bundles as keys of `needed`. */
+static int note_needs(App *app, const json_t *version, json_t *needed) {
+        const json_t *record;
+        const char *name;
+
+        json_object_foreach (json_object_get(version, "services"), name, record)
+                if (json_object_set_new(needed, app_text(record, "bundle"), json_true()) < 0 ||
+                    json_object_set_new(needed, app_text(json_object_get(record, "image"), "tag"), json_true()) < 0)
+                        return app_out_of_memory(app);
+        return 0;
+}
+
+/* The oldest go first, but never the current version or the one before it. */
+static int abandon_oldest(App *app) {
+        json_t *versions = json_object_get(app->head, "versions");
+
+        for (size_t i = 0; json_array_size(versions) > VERSIONS_KEPT && i < json_array_size(versions);) {
+                const json_int_t number = json_integer_value(json_array_get(versions, i));
+
+                if (number == app_number(app->current, "number") || number == app_number(app->current, "previous"))
+                        i++;
+                else if (json_array_append(json_object_get(app->head, "abandoned"), json_array_get(versions, i)) < 0 ||
+                         json_array_remove(versions, i) < 0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
+static int remove_version(App *app, long long number, const json_t *needed) {
+        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        json_auto_t *version = NULL;
+        const json_t *record;
+        const char *name;
+        int code = app_check_lock(app)
+                           ?: app_request(app->group, "GET", NULL, &found, "/faering/v1/application-versions/%s@%lld",
+                                          app->name, number);
+
+        version = json_loads(cli_text(json_array_get(json_object_get(found.json, "records"), 0), "value"), 0, NULL);
+        json_object_foreach (json_object_get(version, "services"), name, record) {
+                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", app_text(record, "bundle"));
+
+                cli_answer_deinit(&answer);
+                if (code == 0 && target &&
+                    !json_object_get(needed, app_text(record, "bundle"))) /* 409: some unit still has it */
+                        code = fleet_request_any(app->group, "DELETE", target, NULL, &answer);
+        }
+        return code
+                       ?: app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%lld",
+                                      app->name, number);
+}
+
+/* The head gives a version up before its parts go, and forgets it only afterwards. */
+static int collect_store(App *app, json_t *needed) {
+        json_t *abandoned = json_object_get(app->head, "abandoned");
+        const json_t *versions = json_object_get(app->head, "versions");
+        int code = abandon_oldest(app) ?: note_needs(app, app->pending, needed);
+
+        for (size_t i = 0; code == 0 && i < json_array_size(versions); i++) {
+                json_auto_t *version = NULL;
+
+                code = app_read_version(app, json_integer_value(json_array_get(versions, i)), &version)
+                               ?: note_needs(app, version, needed);
+        }
+        if (code != 0 || json_array_size(abandoned) == 0)
+                return code;
+        code = app_write_head(app);
+        for (size_t i = 0; code == 0 && i < json_array_size(abandoned); i++)
+                code = remove_version(app, json_integer_value(json_array_get(abandoned, i)), needed);
+        return code ?: json_array_clear(abandoned) ?: app_write_head(app);
+}
+
+/* ---- one machine. What is in use answers 409 and stays; nothing here fails the command. ---- */
+
+static void remove_quietly(ContainersGroup *engine, const char *kind, const char *name, const char *query) {
+        _cleanup_free_ char *target = containers_target(kind, name, query);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        Error error;
+
+        if (target)
+                (void)containers_ask(engine, "DELETE", target, NULL, &answer, &error);
+}
+
+static void list_own(const App *app, ContainersGroup *engine, const char *path, CliAnswer *ret) {
+        _cleanup_free_ char *filters = str_printf("{\"label\":[\"" APPLICATION_LABEL "=%s\"]}", app->name);
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+
+        (void)buffer_printf(&target, "%s?all=1", path);
+        containers_add_query(&target, "filters", filters);
+        if (filters && buffer_string(&target))
+                (void)containers_request(engine, "GET", buffer_string(&target), NULL, ret);
+}
+
+static bool belongs_here(const App *app, const json_t *container, const char *machine) {
+        const char *name = app_item(json_object_get(container, "Names"), 0), *number = strrchr(name, '.');
+        const char *service = cli_text(json_object_get(container, "Labels"), "com.docker.compose.service");
+
+        return number && strlen(service) <= APP_SERVICE_MAX &&
+               str_equals(cli_text(json_object_get(app->units,
+                                                   app_unit_name(app->name, service,
+                                                                 (unsigned)strtoul(number + 1, NULL, 10), "service")
+                                                           .text),
+                                   "machine"),
+                          machine);
+}
+
+/* A network without running containers can go at any time, but a service that is about to start would then fail. */
+static void collect_containers(const App *app, ContainersGroup *engine, const char *machine) {
+        _cleanup_cli_answer_ CliAnswer containers = {0}, networks = {0}, volumes = {0};
+        _cleanup_free_ char *incoming = str_printf("%s.incoming.", app->name);
+        json_auto_t *used = json_array();
+        const json_t *item;
+        const char *name;
+        size_t i;
+
+        list_own(app, engine, "/containers/json", &containers);
+        json_array_foreach (containers.json, i, item)
+                if (!belongs_here(app, item, machine))
+                        remove_quietly(engine, "containers", cli_text(item, "Id"), "?v=1");
+        json_object_foreach (json_object_get(app->current, "services"), name, item)
+                if (str_equals(app_machine(app) ?: "", machine))
+                        (void)json_array_extend(used, json_object_get(item, "networks"));
+        list_own(app, engine, "/networks", &networks);
+        json_array_foreach (networks.json, i, item)
+                if (!app_list_has(used, cli_text(item, "Name")))
+                        remove_quietly(engine, "networks", cli_text(item, "Id"), "");
+        list_own(app, engine, "/volumes", &volumes);
+        json_array_foreach (json_object_get(volumes.json, "Volumes"), i, item)
+                if (incoming && str_starts_with(cli_text(item, "Name"), incoming) &&
+                    !app_list_has(json_object_get(app->current, "uploads"), cli_text(item, "Name")))
+                        remove_quietly(engine, "volumes", cli_text(item, "Name"), "");
+}
+
+/* The image itself goes with its last tag. One that has another name, such as "postgres:16", stays. */
+static void collect_images(const App *app, ContainersGroup *engine, const json_t *needed) {
+        _cleanup_free_ char *prefix = str_printf(APP_REPOSITORY ":%s.", app->name);
+        _cleanup_cli_answer_ CliAnswer images = {0};
+        const json_t *image;
+        size_t i;
+
+        if (!prefix || containers_request(engine, "GET", "/images/json", NULL, &images) != 0)
+                return;
+        json_array_foreach (images.json, i, image) {
+                const json_t *tags = json_object_get(image, "RepoTags");
+                size_t removed = 0;
+
+                for (size_t k = 0; k < json_array_size(tags); k++)
+                        if (str_starts_with(app_item(tags, k), prefix) && !json_object_get(needed, app_item(tags, k))) {
+                                remove_quietly(engine, "images", app_item(tags, k), "");
+                                removed++;
+                        }
+                if (removed > 0 && removed == json_array_size(tags)) /* its digest may still hold it */
+                        remove_quietly(engine, "images", cli_text(image, "Id"), "");
+        }
+}
+
+int app_collect(App *app) {
+        _cleanup_string_list_ StringList machines = {0};
+        json_auto_t *needed = json_object();
+        int code = app_sweep_one_offs(app) ?: collect_store(app, needed) ?: app_list_machines(app->group, &machines);
+
+        for (size_t i = 0; code == 0 && i < machines.length; i++) {
+                _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machines.items[i]);
+
+                code = app_check_lock(app);
+                if (code != 0 || !engine)
+                        continue;
+                collect_containers(app, engine, machines.items[i]);
+                collect_images(app, engine, needed);
+        }
+        return code;
+}

@@ -1,0 +1,132 @@
+/* "faering app stop", "start", "restart" and "scale". They work on the version that runs, and need no Compose file. */
+#include "cli/app/app.h"
+#include "cli/app/verbs.h"
+
+typedef struct Control {
+        StringList arguments, services;
+        App app;
+} Control;
+
+static void control_deinit(Control *control) {
+        app_deinit(&control->app);
+        string_list_deinit(&control->arguments);
+        string_list_deinit(&control->services);
+}
+
+/* Opens the application, and takes the services that the arguments name; all of them if there are none. */
+static int control_open(Control *control, FleetGroup *group, const char *verb, int argc, char **argv) {
+        const bool scales = str_equals(verb, "scale");
+        const StringList *arguments = &control->arguments;
+        App *app = &control->app;
+        const json_t *order;
+        int code = app_parse(group, verb, NULL, argc, argv, scales ? 2 : 1, SIZE_MAX, &control->arguments)
+                           ?: app_open(app, group, arguments->items[0], true);
+
+        if (code != 0)
+                return code;
+        if (app->current && app->pending && !str_equals(verb, "stop") && !json_equal(app->current, app->pending)) {
+                fleet_complain(group,
+                               "a change of %s was interrupted. Run that command again, or \"faering app rollback %s\"",
+                               app->name, app->name);
+                return CLI_FAILED;
+        }
+        order = json_object_get(app_latest(app), "order");
+        for (size_t i = 0; arguments->length == 1 && i < json_array_size(order); i++)
+                if (string_list_add(&control->services, app_item(order, i)) < 0)
+                        return app_out_of_memory(app);
+        for (size_t i = 1; code == 0 && i < arguments->length; i++) {
+                const char *word = arguments->items[i];
+
+                code = scales ? app_set_scale(app, app_latest(app), word)
+                              : app_check_service(app, app_latest(app), word);
+                if (code == 0 && string_list_add_slice(&control->services, (Slice){word, strcspn(word, "=")}) < 0)
+                        return app_out_of_memory(app);
+        }
+        return code;
+}
+
+int app_add_dependencies(const App *app, const json_t *version, StringList *services) {
+        for (size_t i = 0; i < services->length; i++) {
+                const json_t *value;
+                const char *other;
+
+                json_object_foreach (json_object_get(app_service(version, services->items[i]), "needs"), other, value)
+                        if (!string_list_contains(services, other) && string_list_add(services, other) < 0)
+                                return app_out_of_memory(app);
+        }
+        return 0;
+}
+
+/* Starts the services and those that they depend on. */
+static int start(Control *control, const StringList *restarts) {
+        AppChange change = {.version = app_latest(&control->app), .only = &control->services, .restarts = restarts};
+
+        return app_add_dependencies(&control->app, change.version, &control->services)
+                       ?: app_apply(&control->app, &change);
+}
+
+int app_verb_start(void *group, int argc, char **argv) {
+        _cleanup_(control_deinit) Control control = {0};
+        const int code = control_open(&control, group, "start", argc, argv) ?: start(&control, NULL);
+
+        return max_of(code, 0);
+}
+
+/* A job runs again only if it is named. */
+int app_verb_restart(void *group, int argc, char **argv) {
+        _cleanup_(control_deinit) Control control = {0};
+        _cleanup_string_list_ StringList restarts = {0};
+        const int code = control_open(&control, group, "restart", argc, argv);
+
+        if (code != 0)
+                return max_of(code, 0);
+        for (size_t i = 0; i < control.services.length; i++) {
+                const char *service = control.services.items[i];
+
+                if ((control.arguments.length > 1 ||
+                     !str_equals(app_text(app_service(app_latest(&control.app), service), "kind"), "job")) &&
+                    string_list_add(&restarts, service) < 0)
+                        return app_out_of_memory(&control.app);
+        }
+        return start(&control, &restarts);
+}
+
+int app_verb_scale(void *group, int argc, char **argv) {
+        _cleanup_(control_deinit) Control control = {0};
+        AppChange change = {.only = &control.services};
+        json_auto_t *version = NULL;
+        bool changes;
+        int code = control_open(&control, group, "scale", argc, argv);
+
+        if (code != 0)
+                return max_of(code, 0);
+        if (!control.app.current) {
+                fleet_complain(group, "%s has not been deployed with success yet. Use \"faering deploy --scale\"",
+                               control.app.name);
+                return CLI_FAILED;
+        }
+        version = json_incref(control.app.current);
+        return app_show_plan(&control.app, version, NULL, &changes) ?: app_add_dependencies(&control.app, version, &control.services) ?: app_switch(&control.app, version, &change);
+}
+
+int app_verb_stop(void *group, int argc, char **argv) {
+        _cleanup_(control_deinit) Control control = {0};
+        _cleanup_string_list_ StringList units = {0};
+        const json_t *entry;
+        const char *unit;
+        int code = control_open(&control, group, "stop", argc, argv);
+
+        if (code != 0)
+                return max_of(code, 0);
+        json_object_foreach (control.app.units, unit, entry)
+                if ((control.arguments.length == 1 ||
+                     string_list_contains(&control.services, app_service_of(&control.app, unit, NULL).text)) &&
+                    string_list_add(&units, unit) < 0)
+                        return app_out_of_memory(&control.app);
+        code = app_stop_units(&control.app, &units, false);
+        for (size_t i = 0; code == 0 && i < control.services.length; i++)
+                printf("  %s is stopped\n", control.services.items[i]);
+        if (code == 0)
+                app_warn_if_away(&control.app);
+        return code;
+}

@@ -1,0 +1,252 @@
+/* "faering deploy": reads the project, makes a version of it, shows the plan, asks, and switches to that version. */
+#include <errno.h>
+
+#include "cli/app/claims.h"
+#include "cli/app/engine.h"
+#include "cli/app/images.h"
+#include "cli/app/project.h"
+#include "cli/app/verbs.h"
+#include "cli/confirm.h"
+
+enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
+
+typedef struct Deploy {
+        ComposeRequest request;
+        char *name;
+        StringList scale;
+        bool yes, print, pull;
+        Project project;
+        json_t *bundles; /* service → the entries of a bundle that is not stored yet */
+        App app;
+} Deploy;
+
+static void deploy_deinit(Deploy *deploy) {
+        app_deinit(&deploy->app);
+        project_deinit(&deploy->project);
+        json_decref(deploy->bundles);
+        string_list_deinit(&deploy->request.files);
+        string_list_deinit(&deploy->request.env_files);
+        string_list_deinit(&deploy->request.profiles);
+        string_list_deinit(&deploy->scale);
+        free(deploy->name);
+}
+
+/* A job that the interrupted deploy has run already must not run again, so its unit counts as an earlier one, too. */
+static int finish_service(Deploy *deploy, const char *service, const char *version) {
+        App *app = &deploy->app;
+        AppDraft *draft = &deploy->project.draft;
+        const json_t *current = app_service(app->current, service), *pending = app_service(app->pending, service);
+        const unsigned number = (unsigned)app_number(app->head, "last") + 1;
+        _cleanup_free_ char *bundle = str_printf("%s@%s", app_container_name(app->name, service, 0).text, version);
+        int r = bundle ? app_draft_finish(draft, service, bundle, current, number) : -ENOMEM;
+
+        if (r == 0 && pending &&
+            !str_equals(app_text(current, "unit"), app_text(app_service(draft->version, service), "unit")))
+                r = app_draft_finish(draft, service, bundle, pending, number);
+        return r < 0 ? app_out_of_memory(app) : 0;
+}
+
+/* Counts the machines of the list that may have secrets; with `ids` NULL, all that may. */
+static int count_trusted(App *app, const StringList *ids, size_t *ret) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const json_t *machine;
+        size_t i;
+        const int code = fleet_request_own(app->group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
+
+        *ret = 0;
+        json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
+                *ret += cli_flag(machine, "secrets") && (!ids || string_list_contains(ids, cli_text(machine, "id")));
+        return code;
+}
+
+/* The first bundle makes the cluster's key. Only then do the voters take units with files, and the plan needs to know those. */
+static int begin_sealing(App *app) {
+        const Usec end = clock_monotonic() + VOTERS_SEC * USEC_PER_SEC;
+        json_auto_t *body = json_pack("{s:i, s:[]}", "format", 1, "files");
+        _cleanup_cli_answer_ CliAnswer made = {0}, answer = {0};
+        _cleanup_string_list_ StringList voters = {0};
+        size_t count;
+        int code = count_trusted(app, NULL, &count);
+
+        if (code != 0 || count > 0)
+                return code;
+        code = app_request(app->group, "POST", body, &made, "/faering/v1/files/%s.", app->name)
+                       ?: app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name, cli_text(made.json, "version"))
+                       ?: app_list_image_servers(app->group, &voters);
+        while (code == 0 && (code = app_look(app) ?: count_trusted(app, &voters, &count)) == 0 &&
+               count < voters.length && clock_monotonic() < end)
+                code = app_wait(app, end);
+        return code;
+}
+
+/* With `look`, nothing is written: a bundle that the cluster lacks is kept for later, and its version is a placeholder. */
+static int seal(Deploy *deploy, const char *service, json_t *files, bool look) {
+        App *app = &deploy->app;
+        json_auto_t *body = json_pack("{s:i, s:O}", "format", 1, "files", files);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = body ? app_request(app->group, "POST", body, &answer, "/faering/v1/files/%s%s",
+                                      app_container_name(app->name, service, 0).text, look ? "?look=true" : "")
+                        : app_out_of_memory(app);
+
+        if (code != 0)
+                return code;
+        if (answer.status != 404)
+                return finish_service(deploy, service, cli_text(answer.json, "version"));
+        if (!look)
+                return fleet_complain_answer(app->group, NULL, &answer);
+        return json_object_set(deploy->bundles, service, files) < 0 ? app_out_of_memory(app)
+                                                                    : finish_service(deploy, service, "new");
+}
+
+static int gather_all(Deploy *deploy) {
+        AppDraft *draft = &deploy->project.draft;
+        const json_t *order = json_object_get(draft->version, "order");
+        json_auto_t *uploads = json_array();
+
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const json_t *own = json_object_get(json_object_get(draft->work, app_item(order, i)), "uploads");
+                json_auto_t *files = NULL;
+                int code = project_gather(deploy->app.group, &deploy->project, app_item(order, i), &files)
+                                   ?: seal(deploy, app_item(order, i), files, true);
+
+                if (code != 0)
+                        return code;
+                for (size_t k = 0; k < json_array_size(own); k++)
+                        if (app_list_add(uploads, app_text(json_array_get(own, k), "incoming")) < 0)
+                                return app_out_of_memory(&deploy->app);
+        }
+        return json_object_set(draft->version, "uploads", uploads) < 0 ? app_out_of_memory(&deploy->app) : 0;
+}
+
+/* All are finished again, since a unit can depend on the text of another. */
+static int seal_all(Deploy *deploy) {
+        const AppDraft *draft = &deploy->project.draft;
+        const json_t *order = json_object_get(draft->version, "order");
+        int code = app_check_lock(&deploy->app);
+
+        for (size_t i = 0; code == 0 && i < json_array_size(order); i++) {
+                const char *service = app_item(order, i),
+                           *at = strchr(app_text(app_service(draft->version, service), "bundle"), '@');
+                json_t *files = json_object_get(deploy->bundles, service);
+
+                if (files)
+                        code = seal(deploy, service, files, false);
+                else if (at && json_object_get(draft->work, service))
+                        code = finish_service(deploy, service, at + 1);
+        }
+        return code;
+}
+
+/* As in Compose, a service whose profile is not selected is left as it is. */
+static int keep_other_profiles(Deploy *deploy) {
+        const json_t *current = deploy->app.current, *order = json_object_get(current, "order");
+        json_t *version = deploy->project.draft.version;
+
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const char *service = app_item(order, i), *other;
+                json_t *record = app_service(current, service), *value;
+                bool is_whole = string_list_contains(&deploy->project.compose.disabled, service);
+
+                json_object_foreach (json_object_get(record, "needs"), other, value)
+                        is_whole &= app_service(version, other) != NULL;
+                if (is_whole && (json_object_set(json_object_get(version, "services"), service, record) < 0 ||
+                                 json_array_append(json_object_get(version, "order"), json_array_get(order, i)) < 0))
+                        return app_out_of_memory(&deploy->app);
+        }
+        return 0;
+}
+
+static bool is_same_version(const json_t *a, const json_t *b) {
+        return b && json_equal(json_object_get(a, "services"), json_object_get(b, "services"));
+}
+
+static json_t *choose_version(App *app, json_t *drafted) {
+        _cleanup_free_ char *user = app_user();
+
+        if (is_same_version(drafted, app->current))
+                return app->current;
+        if (is_same_version(drafted, app->pending))
+                return app->pending;
+        return json_object_update_new(drafted,
+                                      json_pack("{s:I, s:I, s:I, s:s}", "number", app_number(app->head, "last") + 1,
+                                                "previous", app_number(app->head, "current"), "time",
+                                                (json_int_t)(clock_wall() / USEC_PER_SEC), "by", user)) < 0
+                       ? NULL
+                       : drafted;
+}
+
+static int prepare(Deploy *deploy) {
+        App *app = &deploy->app;
+        int code = app_lock(app) ?: app_read(app, false) ?: begin_sealing(app) ?: app_settle_claims(app, &deploy->project);
+
+        project_print_warnings(app->group, &deploy->project);
+        for (size_t i = 0; code == 0 && i < deploy->scale.length; i++)
+                code = app_set_scale(app, deploy->project.draft.version, deploy->scale.items[i]);
+        return code ?: app_resolve_images(app, &deploy->project.draft, deploy->pull) ?: gather_all(deploy) ?: keep_other_profiles(deploy);
+}
+
+static int run(Deploy *deploy) {
+        App *app = &deploy->app;
+        AppChange change = {.yes = deploy->yes};
+        json_auto_t *version = NULL;
+        Error error = ERROR_NONE;
+        bool changes = false;
+        int code = prepare(deploy) ?: app_show_plan(app, deploy->project.draft.version, deploy->bundles, &changes);
+
+        if (code != 0)
+                return code;
+        if (changes && cli_ask("Deploy?", deploy->yes, &error) < 0) {
+                fleet_complain(app->group, "%s", error.text);
+                return CLI_FAILED;
+        }
+        code = seal_all(deploy);
+        if (code != 0)
+                return code;
+        version = json_incref(choose_version(app, deploy->project.draft.version));
+        change.work = deploy->project.draft.work;
+        return version ? app_switch(app, version, &change) : app_out_of_memory(app);
+}
+
+int app_verb_deploy(void *userdata, int argc, char **argv) {
+        FleetGroup *group = userdata;
+        _cleanup_(deploy_deinit) Deploy deploy = {.bundles = json_object()};
+        const Option options[] = {
+                {"file", 'f', OPTION_LIST, "FILE", NULL, "a Compose file; later ones override earlier ones",
+                 &deploy.request.files, NULL},
+                {"name", 0, OPTION_STRING, "NAME", NULL, "name of the application (default: as in Compose)",
+                 &deploy.name, NULL},
+                {"project-name", 'p', OPTION_STRING, "NAME", NULL, NULL, &deploy.name, NULL},
+                {"profile", 0, OPTION_LIST, "NAME", NULL, "also deploy the services of this profile",
+                 &deploy.request.profiles, NULL},
+                {"env-file", 0, OPTION_LIST, "FILE", NULL, "read variables from this file instead of .env",
+                 &deploy.request.env_files, NULL},
+                {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run so many instances; the cluster remembers this",
+                 &deploy.scale, NULL},
+                {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now", &deploy.pull,
+                 NULL},
+                {"print", 0, OPTION_SWITCH, NULL, NULL, "only print the units; needs no cluster", &deploy.print, NULL},
+                {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &deploy.yes, NULL},
+                {0},
+        };
+        _cleanup_string_list_ StringList arguments = {0};
+        int code;
+
+        if (verb_parse(deploy_verbs, "faering", options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
+                return code;
+        if (arguments.length > 1 || (arguments.length > 0 && deploy.request.files.length > 0)) {
+                fleet_complain(group, "give one FILE, or each of several with -f");
+                return CLI_USAGE;
+        }
+        if (arguments.length > 0)
+                string_list_swap(&arguments, &deploy.request.files);
+        deploy.request.name = deploy.name;
+        code = project_read(group, &deploy.request, &deploy.project);
+        if (code != 0)
+                return code;
+        if (deploy.print) {
+                project_print_warnings(group, &deploy.project);
+                return project_print(group, &deploy.project, &deploy.scale);
+        }
+        deploy.app = (App){.group = group, .name = deploy.project.compose.name};
+        return run(&deploy);
+}

@@ -1,0 +1,207 @@
+/* "faering app list" and "ps". Each makes its rows as JSON, and prints them as that or as a table. */
+#include <errno.h>
+
+#include "base/app-labels.h"
+#include "cli/app/app.h"
+#include "cli/app/engine.h"
+#include "cli/app/verbs.h"
+#include "cli/containers/human.h"
+#include "cli/fleet/names.h"
+
+int app_print_rows(const json_t *rows, bool as_json, const char *const *columns) {
+        _cleanup_table_ Table table = {0};
+        size_t count = 0;
+        int r = 0;
+
+        if (as_json) {
+                r = json_dumpf(rows, stdout, JSON_INDENT(2));
+                printf("\n");
+                return r < 0 ? CLI_FAILED : CLI_OK;
+        }
+        while (columns[2 * count])
+                count++;
+        table_init(&table, count);
+        for (size_t i = 0; r == 0 && i < count * (json_array_size(rows) + 1); i++) {
+                const json_t *value =
+                        i < count ? NULL
+                                  : json_object_get(json_array_get(rows, i / count - 1), columns[2 * (i % count) + 1]);
+                _cleanup_buffer_ Buffer cell = BUFFER_INIT;
+
+                if (i < count)
+                        (void)buffer_append_string(&cell, columns[2 * i]);
+                else if (str_equals(columns[2 * (i % count)], "AGE") && json_integer_value(value) > 0)
+                        human_duration(
+                                (Usec)max_of((json_int_t)(clock_wall() / USEC_PER_SEC) - json_integer_value(value), 0) *
+                                        USEC_PER_SEC,
+                                &cell);
+                else if (json_integer_value(value) > 0)
+                        (void)buffer_append_u64(&cell, (uint64_t)json_integer_value(value));
+                else if (json_is_array(value))
+                        app_list_join(value, ", ", &cell);
+                else
+                        (void)buffer_append_string(&cell, json_string_value(value) ?: "");
+                r = table_add(&table, buffer_length(&cell) > 0 ? buffer_string(&cell) ?: "" : "-");
+        }
+        if (r == 0)
+                table_print(&table, TABLE_SPACES, true);
+        return r < 0 ? CLI_FAILED : CLI_OK;
+}
+
+/* While a deploy is under way, a unit can be of either version. */
+static const json_t *record_of(const App *app, const char *service) {
+        return app_service(app->pending, service) ?: app_service(app->current, service);
+}
+
+static Instance judge(const App *app, const char *service, unsigned number) {
+        const char *kind = app_text(record_of(app, service), "kind");
+        const json_t *timer = json_object_get(app->units, app_unit_name(app->name, service, number, "timer").text);
+        const Instance instance = instance_judge(
+                json_object_get(app->units, app_unit_name(app->name, service, number, "service").text), kind);
+
+        return timer && instance.state == INSTANCE_WAITING && !str_equals(cli_text(timer, "desired"), "launched")
+                       ? (Instance){INSTANCE_STOPPED, ""}
+                       : instance;
+}
+
+/* ---- ps ---- */
+
+/* Only the engine knows the ports that it has chosen. A read-only context cannot ask it, and shows those of the file. */
+static json_t *ask_ports(const App *app) {
+        _cleanup_free_ char *target = str_printf(
+                "/containers/json?filters=%%7B%%22label%%22:%%5B%%22" APPLICATION_LABEL "=%s%%22%%5D%%7D", app->name);
+        _cleanup_app_engine_ ContainersGroup *engine =
+                target && app_machine(app) ? app_engine_try(app->group, app_machine(app)) : NULL;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_t *all = json_object(), *container, *port;
+        size_t i, k;
+
+        if (engine)
+                (void)containers_request(engine, "GET", target, NULL, &answer);
+        json_array_foreach (answer.json, i, container) {
+                json_t *ports = json_array();
+
+                json_array_foreach (json_object_get(container, "Ports"), k, port) {
+                        const char *address = cli_text(port, "IP");
+                        const bool is_any = str_equals(address, "0.0.0.0") || str_equals(address, "::");
+                        _cleanup_free_ char *text =
+                                str_printf("%s%s%lld->%lld/%s", is_any ? "" : address, is_any ? "" : ":",
+                                           (long long)app_number(port, "PublicPort"),
+                                           (long long)app_number(port, "PrivatePort"), cli_text(port, "Type"));
+
+                        if (text && app_number(port, "PublicPort") > 0)
+                                (void)app_list_add(ports, text);
+                }
+                (void)json_object_set_new(all, app_item(json_object_get(container, "Names"), 0) + 1, ports);
+        }
+        return all;
+}
+
+static json_t *describe_instance(const App *app, const char *unit, const json_t *entry, const json_t *ports) {
+        unsigned number;
+        const AppName service = app_service_of(app, unit, &number);
+        const json_t *record = record_of(app, service.text);
+        const Instance instance = judge(app, service.text, number);
+        _cleanup_free_ char *why = machine_names_apply(fleet_names(), instance.why);
+        const char *machine = cli_text(entry, "machine"), *health = cli_text(entry, "health");
+        const char *note = instance.state == INSTANCE_UNHEALTHY    ? "unhealthy: "
+                           : instance.state == INSTANCE_RESTARTING ? "restarting: "
+                                                                   : "";
+        const bool is_healthy = instance.state == INSTANCE_RUNNING && *health;
+
+        return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s+, s:I, s:s, s:O}", "service", service.text, "instance", number, "unit", unit,
+                         "machine", *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address", cli_text(entry, "address"),
+                         "state", instance_state_name(instance.state), "health", health, "why", is_healthy ? "healthy" : note, why ?: "",
+                         "since", app_number(entry, "since"), "image", app_text(json_object_get(record, "image"), "name"), "ports",
+                         json_object_get(ports, app_container_name(app->name, service.text, number).text) ?: json_object_get(record, "ports") ?: json_null());
+}
+
+int app_verb_ps(void *group, int argc, char **argv) {
+        static const char *const columns[] = {"SERVICE", "service", "INSTANCE", "instance", "MACHINE", "machine",
+                                              "ADDRESS", "address", "STATE",    "state",    "AGE",     "since",
+                                              "PORTS",   "ports",   "NOTE",     "why",      NULL};
+        bool as_json = false;
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
+        _cleanup_string_list_ StringList arguments = {0};
+        json_auto_t *rows = json_array(), *ports = NULL;
+        _cleanup_app_ App app = {0};
+        const json_t *entry;
+        const char *unit;
+        int code = app_parse(group, "ps", options, argc, argv, 1, 1, &arguments)
+                           ?: app_open(&app, group, arguments.items[0], false);
+
+        if (code != 0)
+                return max_of(code, 0);
+        ports = ask_ports(&app);
+        json_object_foreach (app.units, unit, entry)
+                if (str_ends_with(unit, ".service") && app_is_instance(&app, unit) &&
+                    json_array_append_new(rows, describe_instance(&app, unit, entry, ports)) < 0)
+                        return app_out_of_memory(&app);
+        return app_print_rows(rows, as_json, columns);
+}
+
+/* ---- list ---- */
+
+/* The state of an application is the worst of its instances'. A service that waits for its schedule is well. */
+static json_t *describe_app(const App *app) {
+        size_t counts[INSTANCE_FAILED + 1] = {0}, total = 0, well;
+        const json_t *version = app->current ?: app->pending, *value;
+        json_auto_t *ports = json_array();
+        _cleanup_free_ char *ready = NULL;
+        const char *name, *state;
+
+        json_object_foreach (app->units, name, value) {
+                unsigned number;
+                const AppName service = app_service_of(app, name, &number);
+                InstanceState one;
+
+                if (!str_ends_with(name, ".service") || !app_is_instance(app, name))
+                        continue;
+                one = judge(app, service.text, number).state;
+                counts[one == INSTANCE_WAITING && json_object_get(record_of(app, service.text), "timer") &&
+                                       cli_flag(value, "present")
+                               ? INSTANCE_RUNNING
+                               : one]++;
+                total++;
+        }
+        json_object_foreach (json_object_get(version, "services"), name, value)
+                (void)json_array_extend(ports, json_object_get(value, "ports"));
+        well = counts[INSTANCE_RUNNING] + counts[INSTANCE_DONE];
+        state = counts[INSTANCE_FAILED] + counts[INSTANCE_RESTARTING] + counts[INSTANCE_UNHEALTHY] > 0 ? "failed"
+                : counts[INSTANCE_WAITING] + counts[INSTANCE_STARTING] > 0                             ? "waiting"
+                : counts[INSTANCE_RUNNING] > 0                                                         ? "running"
+                : counts[INSTANCE_STOPPED] > 0 || total == 0                                           ? "stopped"
+                                                                                                       : "done";
+        ready = str_printf("%zu/%zu", well, total);
+        return json_pack("{s:s, s:I, s:s, s:s, s:s, s:I, s:O, s:s}", "name", app->name, "version",
+                         app_number(version, "number"), "state", state, "ready", ready, "machine",
+                         app_machine(app) ? fleet_machine_label(app_machine(app)).text : "", "since",
+                         app_number(version, "time"), "ports", ports, "why",
+                         app->pending ? "a deploy is under way, or has not ended well" : "");
+}
+
+int app_verb_list(void *group, int argc, char **argv) {
+        static const char *const columns[] = {"NAME",  "name",  "VERSION", "version", "STATE", "state",
+                                              "READY", "ready", "MACHINE", "machine", "AGE",   "since",
+                                              "PORTS", "ports", "NOTE",    "why",     NULL};
+        bool as_json = false;
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
+        _cleanup_string_list_ StringList arguments = {0};
+        json_auto_t *heads = NULL, *rows = json_array();
+        const json_t *head;
+        const char *name;
+        int code = app_parse(group, "list", options, argc, argv, 0, 0, &arguments) ?: app_read_heads(group, &heads);
+
+        if (code != 0)
+                return max_of(code, 0);
+        json_object_foreach (heads, name, head) {
+                _cleanup_app_ App app = {0};
+
+                if (cli_flag(head, "removed"))
+                        continue;
+                if (app_open(&app, group, name, false) != 0)
+                        code = CLI_FAILED;
+                else if (json_array_append_new(rows, describe_app(&app)) < 0)
+                        return app_out_of_memory(&app);
+        }
+        return app_print_rows(rows, as_json, columns) ?: code;
+}

@@ -1,0 +1,145 @@
+/* Gives the pure reader and the pure draft this computer's files. */
+#include "cli/app/project.h"
+
+#include <errno.h>
+#include <fts.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/app/app.h"
+#include "os/file.h"
+
+static int read_file(void *userdata, const char *path, Buffer *content) {
+        (void)userdata;
+        return file_read(path, content->limit ?: SIZE_MAX / 2, content, NULL);
+}
+
+static const ComposeDisk disk = {.read = read_file};
+
+static int measure_folder(const char *path, AppSource *source, Error *error) {
+        FTS *walk =
+                fts_open((char *[]){(char *)(uintptr_t)path, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+        const FTSENT *entry;
+        int r = walk ? 0 : error_set_errno(error, -errno, "cannot read %s", path);
+
+        while (r == 0 && source->bytes <= APP_BUNDLE_BYTES && source->entries <= APP_BUNDLE_ENTRIES &&
+               (entry = fts_read(walk))) {
+                if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS)
+                        r = error_set_errno(error, -entry->fts_errno, "cannot read %s", entry->fts_path);
+                source->entries += entry->fts_level > 0 && entry->fts_info != FTS_DP;
+                source->bytes += entry->fts_info == FTS_F ? (size_t)entry->fts_statp->st_size : 0;
+        }
+        if (walk)
+                (void)fts_close(walk);
+        return r;
+}
+
+static int look(void *userdata, const char *path, AppSource *ret, Error *error) {
+        struct stat status;
+
+        (void)userdata;
+        *ret = (AppSource){APP_SOURCE_MISSING};
+        if (stat(path, &status) < 0)
+                return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot read %s", path);
+        ret->kind = S_ISDIR(status.st_mode)   ? APP_SOURCE_FOLDER
+                    : S_ISREG(status.st_mode) ? APP_SOURCE_FILE
+                                              : APP_SOURCE_SPECIAL;
+        ret->bytes = ret->kind == APP_SOURCE_FILE ? (size_t)status.st_size : 0;
+        return ret->kind == APP_SOURCE_FOLDER ? measure_folder(path, ret, error) : 0;
+}
+
+void project_deinit(Project *project) {
+        app_draft_deinit(&project->draft);
+        compose_project_deinit(&project->compose);
+}
+
+static int complain(const FleetGroup *group, int r, const Error *error) {
+        cli_complain(group->program, "%s", error->text[0] ? error->text : strerror(-r));
+        return CLI_FAILED;
+}
+
+int project_redraft(FleetGroup *group, Project *project, const json_t *renamed, const json_t *shared) {
+        const AppInput input = {.project = &project->compose,
+                                .disk = &disk,
+                                .look = look,
+                                .home = getenv("HOME"),
+                                .renamed = renamed,
+                                .shared = shared};
+        Error error = ERROR_NONE;
+        int r;
+
+        app_draft_deinit(&project->draft);
+        r = app_draft(&input, &project->draft, &error);
+        return r < 0 ? complain(group, r, &error) : 0;
+}
+
+int project_read(FleetGroup *group, ComposeRequest *request, Project *project) {
+        _cleanup_free_ char *directory = get_current_dir_name();
+        Error error = ERROR_NONE;
+        int r;
+
+        if (!directory)
+                return complain(group, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
+        request->directory = directory;
+        request->environment = environ;
+        r = compose_load(request, &disk, &project->compose, &error);
+        request->directory = NULL;
+        if (r < 0)
+                return complain(group, r, &error);
+        if (json_object_size(json_object_get(project->compose.model, "services")) > 0)
+                return project_redraft(group, project, NULL, NULL);
+        cli_complain(group->program, "%s",
+                     project->compose.disabled.length > 0 ? "every service has a profile; select one with --profile"
+                                                          : "the Compose file has no services");
+        return CLI_FAILED;
+}
+
+void project_print_warnings(const FleetGroup *group, const Project *project) {
+        for (size_t i = 0; i < project->compose.warnings.length; i++)
+                cli_complain(group->program, "warning: %s", project->compose.warnings.items[i]);
+}
+
+static int finish_with_placeholders(Project *project, const char *service, Error *error) {
+        const char *name = app_text(json_object_get(json_object_get(project->draft.work, service), "image"), "name");
+        _cleanup_free_ char *bundle =
+                str_printf("%s@VERSION", app_container_name(project->compose.name, service, 0).text);
+        json_auto_t *image = json_pack("{s:s, s:s}", "name", name, "use", "");
+
+        if (!bundle || !image)
+                return -ENOMEM;
+        return app_draft_set_image(&project->draft, service, image, error)
+                       ?: app_draft_finish(&project->draft, service, bundle, NULL, 1);
+}
+
+int project_print(FleetGroup *group, Project *project, const StringList *scale) {
+        _cleanup_app_ App app = {.group = group, .name = project->compose.name, .head = json_pack("{s:{}}", "scale")};
+        const json_t *version = project->draft.version, *order = json_object_get(version, "order");
+        Error error = ERROR_NONE;
+
+        for (size_t i = 0; i < scale->length; i++) {
+                const int code = app_set_scale(&app, version, scale->items[i]);
+
+                if (code != 0)
+                        return code;
+        }
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const char *service = app_item(order, i);
+                const json_t *record = app_service(version, service),
+                             *image = json_object_get(json_object_get(project->draft.work, service), "image");
+                const bool is_built = json_object_get(image, "arguments");
+                const int r = finish_with_placeholders(project, service, &error);
+
+                if (r < 0)
+                        return complain(group, r, &error);
+                for (unsigned number = 1; number <= app_replicas(&app, version, service); number++) {
+                        printf("# %s, with the image %.*s@DIGEST\n%s\n",
+                               app_unit_name(app.name, service, number, "service").text,
+                               (int)strcspn(is_built ? "BUILT" : app_text(image, "name"), "@\r\n"),
+                               is_built ? "BUILT" : app_text(image, "name"), app_text(record, "unit"));
+                        if (json_object_get(record, "timer"))
+                                printf("# %s\n%s\n", app_unit_name(app.name, service, number, "timer").text,
+                                       app_text(record, "timer"));
+                }
+        }
+        return CLI_OK;
+}

@@ -1,0 +1,26 @@
+#pragma once
+/* A Compose project on this computer: reading it, and the files that travel with it. Functions return 0 or the exit code. */
+#include "app/draft.h"
+#include "cli/fleet/fleet.h"
+
+typedef struct Project {
+        ComposeProject compose;
+        AppDraft draft;
+} Project;
+
+void project_deinit(Project *project);
+#define _cleanup_project_ _cleanup_(project_deinit)
+
+/* Reads the project and drafts it, so that every mistake shows before the cluster is asked. */
+int project_read(FleetGroup *group, ComposeRequest *request, Project *project);
+
+/* Drafts it again with what the cluster knows; see AppInput. */
+int project_redraft(FleetGroup *group, Project *project, const json_t *renamed, const json_t *shared);
+
+void project_print_warnings(const FleetGroup *group, const Project *project);
+
+/* Prints the units, with placeholders for what only a cluster knows. `scale` has SERVICE=N. */
+int project_print(FleetGroup *group, Project *project, const StringList *scale);
+
+/* bundle.c: reads the service's files, and returns the entries of its bundle, which the caller releases. */
+int project_gather(FleetGroup *group, Project *project, const char *service, json_t **ret_files);

@@ -1,0 +1,212 @@
+/* Reads and writes an application's head and versions through fleet's API. */
+#include <errno.h>
+
+#include "app/draft.h"
+#include "base/suggest.h"
+#include "cli/app/app.h"
+
+void app_deinit(App *app) {
+        app_unlock(app);
+        json_decref(app->head);
+        json_decref(app->scale_before);
+        json_decref(app->current);
+        json_decref(app->pending);
+        json_decref(app->units);
+        json_decref(app->foreign);
+}
+
+int app_out_of_memory(const App *app) {
+        fleet_complain(app->group, "out of memory");
+        return CLI_FAILED;
+}
+
+int app_request(FleetGroup *group, const char *method, const json_t *body, CliAnswer *ret, const char *format, ...) {
+        _cleanup_free_ char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        va_list args;
+
+        va_start(args, format);
+        (void)buffer_vprintf(&target, format, args);
+        va_end(args);
+        cli_answer_deinit(ret);
+        if (buffer_string(&target) && (text || !body))
+                return fleet_request(group, method, buffer_string(&target), text, ret);
+        fleet_complain(group, "out of memory");
+        return CLI_FAILED;
+}
+
+/* *ret has each record by its name. Its member "index" is the store's. */
+static int read_records(FleetGroup *group, const char *resource, const char *name, json_t **ret) {
+        _cleanup_free_ char *target = str_printf("/faering/v1/%s%s%s", resource, *name ? "/" : "", name);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_auto_t *all = json_object();
+        json_t *record;
+        size_t i;
+        int code = target ? fleet_request_own(group, "GET", target, NULL, "records", &answer) : CLI_FAILED;
+
+        if (code != 0)
+                return code;
+        json_array_foreach (json_object_get(answer.json, "records"), i, record) {
+                json_t *value = json_loads(cli_text(record, "value"), 0, NULL);
+
+                if (json_object_set(value, "index", json_object_get(record, "index")) < 0 ||
+                    json_object_set_new(all, cli_text(record, "name"), value) < 0) {
+                        fleet_complain(group, "the store's record of %s cannot be read", cli_text(record, "name"));
+                        return CLI_FAILED;
+                }
+                if (*name && app_number(value, "format") != APP_FORMAT) {
+                        fleet_complain(
+                                group,
+                                "the record of %s has format %lld, and this release knows only format %d. Nothing was "
+                                "changed: use the release that wrote it, or a later one",
+                                name, (long long)app_number(value, "format"), APP_FORMAT);
+                        return CLI_FAILED;
+                }
+        }
+        *ret = take_ptr(all);
+        return 0;
+}
+
+int app_read_heads(FleetGroup *group, json_t **ret) {
+        return read_records(group, "applications", "", ret);
+}
+
+int app_read_version(App *app, json_int_t number, json_t **ret) {
+        _cleanup_free_ char *name = str_printf("%s@%lld", app->name, (long long)number);
+        json_auto_t *found = NULL;
+        int code = name ? read_records(app->group, "application-versions", name, &found) : app_out_of_memory(app);
+
+        if (code != 0)
+                return code;
+        *ret = json_incref(json_object_get(found, name));
+        if (*ret)
+                return json_object_del(*ret, "index");
+        fleet_complain(app->group, "%s has no version %lld; \"faering app versions %s\" lists those that are kept",
+                       app->name, (long long)number, app->name);
+        return CLI_FAILED;
+}
+
+static int complain_unknown(App *app) {
+        _cleanup_string_list_ StringList names = {0};
+        json_auto_t *heads = NULL;
+        const char *name, *near;
+        json_t *head;
+
+        (void)app_read_heads(app->group, &heads);
+        json_object_foreach (heads, name, head)
+                if (!cli_flag(head, "removed"))
+                        (void)string_list_add(&names, name);
+        near = suggest_nearest(app->name, (const char *const *)names.items, names.length);
+        fleet_complain(app->group, "there is no application \"%s\"; %s%s%s", app->name,
+                       near ? "did you mean " : "\"faering app list\" shows all", near ?: "", near ? "?" : "");
+        return CLI_FAILED;
+}
+
+int app_read(App *app, bool must_exist) {
+        json_auto_t *found = NULL;
+        int code =
+                app_name_check(app->name, NULL) < 0 ? 0 : read_records(app->group, "applications", app->name, &found);
+
+        if (code != 0)
+                return code;
+        app->head = json_incref(json_object_get(found, app->name));
+        if (must_exist && (!app->head || cli_flag(app->head, "removed")))
+                return complain_unknown(app);
+        app->index = app_number(app->head, "index");
+        (void)json_object_del(app->head, "index");
+        if (!app->head)
+                app->head = json_pack("{s:i, s:[], s:[], s:{}, s:{}, s:[], s:{}}", "format", APP_FORMAT, "versions",
+                                      "abandoned", "scale", "renamed", "volumes", "networks");
+        app->scale_before = json_deep_copy(json_object_get(app->head, "scale"));
+        if (!app->scale_before)
+                return app_out_of_memory(app);
+        if (app_number(app->head, "current") > 0)
+                code = app_read_version(app, app_number(app->head, "current"), &app->current);
+        if (code == 0 && app_number(app->head, "pending") > 0)
+                code = app_read_version(app, app_number(app->head, "pending"), &app->pending);
+        return code ?: app_look(app);
+}
+
+int app_open(App *app, FleetGroup *group, const char *name, bool changes) {
+        *app = (App){.group = group, .name = name};
+        return (changes && app_name_check(name, NULL) == 0 ? app_lock(app) : 0) ?: app_read(app, true);
+}
+
+int app_write_version(App *app, const json_t *version) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+        return app_check_lock(app)
+                       ?: app_request(app->group, "PUT", version, &answer, "/faering/v1/application-versions/%s@%lld",
+                                      app->name, (long long)app_number(version, "number"));
+}
+
+int app_write_head(App *app) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = app_check_lock(app)
+                           ?: app_request(app->group, "PUT", app->head, &answer,
+                                          "/faering/v1/applications/%s?index=%lld", app->name, (long long)app->index);
+
+        if (code == 0)
+                app->index = app_number(json_array_get(json_object_get(answer.json, "records"), 0), "index");
+        return code;
+}
+
+const json_t *app_latest(const App *app) {
+        return app->pending ?: app->current;
+}
+
+/* A number that was set holds until the file's own number changes. */
+unsigned app_replicas(const App *app, const json_t *version, const char *service) {
+        const json_t *set = json_object_get(json_object_get(app->head, "scale"), service),
+                     *record = app_service(version, service);
+        const json_int_t written = app_number(record, "replicas");
+        const bool holds = set && app_number(set, "instead") == written &&
+                           app_check_replicas(service, record, (uint64_t)app_number(set, "replicas"), NULL) == 0;
+
+        return record ? (unsigned)(holds ? app_number(set, "replicas") : written) : 0;
+}
+
+int app_check_service(const App *app, const json_t *version, const char *service) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+
+        if (app_service(version, service))
+                return 0;
+        app_list_join(json_object_get(version, "order"), ", ", &names);
+        fleet_complain(app->group, "%s has no service \"%s\"; it has %s", app->name, service,
+                       buffer_string(&names) ?: "");
+        return CLI_FAILED;
+}
+
+int app_set_scale(App *app, const json_t *version, const char *argument) {
+        const char *equals = strchr(argument, '=');
+        _cleanup_free_ char *service = slice_dup((Slice){argument, strcspn(argument, "=")});
+        Error error = ERROR_NONE;
+        uint64_t replicas;
+        int code;
+
+        if (!equals || str_parse_u64(slice_from(equals + 1), UINT64_MAX, &replicas) < 0) {
+                fleet_complain(app->group, "\"%s\" is not SERVICE=N, such as web=3", argument);
+                return CLI_USAGE;
+        }
+        code = service ? app_check_service(app, version, service) : app_out_of_memory(app);
+        if (code != 0)
+                return code;
+        if (app_check_replicas(service, app_service(version, service), replicas, &error) < 0) {
+                fleet_complain(app->group, "%s", error.text);
+                return CLI_FAILED;
+        }
+        return json_object_set_new(json_object_get(app->head, "scale"), service,
+                                   json_pack("{s:I, s:I}", "replicas", (json_int_t)replicas, "instead",
+                                             app_number(app_service(version, service), "replicas"))) < 0
+                       ? app_out_of_memory(app)
+                       : 0;
+}
+
+int app_read_bundle(App *app, const char *bundle, json_t **ret) {
+        _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = target ? fleet_request_any(app->group, "GET", target, NULL, &answer) : app_out_of_memory(app);
+
+        *ret = code == 0 && answer.status == 200 ? json_incref(json_object_get(answer.json, "files")) : NULL;
+        return code;
+}

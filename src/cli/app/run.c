@@ -1,0 +1,255 @@
+/*
+ * "faering app run": a one-off container of a service. A unit of its own provides the service's files, data and networks on
+ * the application's machine, and creates the container. This command then changes that as the user asks, starts it and stays
+ * attached. So the command, which may hold a password, is never stored.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/random.h"
+#include "cli/app/command.h"
+#include "cli/app/engine.h"
+#include "cli/app/verbs.h"
+#include "cli/containers/spec.h"
+#include "cli/fleet/log-tail.h"
+
+enum { NUMBER_MAX = 1000000, LEFT_SEC = 120 };
+
+typedef struct OneOff {
+        AppCommand command;
+        char *entrypoint;
+        bool no_dependencies;
+        const json_t *version, *record;
+        const char *service;
+        unsigned number;
+        AppName unit, container;
+} OneOff;
+
+static void one_off_deinit(OneOff *run) {
+        app_command_deinit(&run->command);
+        free(run->entrypoint);
+}
+
+/* It keeps the service's place, files and shared data, but takes no port and waits for nobody. */
+static char *write_unit(const OneOff *run) {
+        static const char *const kept[] = {"Together=", "Files=", "Volume=", "MachineName=", "MachineMetadata="};
+        Slice rest = slice_from(app_text(run->record, "unit")), line;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)buffer_printf(
+                &text,
+                "[Unit]\nDescription=One-off container of %s\n\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
+                "ExecStart=faering containers create --name %s --from /run/faering/files/%%n/container.json\n"
+                "ExecStop=-faering containers rm --force %s\n\n[X-Fleet]\n",
+                run->service, run->container.text, run->container.text);
+        while (slice_split(&rest, '\n', &line))
+                for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
+                        if (strncmp(line.data, kept[i], strlen(kept[i])) == 0 && !memchr(line.data, '%', line.length))
+                                (void)buffer_printf(&text, "%.*s\n", (int)line.length, line.data);
+        (void)buffer_printf(&text, "\n[X-Faering]\nApplication=%s\n", run->command.app.name);
+        return buffer_steal_string(&text, NULL);
+}
+
+/* The container goes with the unit. Its unnamed volumes go, too, as they do with "docker compose run --rm". */
+static int remove_one_off(App *app, ContainersGroup *engine, const char *unit) {
+        unsigned number;
+        const AppName service = app_service_of(app, unit, &number);
+        const json_t *volumes = json_object_get(
+                app_service(app->current, service.text) ?: app_service(app->pending, service.text), "volumes");
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+        if (engine)
+                (void)containers_ask_about(engine, "DELETE", "containers",
+                                           app_container_name(app->name, service.text, number).text, "?force=1", NULL,
+                                           &answer);
+        for (size_t i = 0; engine && i < json_array_size(volumes); i++) {
+                _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+                app_put_instance(app_item(volumes, i), number, &name);
+                if (strstr(app_item(volumes, i), APP_INSTANCE) && buffer_string(&name))
+                        (void)containers_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL,
+                                                   &answer);
+        }
+        return app_request(app->group, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
+}
+
+int app_sweep_one_offs(App *app) {
+        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        const json_t *entry;
+        const char *unit;
+
+        json_object_foreach (app->units, unit, entry) {
+                _cleanup_cli_answer_ CliAnswer answer = {0};
+                unsigned number;
+                const AppName service = app_service_of(app, unit, &number);
+                int code;
+
+                if (app_is_instance(app, unit) ||
+                    (json_int_t)(clock_wall() / USEC_PER_SEC) - app_number(entry, "since") < LEFT_SEC)
+                        continue;
+                engine = engine ?: app_engine_try(app->group, app_machine(app));
+                if (!engine ||
+                    containers_ask_about(engine, "GET", "containers",
+                                         app_container_name(app->name, service.text, number).text, "/json", NULL,
+                                         &answer) != 0 ||
+                    cli_flag(json_object_get(answer.json, "State"), "Running"))
+                        continue;
+                code = remove_one_off(app, engine, unit);
+                if (code != 0)
+                        return code;
+        }
+        return 0;
+}
+
+/* Standard output is the container's alone, so progress goes to standard error. */
+static int start_dependencies(OneOff *run) {
+        _cleanup_string_list_ StringList services = {0};
+        AppChange change = {.version = run->version, .only = &services};
+        _cleanup_close_ int output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
+        App *app = &run->command.app;
+        const json_t *value;
+        const char *other;
+        int code;
+
+        if (run->no_dependencies || (app->pending && app->current))
+                return 0;
+        json_object_foreach (json_object_get(run->record, "needs"), other, value)
+                if (string_list_add(&services, other) < 0)
+                        return app_out_of_memory(app);
+        (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+        code = app_add_dependencies(app, run->version, &services) ?: app_apply(app, &change);
+        cli_flush();
+        (void)dup2(output, STDOUT_FILENO);
+        return code;
+}
+
+static int await_container(OneOff *run, const char **ret_machine) {
+        App *app = &run->command.app;
+        int code = app_look(app);
+
+        for (; code == 0; code = app_wait(app, 0)) {
+                const json_t *entry = json_object_get(app->units, run->unit.text);
+                const Instance instance = instance_judge(entry, "job");
+
+                *ret_machine = cli_text(entry, "machine");
+                if (str_equals(cli_text(entry, "sub"), "exited"))
+                        return 0;
+                if (instance.state != INSTANCE_FAILED && instance.state != INSTANCE_STOPPED &&
+                    !cli_flag(entry, "unplaceable") && !cli_flag(entry, "needsDecision") &&
+                    (!**ret_machine || cli_flag(entry, "present")))
+                        continue;
+                fleet_complain(app->group, "the container cannot be made: %s", instance.why);
+                if (instance.state == INSTANCE_FAILED)
+                        fleet_print_log_tail(app->group, run->unit.text, NULL, FLEET_TAIL_LINES, "    ", stderr);
+                return CLI_FAILED;
+        }
+        return code;
+}
+
+static json_t *list_of(char *const *words, size_t count) {
+        json_t *list = json_array();
+
+        for (size_t i = 0; i < count; i++)
+                (void)json_array_append_new(list, json_string_nocheck(words[i]));
+        return list;
+}
+
+/* As in Compose, a one-off container publishes no port, and does not answer to the service's name. */
+static int change_body(const OneOff *run, const json_t *found, json_t *body, Error *error) {
+        const AppCommand *command = &run->command;
+        json_t *host = json_object_get(found, "HostConfig"), *value;
+        json_auto_t *variables = NULL, *endpoints = json_object();
+        const char *name;
+        int r = containers_environment_build(&(StringList){0}, &command->environment, &variables, error);
+
+        if (r < 0)
+                return r;
+        json_object_foreach (json_object_get(json_object_get(found, "NetworkSettings"), "Networks"), name, value)
+                r |= json_object_set_new(endpoints, name, json_object());
+        if (str_starts_with(cli_text(found, "Id"), cli_text(body, "Hostname")) ||
+            str_starts_with(cli_text(host, "NetworkMode"), "container:"))
+                (void)json_object_del(body, "Hostname");
+        if (!json_is_array(json_object_get(body, "Env")))
+                r |= json_object_set_new(body, "Env", json_array());
+        for (size_t i = 0; i < json_array_size(variables); i++)
+                for (size_t k = json_array_size(json_object_get(body, "Env")); k-- > 0;)
+                        if (strncmp(app_item(json_object_get(body, "Env"), k), app_item(variables, i),
+                                    strcspn(app_item(variables, i), "=") + 1) == 0)
+                                r |= json_array_remove(json_object_get(body, "Env"), k);
+        r |= variables ? json_array_extend(json_object_get(body, "Env"), variables) : 0;
+        if (run->entrypoint)
+                r |= json_object_update_new(body, json_pack("{s:[s], s:[]}", "Entrypoint", run->entrypoint, "Cmd"));
+        if (command->arguments.length > 2)
+                r |= json_object_set_new(body, "Cmd",
+                                         list_of(command->arguments.items + 2, command->arguments.length - 2));
+        r |= json_object_set_new(json_object_get(body, "Labels"), "com.docker.compose.oneoff", json_string("True"));
+        r |= json_object_update_new(
+                host, json_pack("{s:{}, s:b, s:b}", "PortBindings", "PublishAllPorts", false, "AutoRemove", true));
+        r |= json_object_update_new(body, json_pack("{s:O, s:{s:O}, s:b, s:b, s:b, s:b, s:s*, s:s*, s:{s:[s]}}",
+                                                    "HostConfig", host, "NetworkingConfig", "EndpointsConfig",
+                                                    endpoints, "Tty", command->tty, "OpenStdin", true, "StdinOnce",
+                                                    true, "AttachStdin", true, "User", command->user, "WorkingDir",
+                                                    command->directory, "Healthcheck", "Test", "NONE"));
+        return r < 0 ? error_set(error, -EINVAL, "the command or one of its options is not UTF-8") : 0;
+}
+
+static int create_again(OneOff *run, ContainersGroup *engine) {
+        _cleanup_free_ char *target = str_printf("/containers/create?name=%s", run->container.text);
+        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        Error error = {.text = "out of memory"};
+        int code = containers_ask_about(engine, "GET", "containers", run->container.text, "/json", NULL, &found);
+        json_t *body = json_object_get(found.json, "Config");
+
+        if (code != 0 || found.status != 200)
+                return code ?: containers_complain(engine, &found);
+        if (!target || change_body(run, found.json, body, &error) < 0) {
+                fleet_complain(run->command.app.group, "%s", error.text);
+                return CLI_FAILED;
+        }
+        code = containers_ask_about(engine, "DELETE", "containers", run->container.text, "", NULL, &answer);
+        cli_answer_deinit(&answer);
+        return code ?: containers_request(engine, "POST", target, body, &answer);
+}
+
+static int run_one_off(OneOff *run) {
+        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_free_ char *text = write_unit(run);
+        App *app = &run->command.app;
+        const char *machine = NULL;
+        int code = text ? app_sweep_one_offs(app) ?: start_dependencies(run) : app_out_of_memory(app);
+
+        code = code ?: app_put_unit(app, run->unit.text, text, "launched");
+        if (code != 0)
+                return code;
+        code = await_container(run, &machine) ?: app_engine_open(app->group, machine, &engine) ?: create_again(run, engine);
+        app_unlock(app);
+        code = code ?: containers_follow(engine, run->container.text, true, true, NULL);
+        return remove_one_off(app, engine, run->unit.text) ?: code;
+}
+
+int app_verb_run(void *group, int argc, char **argv) {
+        _cleanup_(one_off_deinit) OneOff run = {0};
+        bool unused;
+        const Option options[] = {
+                {"entrypoint", 0, OPTION_STRING, "PROGRAM", NULL, "replace the image's entry point", &run.entrypoint,
+                 NULL},
+                {"no-deps", 0, OPTION_SWITCH, NULL, NULL, "do not start the services that it depends on",
+                 &run.no_dependencies, NULL},
+                {"rm", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused, NULL}, /* it is always removed */
+                {0},
+        };
+        const App *app = &run.command.app;
+        const int code = app_command_read(&run.command, group, "run", options, argc, argv);
+
+        if (code != 0)
+                return max_of(code, 0);
+        run.service = run.command.arguments.items[1];
+        run.version = app_service(app->current, run.service) ? app->current : app->pending;
+        run.record = app_service(run.version, run.service);
+        random_secret(&run.number, sizeof(run.number));
+        run.number = APP_REPLICAS_MAX + 1 + run.number % (NUMBER_MAX - APP_REPLICAS_MAX - 1);
+        run.unit = app_unit_name(app->name, run.service, run.number, "service");
+        run.container = app_container_name(app->name, run.service, run.number);
+        return run_one_off(&run);
+}

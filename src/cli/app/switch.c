@@ -1,0 +1,174 @@
+/* Moves an application from its current version to another. The head says at each moment which two versions may have units. */
+#include "cli/app/app.h"
+#include "cli/app/engine.h"
+#include "cli/fleet/names.h"
+
+enum { LINKS_MAX = 3 };
+
+static bool has_number(const json_t *numbers, json_int_t number) {
+        for (size_t i = 0; i < json_array_size(numbers); i++)
+                if (json_integer_value(json_array_get(numbers, i)) == number)
+                        return true;
+        return false;
+}
+
+bool app_keeps_version(const App *app, json_int_t number) {
+        return has_number(json_object_get(app->head, "versions"), number);
+}
+
+/* A pending version that never became current is abandoned, and app_collect() removes it. */
+static int set_pending(App *app, json_t *version) {
+        const json_int_t old = app_number(app->head, "pending"), new = app_number(version, "number");
+
+        if (old > 0 && old != new && !app_keeps_version(app, old) &&
+            json_array_append_new(json_object_get(app->head, "abandoned"), json_integer(old)) < 0)
+                return app_out_of_memory(app);
+        json_incref(version);
+        json_decref(app->pending);
+        app->pending = version;
+        return json_object_set_new(app->head, "pending", json_integer(new)) < 0 ? app_out_of_memory(app) : 0;
+}
+
+/* Other applications look into the head for the names that are taken, and for the networks that they join. */
+static int claim_names(App *app, const json_t *version) {
+        const json_t *record;
+        const char *name;
+
+        json_object_foreach (json_object_get(version, "services"), name, record)
+                for (size_t i = 0; i < json_array_size(json_object_get(record, "ownVolumes")); i++)
+                        if (app_list_add(json_object_get(app->head, "volumes"),
+                                         app_item(json_object_get(record, "ownVolumes"), i)) < 0)
+                                return app_out_of_memory(app);
+        (void)json_object_del(app->head, "removed");
+        return json_object_set(app->head, "networks", json_object_get(version, "networks")) < 0 ? app_out_of_memory(app)
+                                                                                                : 0;
+}
+
+static int begin(App *app, json_t *version) {
+        const json_int_t number = app_number(version, "number");
+        int code = number > app_number(app->head, "last") ? app_write_version(app, version) : 0;
+
+        if (code == 0 &&
+            json_object_set_new(app->head, "last", json_integer(max_of(number, app_number(app->head, "last")))) < 0)
+                return app_out_of_memory(app);
+        return code ?: set_pending(app, version) ?: claim_names(app, version) ?: app_write_head(app);
+}
+
+static int make_current(App *app, json_t *version) {
+        const json_int_t number = app_number(version, "number");
+
+        if ((!app_keeps_version(app, number) &&
+             json_array_append_new(json_object_get(app->head, "versions"), json_integer(number)) < 0) ||
+            json_object_set_new(app->head, "current", json_integer(number)) < 0)
+                return app_out_of_memory(app);
+        json_incref(version);
+        json_decref(app->current);
+        app->current = version;
+        return set_pending(app, NULL) ?: claim_names(app, version) ?: app_write_head(app);
+}
+
+/* The container of a service that has merged files says which of them had changed on both sides. */
+static void name_conflicts(App *app, const json_t *version, const json_t *before) {
+        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(version, "services"), service, record) {
+                _cleanup_cli_answer_ CliAnswer answer = {0};
+                Slice rest, path;
+
+                if (!app_list_has(json_object_get(record, "volumes"), app_folder_volume(app->name).text) ||
+                    str_equals(app_text(record, "bundle"), app_text(app_service(before, service), "bundle")))
+                        continue;
+                engine = engine ?: app_engine_try(app->group, app_machine(app));
+                if (!engine ||
+                    containers_ask_about(engine, "GET", "containers", app_container_name(app->name, service, 1).text,
+                                         "/json", NULL, &answer) != 0)
+                        return;
+                rest = slice_from(cli_text(json_object_get(json_object_get(answer.json, "Config"), "Labels"),
+                                           APP_CONFLICTS_LABEL));
+                while (slice_split(&rest, '\n', &path) && path.length > 0) {
+                        const size_t skip = strncmp(path.data, "project/", 8) == 0 ? 8 : 0;
+
+                        fleet_complain(app->group,
+                                       "warning: %.*s has changed both here and on %s, where it stays as it is",
+                                       (int)(path.length - skip), path.data + skip, app_machine(app));
+                }
+        }
+}
+
+static void print_running(const App *app, const json_t *version) {
+        const json_t *order = json_object_get(version, "order");
+        size_t count = 0;
+
+        printf("%s is running", app->name);
+        for (size_t i = json_array_size(order); i-- > 0 && count < LINKS_MAX;) {
+                const json_t *link =
+                        json_array_get(json_object_get(app_service(version, app_item(order, i)), "links"), 0);
+                const char *address = cli_text(
+                        json_object_get(app->units, app_unit_name(app->name, app_item(order, i), 1, "service").text),
+                        "address");
+                const bool is_ipv6 = strchr(address, ':');
+
+                if (link && *address)
+                        printf("%s%s://%s%s%s:%lld", count++ > 0 ? ", " : ": ", app_text(link, "scheme"),
+                               is_ipv6 ? "[" : "", address, is_ipv6 ? "]" : "", (long long)app_number(link, "port"));
+        }
+        if (count == 0 && app_machine(app))
+                printf(" on %s", fleet_machine_label(app_machine(app)).text);
+        printf("\n");
+}
+
+static int go_back(App *app, json_t *scale) {
+        AppChange undo = {.version = app->current, .earlier = app->pending, .is_undo = true};
+        const long long number = app_number(app->current, "number");
+        int code;
+
+        printf("Going back to version %lld\n", number);
+        if (json_object_set(app->head, "scale", scale) < 0)
+                return app_out_of_memory(app);
+        code = app_apply(app, &undo);
+        if (!undo.is_applied) {
+                fleet_complain(app->group,
+                               "version %lld of %s has not come back. \"faering app ps %s\" shows its state, and "
+                               "\"faering app rollback %s\" tries again",
+                               number, app->name, app->name, app->name);
+                return CLI_FAILED;
+        }
+        if (make_current(app, app->current) == 0 && app_collect(app) == 0)
+                fleet_complain(app->group, "the change has failed, and %s %s version %lld again", app->name,
+                               code == 0 ? "runs" : "has", number);
+        return CLI_FAILED;
+}
+
+int app_switch(App *app, json_t *version, AppChange *change) {
+        json_auto_t *before = json_incref(app->current), *scale = json_incref(app->scale_before);
+        const bool is_new = version != app->current || app->pending;
+        const bool is_scaled = !json_equal(scale, json_object_get(app->head, "scale"));
+        json_auto_t *interrupted = json_incref(app->pending);
+        int code;
+
+        change->version = version;
+        change->earlier = interrupted ?: before;
+        change->is_undo =
+                version == before && interrupted && app_number(interrupted, "number") != app_number(version, "number");
+        code = (is_new || is_scaled ? begin(app, version) : 0) ?: app_apply(app, change);
+        if (change->has_failed && before && (version != before || is_scaled))
+                return go_back(app, scale);
+        if (change->has_failed && !before)
+                fleet_complain(
+                        app->group,
+                        "%s is not complete. What has started stays for you to look at: correct the cause and deploy "
+                        "again, or run \"faering app remove %s\"",
+                        app->name, app->name);
+        if (!change->is_applied)
+                return CLI_FAILED;
+        if (app->pending && make_current(app, version) != 0)
+                return CLI_FAILED;
+        name_conflicts(app, version, before);
+        if ((before ? change->touched > 0 : app_number(version, "number") > 1) && app_collect(app) != 0)
+                return CLI_FAILED;
+        if (code == 0)
+                print_running(app, version);
+        return code;
+}

@@ -1,0 +1,212 @@
+/* Looks at an application's units, changes them, and waits for news of them. */
+#include <errno.h>
+#include <poll.h>
+
+#include "cli/app/app.h"
+
+enum { WAIT_SEC = 10, SHORT_WAIT_MSEC = 50 };
+
+/* The texts say which units are the application's. They are read only when a unit appears that has not been seen. */
+static int read_units(App *app, bool with_texts, bool *ret_has_new) {
+        _cleanup_free_ char *target =
+                str_printf("/faering/v1/instances?prefix=%s%s", app->name, with_texts ? "&text=true" : "");
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_auto_t *units = json_object();
+        json_t *entry;
+        size_t i;
+        int code =
+                target ? fleet_request_own(app->group, "GET", target, NULL, "units", &answer) : app_out_of_memory(app);
+
+        if (code != 0)
+                return code;
+        if (with_texts) {
+                json_decref(app->foreign);
+                app->foreign = json_object();
+        }
+        json_array_foreach (json_object_get(answer.json, "units"), i, entry) {
+                const char *name = cli_text(entry, "name");
+                const bool is_own = with_texts ? app_owns_unit(app->name, cli_text(entry, "text"))
+                                               : json_object_get(app->units, name) != NULL;
+
+                if (!is_own && !with_texts && !json_object_get(app->foreign, name)) {
+                        *ret_has_new = true;
+                        return 0;
+                }
+                if (json_object_set(is_own ? units : app->foreign, name, is_own ? entry : json_true()) < 0)
+                        return app_out_of_memory(app);
+        }
+        json_decref(app->units);
+        app->units = take_ptr(units);
+        app->changes = app_number(answer.json, "changes");
+        return 0;
+}
+
+int app_look(App *app) {
+        bool has_new = false;
+
+        return read_units(app, !app->units, &has_new) ?: has_new ? read_units(app, true, &has_new) : 0;
+}
+
+/* fleet waits for whole seconds only, so the last one before `until` is spent in short pauses. */
+int app_wait(App *app, Usec until) {
+        const Usec now = clock_monotonic();
+        const Usec left = until == 0 ? WAIT_SEC * USEC_PER_SEC : until > now ? until - now : 0;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+        cli_flush();
+        if (left < USEC_PER_SEC) {
+                (void)poll(NULL, 0, (int)min_of((left + USEC_PER_MSEC - 1) / USEC_PER_MSEC, (Usec)SHORT_WAIT_MSEC));
+                return app_look(app);
+        }
+        return app_request(app->group, "GET", NULL, &answer, "/faering/v1/changes?since=%lld&wait=%u",
+                           (long long)app->changes, (unsigned)min_of(left / USEC_PER_SEC, (Usec)WAIT_SEC))
+                       ?: app_look(app);
+}
+
+AppName app_service_of(const App *app, const char *unit, unsigned *ret_number) {
+        const char *service = unit + min_of(strlen(app->name) + 1, strlen(unit));
+        const size_t length = strcspn(service, "@");
+        AppName name;
+
+        (void)snprintf(name.text, sizeof(name.text), "%.*s", (int)length, service);
+        if (ret_number)
+                *ret_number = service[length] ? (unsigned)strtoul(service + length + 1, NULL, 10) : 0;
+        return name;
+}
+
+bool app_is_instance(const App *app, const char *unit) {
+        unsigned number;
+
+        (void)app_service_of(app, unit, &number);
+        return number > 0 && number <= APP_REPLICAS_MAX;
+}
+
+void app_warn_if_away(const App *app) {
+        const json_t *entry;
+        const char *name;
+
+        json_object_foreach (app->units, name, entry)
+                if (*cli_text(entry, "machine") && !cli_flag(entry, "present")) {
+                        fleet_complain(
+                                app->group,
+                                "warning: %s is away. If it is only cut off, the services run there until it is back",
+                                cli_text(entry, "machine"));
+                        return;
+                }
+}
+
+const char *app_machine(const App *app) {
+        const json_t *entry;
+        const char *name;
+
+        json_object_foreach (app->units, name, entry)
+                if (*cli_text(entry, "machine"))
+                        return cli_text(entry, "machine");
+        return NULL;
+}
+
+int app_parse_unit(const App *app, const char *text, json_t **ret_options, char *ret_hash) {
+        _cleanup_unitfile_ UnitFile file = {0};
+        json_auto_t *options = json_array();
+        Error error = {.text = "out of memory"};
+        UnitHash hash;
+
+        if (unitfile_parse(&file, slice_from(text), NULL, &error) < 0 || unit_hash(&file, &hash) < 0) {
+                fleet_complain(app->group, "a unit of %s cannot be read: %s", app->name, error.text);
+                return CLI_FAILED;
+        }
+        for (size_t i = 0; ret_options && i < file.n_options; i++) {
+                const UnitOption *option = &file.options[i];
+
+                if (json_array_append_new(options,
+                                          json_pack("{s:s, s:s, s:s}", "section", unitfile_section_name(&file, option),
+                                                    "name", option->name, "value", option->value)) < 0)
+                        return app_out_of_memory(app);
+        }
+        if (ret_hash)
+                unit_hash_to_hex(&hash, ret_hash);
+        if (ret_options)
+                *ret_options = take_ptr(options);
+        return 0;
+}
+
+int app_put_unit(App *app, const char *unit, const char *text, const char *desired) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_auto_t *options = NULL, *body = NULL;
+        int code = app_check_lock(app) ?: text ? app_parse_unit(app, text, &options, NULL) : 0;
+
+        if (code != 0)
+                return code;
+        body = json_pack("{s:s, s:O*}", "desiredState", desired, "options", options);
+        return body ? app_request(app->group, "PUT", body, &answer, "/fleet/v1/units/%s", unit)
+                    : app_out_of_memory(app);
+}
+
+/* Adds the services that those of the units depend on. */
+static int find_needed(App *app, const json_t *units, json_t *needed) {
+        const json_t *versions[] = {app->current, app->pending}, *value;
+        const char *unit;
+
+        json_object_foreach ((json_t *)units, unit, value)
+                for (size_t i = 0; i < ARRAY_SIZE(versions); i++) {
+                        const json_t *record = app_service(versions[i], app_service_of(app, unit, NULL).text);
+
+                        if (record && json_object_update(needed, json_object_get(record, "needs")) < 0)
+                                return app_out_of_memory(app);
+                }
+        return 0;
+}
+
+/* `left` has true for a unit that was asked to stop. Two versions can order services in opposite ways; then all go at once. */
+static int stop_some(App *app, json_t *left) {
+        json_auto_t *needed = json_object();
+        bool is_stuck = true;
+        const char *unit;
+        json_t *asked;
+        int code = find_needed(app, left, needed);
+
+        json_object_foreach (left, unit, asked)
+                is_stuck &= !json_is_true(asked) && json_object_get(needed, app_service_of(app, unit, NULL).text);
+        json_object_foreach (left, unit, asked) {
+                if (code != 0 || json_is_true(asked) ||
+                    (!is_stuck && json_object_get(needed, app_service_of(app, unit, NULL).text)))
+                        continue;
+                /* The service of a timer is only loaded, so fleet would leave a run of it alone. */
+                if (str_equals(cli_text(json_object_get(app->units, unit), "desired"), "launched"))
+                        code = app_put_unit(app, unit, NULL, "loaded");
+                else if (!instance_has_stopped(json_object_get(app->units, unit)))
+                        code = app_put_unit(app, unit, NULL, "inactive");
+                (void)json_object_set_new(left, unit, json_true());
+        }
+        return code;
+}
+
+int app_stop_units(App *app, const StringList *units, bool destroy) {
+        json_auto_t *left = json_object();
+
+        for (size_t i = 0; i < units->length; i++)
+                if (json_object_set_new(left, units->items[i], json_false()) < 0)
+                        return app_out_of_memory(app);
+        while (json_object_size(left) > 0) {
+                const size_t before = json_object_size(left);
+                int code = stop_some(app, left) ?: app_look(app);
+                const char *unit;
+                json_t *asked;
+                void *next;
+
+                json_object_foreach_safe(left, next, unit, asked) {
+                        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+                        if (code != 0 || !json_is_true(asked) ||
+                            !instance_has_stopped(json_object_get(app->units, unit)))
+                                continue;
+                        if (destroy)
+                                code = app_request(app->group, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
+                        (void)json_object_del(left, unit);
+                }
+                code = code ?: json_object_size(left) == before ? app_wait(app, 0) : 0;
+                if (code != 0)
+                        return code;
+        }
+        return units->length > 0 ? app_look(app) : 0;
+}

@@ -1,0 +1,65 @@
+/* The tables of verbs. */
+#include "cli/app/verbs.h"
+
+#include "cli/app/app.h"
+
+const Verb app_verbs[] = {
+        {"list", "", "list the applications", app_verb_list, "list"},
+        {"ps", "APP", "list the instances of an application's services", app_verb_ps, "ps shop"},
+        {"logs", "APP [SERVICE…]", "show what the services have written", app_verb_logs, "logs shop web -f"},
+        {"exec", "APP SERVICE -- COMMAND…", "run a command in a service's container", app_verb_exec,
+         "exec shop db -- psql"},
+        {"run", "APP SERVICE [-- COMMAND…]", "run a command in a new container of a service", app_verb_run,
+         "run shop web -- sh"},
+        {"stop", "APP [SERVICE…]", "stop services; their data stays", app_verb_stop, "stop shop web"},
+        {"start", "APP [SERVICE…]", "start services, and those that they depend on", app_verb_start, "start shop"},
+        {"restart", "APP [SERVICE…]", "restart the instances of services one by one", app_verb_restart,
+         "restart shop web"},
+        {"scale", "APP SERVICE=N…", "set the number of instances", app_verb_scale, "scale shop web=3"},
+        {"versions", "APP", "list the versions that are kept", app_verb_versions, "versions shop"},
+        {"diff", "APP [FROM [TO]]", "name what differs between two versions (default: the last change)", app_verb_diff,
+         "diff shop 3 5"},
+        {"rollback", "APP [VERSION]", "go back to an earlier version; data stays as it is", app_verb_rollback,
+         "rollback shop"},
+        {"remove", "APP", "remove an application, but keep its volumes", app_verb_remove, "remove shop"},
+        {0},
+};
+
+const Verb deploy_verbs[] = {
+        {"deploy", "[FILE]", "run a Compose file on the cluster", app_verb_deploy, "deploy --scale web=3"},
+        {0},
+};
+
+int app_group_main(const char *program, int argc, char **argv) {
+        return fleet_group_main_of(app_verbs, "Manages the applications that \"faering deploy\" has made.", program,
+                                   argc, argv);
+}
+
+/* "deploy" is a verb of its own group. --print needs no cluster, so it must not follow a context, either. */
+int deploy_main(const char *program, int argc, char **argv) {
+        _cleanup_(fleet_group_deinit) FleetGroup group = {0};
+        _cleanup_free_ char **words = calloc((size_t)argc + 2, sizeof(*words));
+
+        if (!words)
+                return CLI_FAILED;
+        for (int i = 1; i < argc; i++)
+                if (str_equals(argv[i], "--print"))
+                        return fleet_group_init(&group, program) ?: app_verb_deploy(&group, argc, argv);
+        words[0] = argv[0];
+        memcpy(words + 1, argv, (size_t)argc * sizeof(*words));
+        return fleet_group_main_of(deploy_verbs, "", program, argc + 1, words);
+}
+
+int app_parse(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, size_t least,
+              size_t most, StringList *arguments) {
+        const Verb *row = verb_find(app_verbs, verb, false);
+        int code;
+
+        if (verb_parse(row, group->program, options, OPTIONS_GNU, argc, argv, arguments, &code) < 0)
+                return code == CLI_OK ? -1 : code;
+        if (arguments->length >= least && arguments->length <= most)
+                return 0;
+        fleet_complain(group, "%s takes %s, as in \"%s %s\"", verb, *row->arguments ? row->arguments : "no arguments",
+                       group->program, row->example);
+        return CLI_USAGE;
+}

@@ -1,0 +1,30 @@
+#pragma once
+/* "faering deploy" and the verbs of "faering app". All get a FleetGroup. */
+#include "cli/fleet/fleet.h"
+
+extern const Verb app_verbs[], deploy_verbs[];
+
+int app_group_main(const char *program, int argc, char **argv);
+int deploy_main(const char *program, int argc, char **argv);
+
+/* Parses a verb of "faering app", which takes from `least` to `most` arguments. 0, -1 after --help, or the exit code. */
+int app_parse(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, size_t least,
+              size_t most, StringList *arguments);
+
+/* Prints an array of objects. `columns` has a heading and a key for each column, and ends with NULL. The exit code. */
+int app_print_rows(const json_t *rows, bool as_json, const char *const *columns);
+
+int app_verb_deploy(void *group, int argc, char **argv);
+int app_verb_diff(void *group, int argc, char **argv);
+int app_verb_exec(void *group, int argc, char **argv);
+int app_verb_list(void *group, int argc, char **argv);
+int app_verb_logs(void *group, int argc, char **argv);
+int app_verb_ps(void *group, int argc, char **argv);
+int app_verb_remove(void *group, int argc, char **argv);
+int app_verb_restart(void *group, int argc, char **argv);
+int app_verb_rollback(void *group, int argc, char **argv);
+int app_verb_run(void *group, int argc, char **argv);
+int app_verb_scale(void *group, int argc, char **argv);
+int app_verb_start(void *group, int argc, char **argv);
+int app_verb_stop(void *group, int argc, char **argv);
+int app_verb_versions(void *group, int argc, char **argv);

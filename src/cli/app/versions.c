@@ -1,0 +1,167 @@
+/* "faering app versions", "diff" and "rollback". */
+#include "cli/app/app.h"
+#include "cli/app/verbs.h"
+#include "cli/confirm.h"
+
+/* Sets an array of phrases for each service that differs. `from` may be NULL. */
+static int compare_versions(App *app, const json_t *from, const json_t *to, bool in_detail, json_t *changes) {
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(to, "services"), service, record) {
+                const json_t *old = app_service(from, service);
+                json_auto_t *phrases = old ? json_array() : json_pack("[s]", "new");
+                int code = 0;
+
+                if (old && in_detail)
+                        code = app_compare(app, old, record, NULL, phrases);
+                else if (old && !json_equal(old, record))
+                        (void)app_list_add(phrases, "changed");
+                if (code != 0 || !phrases ||
+                    (json_array_size(phrases) > 0 && json_object_set(changes, service, phrases) < 0))
+                        return code ?: app_out_of_memory(app);
+        }
+        json_object_foreach (json_object_get(from, "services"), service, record)
+                if (!app_service(to, service) && json_object_set_new(changes, service, json_pack("[s]", "removed")) < 0)
+                        return app_out_of_memory(app);
+        return 0;
+}
+
+static int read_previous(App *app, const json_t *version, json_t **ret) {
+        return app_keeps_version(app, app_number(version, "previous"))
+                       ? app_read_version(app, app_number(version, "previous"), ret)
+                       : 0;
+}
+
+static int add_version(App *app, json_int_t number, json_t *rows) {
+        json_auto_t *version = NULL, *previous = NULL, *changes = json_object(), *names = json_array();
+        const char *service;
+        json_t *value;
+        int code = app_read_version(app, number, &version) ?: read_previous(app, version, &previous);
+
+        code = code ?: previous ? compare_versions(app, previous, version, false, changes) : 0;
+        if (code != 0)
+                return code;
+        json_object_foreach (changes, service, value)
+                (void)app_list_add(names, service);
+        return json_array_append_new(rows, json_pack("{s:I, s:s, s:I, s:s, s:I, s:O}", "version", number, "state",
+                                                     number == app_number(app->head, "current")   ? "current"
+                                                     : number == app_number(app->head, "pending") ? "pending"
+                                                                                                  : "",
+                                                     "time", app_number(version, "time"), "by", app_text(version, "by"),
+                                                     "previous", app_number(version, "previous"), "changed", names)) < 0
+                       ? app_out_of_memory(app)
+                       : 0;
+}
+
+int app_verb_versions(void *group, int argc, char **argv) {
+        static const char *const columns[] = {"VERSION", "version", "STATE",    "state",   "AGE",     "time", "BY",
+                                              "by",      "AFTER",   "previous", "CHANGED", "changed", NULL};
+        bool as_json = false;
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
+        _cleanup_string_list_ StringList arguments = {0};
+        json_auto_t *rows = json_array();
+        _cleanup_app_ App app = {0};
+        int code = app_parse(group, "versions", options, argc, argv, 1, 1, &arguments)
+                           ?: app_open(&app, group, arguments.items[0], false);
+        const json_t *numbers = json_object_get(app.head, "versions");
+
+        for (size_t i = 0; code == 0 && i < json_array_size(numbers); i++)
+                code = add_version(&app, json_integer_value(json_array_get(numbers, i)), rows);
+        if (code == 0 && app.pending && !app_keeps_version(&app, app_number(app.pending, "number")))
+                code = add_version(&app, app_number(app.pending, "number"), rows);
+        return code != 0 ? max_of(code, 0) : app_print_rows(rows, as_json, columns);
+}
+
+static int read_named(App *app, const char *text, json_t **ret) {
+        uint64_t number;
+
+        if (str_parse_u64(slice_from(text + (text[0] == 'v')), INT32_MAX, &number) == 0)
+                return app_read_version(app, (json_int_t)number, ret);
+        fleet_complain(app->group, "\"%s\" is not the number of a version; \"faering app versions %s\" lists them",
+                       text, app->name);
+        return CLI_USAGE;
+}
+
+int app_verb_diff(void *group, int argc, char **argv) {
+        bool as_json = false;
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
+        _cleanup_string_list_ StringList arguments = {0};
+        json_auto_t *from = NULL, *to = NULL, *changes = json_object();
+        _cleanup_app_ App app = {0};
+        const char *service;
+        json_t *phrases;
+        int code = app_parse(group, "diff", options, argc, argv, 1, 3, &arguments)
+                           ?: app_open(&app, group, arguments.items[0], false);
+
+        if (code != 0)
+                return max_of(code, 0);
+        if (arguments.length > 2)
+                code = read_named(&app, arguments.items[2], &to);
+        else
+                to = json_incref(app.pending ?: app.current);
+        code = code
+                       ?: arguments.length > 1 ? read_named(&app, arguments.items[1], &from)
+                                               : read_previous(&app, to, &from);
+        code = code ?: compare_versions(&app, from, to, true, changes);
+        if (code != 0 || as_json)
+                return code ?: app_print_rows(changes, true, NULL);
+        if (from)
+                printf("From version %lld to %lld%s\n", (long long)app_number(from, "number"),
+                       (long long)app_number(to, "number"),
+                       json_object_size(changes) > 0 ? ":" : ", nothing has changed.");
+        else
+                printf("Version %lld has no earlier one that is kept:\n", (long long)app_number(to, "number"));
+        json_object_foreach (changes, service, phrases)
+                for (size_t i = 0; i < json_array_size(phrases); i++)
+                        printf("  %s: %s\n", service, app_item(phrases, i));
+        return CLI_OK;
+}
+
+/* After an interrupted deploy, back means to the current version. An interrupted rollback goes on. */
+static int choose_target(App *app, const char *named, json_t **ret) {
+        int code = 0;
+
+        if (named)
+                code = read_named(app, named, ret);
+        else if (app->pending && app->current)
+                *ret = json_incref(app_keeps_version(app, app_number(app->pending, "number")) ? app->pending
+                                                                                              : app->current);
+        else if (app->current)
+                code = read_previous(app, app->current, ret);
+        if (code != 0)
+                return code;
+        if (*ret && app_number(*ret, "number") == app_number(app->current, "number")) {
+                json_decref(*ret);
+                *ret = json_incref(app->current);
+        }
+        if (*ret && app_keeps_version(app, app_number(*ret, "number")))
+                return 0;
+        fleet_complain(app->group,
+                       "%s has no %s version that has run; \"faering app versions %s\" lists those that are kept",
+                       app->name, named ? "such" : "earlier", app->name);
+        return CLI_FAILED;
+}
+
+int app_verb_rollback(void *group, int argc, char **argv) {
+        AppChange change = {0};
+        const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &change.yes, NULL}, {0}};
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_free_ char *question = NULL;
+        json_auto_t *version = NULL;
+        _cleanup_app_ App app = {0};
+        Error error = {.text = "out of memory"};
+        bool changes = false;
+        int code = app_parse(group, "rollback", options, argc, argv, 1, 2, &arguments)
+                           ?: app_open(&app, group, arguments.items[0], true);
+
+        code = code ?: choose_target(&app, arguments.items[1], &version) ?: app_show_plan(&app, version, NULL, &changes);
+        if (code != 0)
+                return max_of(code, 0);
+        question = str_printf("Go back to version %lld?", (long long)app_number(version, "number"));
+        if (!question || (changes && cli_ask(question, change.yes, &error) < 0)) {
+                fleet_complain(group, "%s", error.text);
+                return CLI_FAILED;
+        }
+        return app_switch(&app, version, &change);
+}
