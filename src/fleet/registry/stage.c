@@ -45,6 +45,8 @@ TrialStep state_judge_trial(const StateRecord *state, bool is_oneshot, const cha
                            state->retries > 0 || !*state->text ? state->ended : state->text);
         if (*state->ended || str_starts_with(state->sub, "auto-restart"))
                 return say(why, TRIAL_STEP_FAILS, "it ended", state->ended);
+        if (!str_equals(state->load, "loaded")) /* its files may never come, and the earlier version has stopped */
+                return say(why, TRIAL_STEP_STARTS, "it has not been loaded", state->progress);
         if (str_starts_with(state->progress, PROGRESS_WAITING) || str_starts_with(state->progress, PROGRESS_PULLING))
                 return say(why, TRIAL_STEP_WAITS, state->progress, "");
         if (has_finished(state, is_oneshot))

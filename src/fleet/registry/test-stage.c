@@ -36,6 +36,8 @@ static void test_states_are_judged(void **state) {
                 {"inactive", "dead", ",'loadState':'error'", NULL, true, "", TRIAL_STEP_FAILS},
                 {"failed", "failed", ",'progress':'" PROGRESS_READING_LOG "'", NULL, false, "", TRIAL_STEP_STARTS},
                 {"failed", "failed", "", NULL, true, "", TRIAL_STEP_FAILS},
+                {"inactive", "dead", ",'loadState':'waiting','progress':'waiting for its files'", NULL, true, "",
+                 TRIAL_STEP_STARTS},
         };
 
         (void)state;
