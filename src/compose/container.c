@@ -254,6 +254,8 @@ static void add_ports(Loader *l, const json_t *service, json_t *body, json_t *ho
                         loader_fail(l, item,
                                     "expose takes a port or a range, such as 80 or 7000-7010/udp: to publish a port, "
                                     "use \"ports\"");
+                else if ((l->project->places->exposed += last - first) > COMPOSE_VALUES_MAX)
+                        loader_fail(l, item, "the project's ranges expose more than %d ports", COMPOSE_VALUES_MAX);
                 for (; l->r == 0 && first <= last; first++) {
                         (void)snprintf(port, sizeof(port), "%u/%.4s", (uint16_t)first, rest.data ?: "tcp");
                         set(l, member(l, body, "ExposedPorts", json_object), port, json_object());

@@ -245,9 +245,10 @@ static void set_name(Loader *l, const Source *sources, size_t n) {
                                 text = text_of(where = document_convert(l, sources[i].start, entry, &resets));
                 }
         name = l->project->name = calloc(strlen(text) + 1, 1);
-        loader_check(l, name ? 0 : -ENOMEM);
-        if (l->r < 0)
+        if (!name) {
+                loader_check(l, -ENOMEM);
                 return;
+        }
         for (const char *at = text; *at; at++)
                 if (isalnum((unsigned char)*at) || (length > 0 && strchr("_-", *at)))
                         name[length++] = (char)tolower((unsigned char)*at);

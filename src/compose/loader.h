@@ -22,7 +22,7 @@
 enum {
         COMPOSE_FILE_MAX = 8 * 1024 * 1024,
         COMPOSE_YAML_VALUES_MAX = 500000,      /* of one file, aliases counted each time */
-        COMPOSE_VALUES_MAX = 2000000,          /* made for one project */
+        COMPOSE_VALUES_MAX = 1000000,          /* made for one project */
         COMPOSE_BYTES_MAX = 128 * 1024 * 1024, /* read and made for one project */
         COMPOSE_NESTING_MAX = 100,             /* of include and extends, and of variables in defaults */
         COMPOSE_WARNINGS_MAX = 1000,
@@ -46,6 +46,7 @@ struct ComposePlaces {
         Map by_node;
         StringList files;
         json_t *warned; /* the warnings, as keys */
+        size_t exposed; /* ports that ranges in `expose` have added to requests */
 };
 
 typedef struct Loader {

@@ -178,9 +178,12 @@ static json_t *read_value(Loader *l, const json_t *where, const char **cursor, c
                 return variables_substitute(l, model_text(l, where, (Slice){at, (size_t)(end - at)}), lookup);
         }
         for (at++; *at != quote; at++) {
+                const bool escaped = at[0] == '\\' && at[1];
+
                 if (!*at)
                         return loader_fail(l, where, "the quote that begins this value is not closed");
-                if (*at != '\\' || !at[1] || *++at == quote)
+                at += escaped;
+                if (!escaped || *at == quote)
                         (void)buffer_append_byte(&value, *at);
                 else if (quote == '"')
                         at = unescape(at, &value);
@@ -242,6 +245,10 @@ void variables_read(Loader *l, const json_t *path, bool optional, bool raw, cons
                 loader_check(l, text ? 0 : -ENOMEM);
                 return;
         }
+        if (!strchr(text, '\n') && strchr(text, '\r'))
+                loader_warn(
+                        l, start,
+                        "the lines of this file end in CR alone, so it is read as one line: save it with LF or CRLF");
         place.substituted = true;
         while (l->r == 0) {
                 at += strspn(at, BLANKS "\n");

@@ -4,6 +4,7 @@
  * An alias is the node itself a second time. Its weight is counted again wherever it stands, so a text that doubles
  * itself by aliases ("billion laughs") runs into the limit after a few lines.
  */
+#include <assert.h>
 #include <errno.h>
 #include <yaml.h>
 
@@ -348,6 +349,7 @@ static int open_collection(Reader *reader, ConfigKind kind, const yaml_event_t *
 static int close_collection(Reader *reader) {
         ConfigNode *node = reader->stack[--reader->depth].node;
 
+        assert(node); /* libyaml ends only what it has begun */
         map_deinit(&reader->stack[reader->depth].names);
         return place(reader, node, node->line, node->column);
 }

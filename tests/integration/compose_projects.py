@@ -69,8 +69,10 @@ LISTS = {
               "{target: 84, published: '85', mode: host}", NEWER, "98-101", "'[::1]:86:86'", "{target: '87', protocol: udp, name: n}"],
     "volumes": ["data:/data", "./x:/x:ro", "../y/:/y", "~/z:/z", "/abs:/abs:z", "/anonymous", "data:/x:nocopy", "'${PWD}/p:/p'", "outer:/o",
                 "{type: tmpfs, target: /tm, tmpfs: {size: 1m}}", "{type: volume, source: data, target: /data, read_only: true}",
-                NEWER, "'/a:/b/:ro,rshared'", "data:/sel:Z", "{type: bind, source: ./l, target: /l/}", "{type: bind, source: /m, target: /m, bind: {create_host_path: false}}"],
-    "security_opt": [NEWER, "no-new-privileges", "apparmor=a"], "cap_add": ["NET_ADMIN", "SYS_TIME"], "expose": ["1", "'2/udp'", "3-4"], "devices": [NEWER, "/dev/a", "/dev/b:/dev/a:r"],
+                NEWER, "'/a:/b/:ro,rshared'", "data:/sel:Z", "{type: bind, source: ./l, target: /l/}",
+                "{type: bind, source: /m, target: /m, bind: {create_host_path: false}}"],
+    "security_opt": [NEWER, "no-new-privileges", "apparmor=a"],
+    "cap_add": ["NET_ADMIN", "SYS_TIME"], "expose": ["1", "'2/udp'", "3-4"], "devices": [NEWER, "/dev/a", "/dev/b:/dev/a:r"],
     "secrets": [NEWER, "key", "{source: token, target: t, mode: 0440}", "{source: key, uid: '1', mode: '0400'}"],
     "configs": ["page", NEWER, "{source: page, target: /p.html}"],
 }
