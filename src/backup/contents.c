@@ -155,8 +155,8 @@ static int apply(Tree *tree, Command command, const char *path) {
 
 /* What fleet keeps of machines; units, what is wanted of them, and updates under way stay. */
 static int drop_machines(Tree *tree, Slice prefix, WallUsec now) {
-        static const char *const names[] = {"machines", "states", "state", "schedule",
-                                            "cordon",   "ban",    "move",  "lease", "secrets"};
+        static const char *const names[] = {"machines", "states", "state", "schedule", "cordon",
+                                            "ban",      "move",   "lease", "secrets"};
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(names); i++) {

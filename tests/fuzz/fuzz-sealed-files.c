@@ -14,8 +14,8 @@ static void check_packed(Slice packed, bool is_ours) {
         assert(r >= 0 || !is_ours);
         if (r < 0)
                 return;
-        r = bundle_pack(buffer_slice(&json), &again, NULL);
-        assert(r >= 0 && (!is_ours || slice_equals(buffer_slice(&again), packed)));
+        r = bundle_pack(buffer_text(&json), &again, NULL);
+        assert(r >= 0 && (!is_ours || slice_equals(buffer_text(&again), packed)));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
@@ -25,13 +25,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         int r;
 
         if (bundle_pack(input, &packed, NULL) >= 0)
-                check_packed(buffer_slice(&packed), true);
+                check_packed(buffer_text(&packed), true);
         check_packed(input, false);
         (void)keyring_read(input, &ring, NULL);
         (void)vault_record_opens(input, "1\n", "key");
         (void)unseal(&ring, "label", input, &clear, NULL);
         buffer_clear(&clear);
-        r = seal(&ring.keys[0], "label", input, &sealed) ?: unseal(&ring, "label", buffer_slice(&sealed), &clear, NULL);
-        assert(r >= 0 && slice_equals(buffer_slice(&clear), input));
+        r = seal(&ring.keys[0], "label", input, &sealed) ?: unseal(&ring, "label", buffer_text(&sealed), &clear, NULL);
+        assert(r >= 0 && slice_equals(buffer_text(&clear), input));
         return 0;
 }

@@ -112,6 +112,7 @@ def test_only_client_certificates_with_full_access_read_bundles(hosts: Hosts) ->
 
 def test_the_permission_of_a_worker_goes_when_it_leaves(hosts: Hosts) -> None:
     voter, worker, _ = hosts
+    worker.ok("systemctl", "stop", "faering-fleet")
     voter.ok("faering", "machine", "allow-secrets", worker.name)
     assert allowed(voter) == {voter.id, worker.id}
     worker.ok("faering", "cluster", "leave")

@@ -21,9 +21,10 @@ int files_key_replace(Error *error) {
 
         if (r < 0)
                 return r;
-        r = vault_settle_keys(&vault, KEYS_EXISTING, error);
-        if (r == -ENOENT)
+        if (vault_learn_keys(&vault, NULL) ==
+            -ENOENT) /* this needs no leader, which the cluster may just be electing */
                 return 0;
+        r = vault_settle_keys(&vault, KEYS_EXISTING, error);
         r = r < 0 ? r : vault_finish_replacing(&vault, error);
         return r < 0 ? error_prefix(error, r,
                                     "all is done but the new key for the sealed files; \"faering files replace-key\" "

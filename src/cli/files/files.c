@@ -4,7 +4,6 @@
 #include <errno.h>
 
 #include "cli/files/gather.h"
-#include "cli/fleet/names.h"
 
 /* PATH goes under its last part, and TARGET=PATH under TARGET. */
 static int gather_argument(FilesGathered *gathered, const char *argument, Error *error) {
@@ -108,18 +107,18 @@ int files_group_main(const char *program, int argc, char **argv) {
 /* ---- workers ---- */
 
 static int set_permission(FleetGroup *group, bool allowed, int argc, char **argv) {
-        _cleanup_string_list_ StringList arguments = {0}, ids = {0};
-        int code = files_parse(group, &(FilesUsage){.least = 1, .most = SIZE_MAX}, argc, argv, &arguments)
-                           ?: fleet_find_machines(group, &arguments, &ids);
+        _cleanup_string_list_ StringList workers = {0};
+        int code = files_parse(group, &(FilesUsage){.least = 1, .most = SIZE_MAX}, argc, argv, &workers);
 
-        for (size_t i = 0; code == 0 && i < ids.length; i++) {
-                code = files_request(group, &(FilesRequest){allowed ? "PUT" : "DELETE", "secrets", ids.items[i], NULL},
-                                     NULL);
+        for (size_t i = 0; code == 0 && i < workers.length; i++) {
+                const FilesRequest request = {allowed ? "PUT" : "DELETE", "secrets", workers.items[i], NULL};
+
+                code = files_request(group, &request, NULL);
                 if (code == 0)
                         printf(allowed ? "%s gets the log-ins for registries, and the files of the units that are "
                                          "placed on it.\n"
-                                       : "%s gets no more secrets. Change those that it has had if you distrust it.\n",
-                               fleet_machine_label(ids.items[i]).text);
+                                       : "%s gets no more secrets. If you distrust it, change those that it has had.\n",
+                               workers.items[i]);
         }
         return max_of(code, 0);
 }

@@ -35,7 +35,7 @@ static Slice pack(FilesGathered *gathered, Buffer *to) {
         _cleanup_free_ char *text = json_dumps(bundle, 0);
 
         assert_int_equal(bundle_pack(slice_from(text), to, NULL), 0);
-        return buffer_slice(to);
+        return buffer_text(to);
 }
 
 static void test_a_folder_comes_out_as_it_went_in(void **state) {
@@ -55,7 +55,7 @@ static void test_a_folder_comes_out_as_it_went_in(void **state) {
         assert_true(stat("unit", &status) == 0 && (status.st_mode & ALLPERMS) == 0700);
         assert_true(stat("unit/a", &status) == 0 && (status.st_mode & ALLPERMS) == 0755);
         assert_int_equal(files_gather(&again, "unit/a/b", "a/b", NULL), 0);
-        assert_true(slice_equals(pack(&again, &second), buffer_slice(&first)));
+        assert_true(slice_equals(pack(&again, &second), buffer_text(&first)));
 }
 
 static void test_one_bundle_cannot_write_through_a_link_of_another(void **state) {

@@ -14,7 +14,8 @@ const Verb machine_group_verbs[] = {
         {"uncordon", "MACHINE…", "allow new units on machines again", fleet_verb_uncordon, "uncordon m2"},
         {"allow-secrets", "WORKER…", "let workers have log-ins, and run units with Files=", files_verb_allow_secrets,
          "allow-secrets w1"},
-        {"disallow-secrets", "WORKER…", "take that permission away", files_verb_disallow_secrets, "disallow-secrets w1"},
+        {"disallow-secrets", "WORKER…", "take that permission away", files_verb_disallow_secrets,
+         "disallow-secrets w1"},
         {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3"},
         {0},
 };

@@ -6,8 +6,8 @@
 
 #include "base/encode.h"
 #include "base/fleet-keys.h"
-#include "cluster/rules/hello.h"
 #include "cluster/rules/departure.h"
+#include "cluster/rules/hello.h"
 #include "cluster/rules/keeper-internal.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/machine.h"

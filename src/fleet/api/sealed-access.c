@@ -10,11 +10,7 @@ enum { CHECK_SEC = 60, HOST_MAX = 255 };
 /* ---- workers ---- */
 
 static int run_allow(Vault *vault, SealingJob *job) {
-        const int r = vault_allow_worker(vault, job->words.items[0], job->flag, &job->error);
-
-        if (r != 0)
-                return r;
-        return error_set(&job->error, -EINVAL, "it is not a worker, and voters always have the cluster's secrets");
+        return vault_allow_worker(vault, job->words.items[0], job->flag, &job->error);
 }
 
 void fleet_secrets_handle(FleetApi *api, HttpRequest *request, const char *path) {
@@ -22,8 +18,6 @@ void fleet_secrets_handle(FleetApi *api, HttpRequest *request, const char *path)
 
         if (method != HTTP_METHOD_PUT && method != HTTP_METHOD_DELETE)
                 fleet_fail(request, 405, "only PUT and DELETE supported against this resource");
-        else if (!registry_machine(api->registry, path))
-                fleet_fail(request, 404, "machine does not exist");
         else if (sealed_admits(api, request))
                 sealed_serve(api, request,
                              &(SealedWork){.run = run_allow, .words = {path}, .flag = method == HTTP_METHOD_PUT});

@@ -93,14 +93,14 @@ static int check_bundle(Bundle *bundle, Error *error) {
 }
 
 static int make_room(Bundle *bundle, uint64_t format, uint64_t count, Error *error) {
+        bundle->count = min_of(count, (uint64_t)BUNDLE_ENTRIES_MAX);
+        bundle->entries = calloc(bundle->count + 1, sizeof(*bundle->entries));
+        if (!bundle->entries)
+                return -ENOMEM;
         if (format != FORMAT)
                 return error_set(error, -ENOTSUP, "the bundle has format %llu, and this release knows only format %d",
                                  (unsigned long long)format, FORMAT);
-        if (count > BUNDLE_ENTRIES_MAX)
-                return error_set(error, -EFBIG, BUNDLE_LIMITS_TEXT);
-        bundle->count = count;
-        bundle->entries = calloc(count + 1, sizeof(*bundle->entries));
-        return bundle->entries ? 0 : -ENOMEM;
+        return count > BUNDLE_ENTRIES_MAX ? error_set(error, -EFBIG, BUNDLE_LIMITS_TEXT) : 0;
 }
 
 /* ---- from JSON ---- */

@@ -29,8 +29,8 @@ static void test_order_and_defaults_do_not_change_the_packed_form(void **state) 
                               "{'path':'a-b','data':'','mode':420,'uid':0}",
                               &other, NULL),
                          0);
-        assert_true(slice_equals(buffer_slice(&one), buffer_slice(&other)));
-        assert_int_equal(bundle_write_json(buffer_slice(&one), &json, NULL), 0);
+        assert_true(slice_equals(buffer_text(&one), buffer_text(&other)));
+        assert_int_equal(bundle_write_json(buffer_text(&one), &json, NULL), 0);
         assert_string_equal(
                 buffer_string(&json),
                 "{\"format\":1,\"files\":[{\"path\":\"a\",\"mode\":493,\"uid\":0,\"gid\":0,\"directory\":true},"

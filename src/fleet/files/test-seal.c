@@ -25,17 +25,17 @@ static void test_a_value_opens_only_unchanged_in_its_place_and_with_its_key(void
 
         (void)state;
         assert_int_equal(seal(&ring.keys[1], "/a", slice_from("secret"), &sealed), 0);
-        assert_true(seal_is_by(&ring.keys[1], buffer_slice(&sealed)));
-        assert_false(seal_is_by(&ring.keys[0], buffer_slice(&sealed)));
-        assert_int_equal(unseal(&ring, "/b", buffer_slice(&sealed), &clear, NULL), -EBADMSG);
-        assert_int_equal(unseal(&other, "/a", buffer_slice(&sealed), &clear, NULL), -ENOKEY);
+        assert_true(seal_is_by(&ring.keys[1], buffer_text(&sealed)));
+        assert_false(seal_is_by(&ring.keys[0], buffer_text(&sealed)));
+        assert_int_equal(unseal(&ring, "/b", buffer_text(&sealed), &clear, NULL), -EBADMSG);
+        assert_int_equal(unseal(&other, "/a", buffer_text(&sealed), &clear, NULL), -ENOKEY);
         for (size_t i = 0; i + 1 < buffer_length(&sealed); i++) { /* the last digit has spare bits */
                 buffer_data(&sealed)[i] ^= 1;
-                assert_true(unseal(&ring, "/a", buffer_slice(&sealed), &clear, NULL) < 0);
+                assert_true(unseal(&ring, "/a", buffer_text(&sealed), &clear, NULL) < 0);
                 buffer_data(&sealed)[i] ^= 1;
                 assert_true(unseal(&ring, "/a", (Slice){buffer_data(&sealed), i}, &clear, NULL) < 0);
         }
-        assert_int_equal(unseal(&ring, "/a", buffer_slice(&sealed), &clear, NULL), 0);
+        assert_int_equal(unseal(&ring, "/a", buffer_text(&sealed), &clear, NULL), 0);
         assert_string_equal(buffer_string(&clear), "secret");
 }
 
@@ -47,7 +47,7 @@ static void test_sealed_values_show_neither_equality_nor_exact_length(void **sta
         assert_int_equal(seal(&key, "/a", slice_from("a"), &first), 0);
         assert_int_equal(seal(&key, "/a", slice_from("a"), &again), 0);
         assert_int_equal(seal(&key, "/a", slice_from("a much longer password"), &longer), 0);
-        assert_false(slice_equals(buffer_slice(&first), buffer_slice(&again)));
+        assert_false(slice_equals(buffer_text(&first), buffer_text(&again)));
         assert_int_equal(buffer_length(&first), buffer_length(&longer));
 }
 

@@ -76,7 +76,7 @@ static int find_version(Vault *vault, const char *name, Slice entry, char versio
                 const StoreNode *node = &reply.node->nodes[i];
                 _cleanup_buffer_ Buffer other = BUFFER_INIT;
 
-                if (vault_open(vault, node, &other, NULL) >= 0 && slice_equals(buffer_slice(&other), entry)) {
+                if (vault_open(vault, node, &other, NULL) >= 0 && slice_equals(buffer_text(&other), entry)) {
                         (void)snprintf(version, SEAL_ID_SIZE, "%s", store_node_name(node));
                         return 0;
                 }
@@ -105,16 +105,16 @@ int vault_add_bundle(Vault *vault, const char *name, Slice packed, bool looks, c
         _cleanup_secret_ Buffer entry = BUFFER_INIT;
         _cleanup_free_ char *reference = NULL;
         int r = make_entry(name, packed, &entry, error)
-                        ?: find_version(vault, name, buffer_slice(&entry), version, error);
+                        ?: find_version(vault, name, buffer_text(&entry), version, error);
 
         if (r != -ENOENT || looks)
                 return r;
         r = vault_settle_keys(vault, KEYS_CREATED, error);
         if (r < 0)
                 return r;
-        seal_key_digest(&vault->ring.keys[0], buffer_slice(&entry), version); /* two who add it at once agree */
+        seal_key_digest(&vault->ring.keys[0], buffer_text(&entry), version); /* two who add it at once agree */
         reference = str_printf("%s@%s", name, version);
-        return reference ? write_bundle(vault, reference, packed, buffer_slice(&entry), error) : -ENOMEM;
+        return reference ? write_bundle(vault, reference, packed, buffer_text(&entry), error) : -ENOMEM;
 }
 
 /* ---- reading ---- */
@@ -137,7 +137,7 @@ static json_t *describe(Vault *vault, const StoreNode *node, const char *referen
         _cleanup_buffer_ Buffer entry = BUFFER_INIT;
         Error error = ERROR_NONE;
         const int r = vault_open(vault, node, &entry, &error);
-        WireReader wire = wire_reader(buffer_slice(&entry));
+        WireReader wire = wire_reader(buffer_text(&entry));
 
         return json_pack("{ss%,ss,sI,ss*}", "name", reference, length, "version", reference + length + 1, "bytes",
                          (json_int_t)wire_get_u32(&wire), "problem", r < 0 ? error.text : NULL);
@@ -196,7 +196,7 @@ static int reseal(Vault *vault, const char *key, Error *error) {
 
                 if (r >= 0 && !seal_is_by(&vault->ring.keys[0], slice_from(reply.node->value)))
                         r = vault_open(vault, reply.node, &clear, error)
-                                    ?: vault_put(vault, key, reply.node->modified, buffer_slice(&clear), error);
+                                    ?: vault_put(vault, key, reply.node->modified, buffer_text(&clear), error);
                 /* A value that cannot be opened is lost anyway, or has a newer key: then the old ones are not dropped. */
                 if (r != -EEXIST)
                         return r == -ENOENT || r == -EBADMSG || r == -ENOKEY ? 0 : r;

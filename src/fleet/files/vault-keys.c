@@ -243,7 +243,7 @@ static int drop_old_keys(Vault *vault, Error *error) {
         _cleanup_store_reply_ StoreReply reply = {0};
         int r = local_open(vault, &local, error) ?: vault_get(vault, VAULT_KEYS, true, &reply, error);
 
-        if (r < 0)
+        if (r != 0)
                 return r;
         if (reply.node->modified != index)
                 return -EEXIST;

@@ -3,6 +3,7 @@
  * names the key of its certificate, so that the permission is worth nothing to another machine with its name or ID.
  */
 #include <errno.h>
+#include <strings.h>
 
 #include "fleet/files/vault.h"
 #include "net/worker.h"
@@ -47,17 +48,32 @@ int vault_allow_voter(Vault *vault, const char *id, Error *error) {
         return r < 0 && r != -ENOENT ? r : vault_swap(vault, key, VAULT_ANY_INDEX, VOTER, error);
 }
 
-int vault_allow_worker(Vault *vault, const char *id, bool allowed, Error *error) {
-        _cleanup_free_ char *key = permission_key(vault, slice_from(id));
-        _cleanup_store_reply_ StoreReply workers = {0};
+static int set_permission(Vault *vault, const StoreReply *workers, Slice machine, bool allowed, Error *error) {
+        _cleanup_free_ char *key = permission_key(vault, machine), *id = slice_dup(machine);
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
-        int r = read_folder(vault, WORKERS_KEY, true, &workers, error) ?: permission_of_worker(&workers, id, &value);
+        int r;
 
-        if (r <= 0)
-                return r;
+        if (!id || permission_of_worker(workers, id, &value) < 0)
+                return -ENOMEM;
         r = allowed ? vault_swap(vault, key, VAULT_ANY_INDEX, buffer_string(&value), error)
                     : vault_ask(vault, &(StoreRequest){.verb = STORE_DELETE, .key = key}, NULL, error);
-        return r < 0 && r != -ENOENT ? r : 1;
+        return r == -ENOENT ? 0 : r;
+}
+
+int vault_allow_worker(Vault *vault, const char *worker, bool allowed, Error *error) {
+        _cleanup_store_reply_ StoreReply workers = {0};
+        const int r = read_folder(vault, WORKERS_KEY, true, &workers, error);
+
+        if (r < 0)
+                return r;
+        children_foreach(one, workers) {
+                const Slice id = {one->value, strcspn(one->value ?: "", " ")};
+
+                if (id.length > 0 && strcasecmp(store_node_name(one), worker) == 0)
+                        return set_permission(vault, &workers, id, allowed, error);
+        }
+        return error_set(error, -ENOENT,
+                         "%s is not a worker; see \"faering machine list\". Voters always have the secrets", worker);
 }
 
 int vault_check_worker(Vault *vault, const char *name, const char *key, char **ret_id, Error *error) {

@@ -106,8 +106,8 @@ int vault_change_login(Vault *vault, const char *host, json_t *login, Buffer *to
 /* Notes that this machine has the keys. */
 int vault_allow_voter(Vault *vault, const char *id, Error *error);
 
-/* 1: the machine is a worker, and its permission is now as wanted. 0: it is not a worker. */
-int vault_allow_worker(Vault *vault, const char *id, bool allowed, Error *error);
+/* `worker` is its name; it may be off. -ENOENT: there is no such worker. */
+int vault_allow_worker(Vault *vault, const char *worker, bool allowed, Error *error);
 
 /* Finds the ID of the worker with that name and key digest, which the caller frees. -EACCES: it is not allowed. */
 int vault_check_worker(Vault *vault, const char *name, const char *key, char **ret_id, Error *error);
