@@ -367,7 +367,8 @@ static void follow_start(Applying *run, Step *step, Instance instance) {
         }
         if (str_equals(step->kind, "scheduled") && str_equals(cli_text(entry, "stateHash"), step->hash))
                 verdict = VERDICT_GOOD;
-        if (str_equals(step->kind, "timer") && instance.state == INSTANCE_RUNNING)
+        if (instance.state == INSTANCE_RUNNING &&
+            (str_equals(step->kind, "timer") || (!step->is_touched && !*cli_text(entry, "ended"))))
                 verdict = VERDICT_GOOD;
         if (instance.state == INSTANCE_UNHEALTHY && !step->is_touched && run->change->touched > 0 && now < patience) {
                 look_again_at(run, patience);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "app/diff.h"
+#include "base/app-labels.h"
 #include "cli/app/engine.h"
 #include "cli/fleet/volumes.h"
 
@@ -54,6 +55,36 @@ static int check_networks(App *app, const json_t *version, const char *other_nam
         return 0;
 }
 
+static const char *range_of(const json_t *network) {
+        return app_text(json_object_get(network, "Labels"), APPLICATION_RANGE_LABEL);
+}
+
+/* A network keeps the number of its range, and a new one gets the lowest that is free. The containers' plans share the bodies. */
+static int number_networks(App *app, const json_t *version, const json_t *others) {
+        const json_t *own = json_object_get(app->head, "networks"), *all[] = {own, others};
+        json_auto_t *taken = json_object();
+        unsigned next = 0;
+        const char *name;
+        json_t *body;
+
+        for (size_t i = 0; i < ARRAY_SIZE(all); i++)
+                json_object_foreach ((json_t *)all[i], name, body)
+                        if (json_object_set_new(taken, range_of(body), json_true()) < 0)
+                                return app_out_of_memory(app);
+        json_object_foreach (json_object_get(version, "networks"), name, body) {
+                char text[U64_DIGITS + 1];
+
+                (void)snprintf(text, sizeof(text), "%s",
+                               range_of(json_object_get(own, name) ?: json_object_get(others, name)));
+                for (bool is_taken = !*text; is_taken; is_taken = json_object_get(taken, text))
+                        (void)snprintf(text, sizeof(text), "%u", ++next);
+                if (json_object_set_new(json_object_get(body, "Labels"), APPLICATION_RANGE_LABEL, json_string(text)) <
+                    0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
 /* Without this check, fleet would make an empty one. */
 static int check_external(App *app, const char *name) {
         _cleanup_string_list_ StringList machines = {0};
@@ -94,6 +125,7 @@ int app_settle_claims(App *app, Project *project) {
         }
         if (code == 0 && json_object_size(renamed) + json_object_size(shared) > 0)
                 code = project_redraft(app->group, project, renamed, shared);
+        code = code ?: number_networks(app, project->draft.version, shared);
         json_object_foreach (project->draft.work, name, value)
                 for (size_t i = 0; code == 0 && i < json_array_size(json_object_get(value, "external")); i++)
                         code = check_external(app, app_item(json_object_get(value, "external"), i));

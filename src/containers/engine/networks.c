@@ -147,6 +147,7 @@ static int make_bridge(Engine *engine, Network *network, bool rules_later, Error
                                           .internal = network->internal,
                                           .small = json_object_get(network->labels, APPLICATION_LABEL) &&
                                                    str_equals(network->address, SUBNET_DEFAULT),
+                                          .first_small = (unsigned)strtoul(json_text(network->labels, APPLICATION_RANGE_LABEL), NULL, 10),
                                           .rules_later = rules_later,
                                           .options = network->bridge,
                                           .loop = engine->loop,

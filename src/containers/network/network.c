@@ -295,7 +295,7 @@ static int choose_addresses(const NetworkSettings *settings, ContainerNetwork *n
         char chosen[SUBNET_TEXT], text[160];
 
         (void)file_read("/proc/thread-self/net/route", FILE_SMALL_MAX, &routes, NULL);
-        if (settings->small ? !subnet_choose_small(buffer_slice(&routes), chosen)
+        if (settings->small ? !subnet_choose_small(buffer_slice(&routes), settings->first_small, chosen)
                             : !subnet_choose(settings->bridge_address, buffer_slice(&routes), network->bridge, chosen)) {
                 if (network->first)
                         return error_set(error, -ENODEV,

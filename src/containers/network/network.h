@@ -25,6 +25,7 @@ typedef struct NetworkSettings {
         const char *bridge;      /* name of the link; NULL: NETWORK_BRIDGE_NAME */
         bool internal;           /* no way to other networks */
         bool small;              /* a range that is chosen is one of subnet_choose_small() */
+        unsigned first_small;    /* its `first` */
         bool rules_later;        /* with container_network_update_firewall(); not for the first one */
         bool store_at_gateway;   /* for this and all others: containers reach the machine's store at their gateway */
         BridgeOptions options;   /* their `name` and `ipv6` are not looked at */

@@ -78,12 +78,13 @@ bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[s
         return false;
 }
 
-bool subnet_choose_small(Slice routes, char ret[static SUBNET_TEXT]) {
-        enum { SHIFT = 10, PARTS = 64 };
+bool subnet_choose_small(Slice routes, unsigned first, char ret[static SUBNET_TEXT]) {
+        enum { SHIFT = 10, PARTS = 64, BLOCKS = 14 };
         const uint32_t mask = UINT32_MAX << SHIFT;
 
-        for (uint32_t i = 18; i < 32; i++) {
-                const Range block = {172U << 24 | i << 16, 0xffff0000};
+        for (uint32_t i = 0; i < BLOCKS; i++) {
+                const Range block = {172U << 24 | (18 + (first / PARTS + i) % BLOCKS) << 16, 0xffff0000};
+                uint32_t part = first % PARTS;
                 Slice rest = routes, line, link;
                 uint64_t taken = 0;
                 Range route;
@@ -98,7 +99,9 @@ bool subnet_choose_small(Slice routes, char ret[static SUBNET_TEXT]) {
                 }
                 if (taken == UINT64_MAX)
                         continue;
-                format(&(Range){block.network | (uint32_t)__builtin_ctzll(~taken) << SHIFT, mask}, ret);
+                while (taken >> part & 1)
+                        part = (part + 1) % PARTS;
+                format(&(Range){block.network | part << SHIFT, mask}, ret);
                 return true;
         }
         return false;

@@ -14,8 +14,8 @@ enum { SUBNET_TEXT = 19 };
 bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[static SUBNET_TEXT]);
 
 /*
- * For the network of an application, of which a machine may have hundreds: the first free /22 in 172.18.0.0/16 to
+ * For the network of an application, of which a machine may have hundreds: a free /22, from the one with the number `first` on, in 172.18.0.0/16 to
  * 172.31.0.0/16. Only a /16 is used in which the machine has no other routes than such ranges on containers' bridges, because
  * the rest of it may lie behind the machine's router. False: all are taken.
  */
-bool subnet_choose_small(Slice routes, char ret[static SUBNET_TEXT]);
+bool subnet_choose_small(Slice routes, unsigned first, char ret[static SUBNET_TEXT]);

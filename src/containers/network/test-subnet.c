@@ -53,10 +53,12 @@ static void test_applications_share_a_range_that_nothing_else_uses(void **state)
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
-                assert_true(subnet_choose_small(slice_from(cases[i][0]), text));
+                assert_true(subnet_choose_small(slice_from(cases[i][0]), 0, text));
                 assert_string_equal(text, cases[i][1]);
         }
-        assert_false(subnet_choose_small(slice_from(HEAD ROUTE("vpn", "000010AC", "0000F0FF")), text));
+        assert_false(subnet_choose_small(slice_from(HEAD ROUTE("vpn", "000010AC", "0000F0FF")), 0, text));
+        assert_true(subnet_choose_small(slice_from(HEAD), 65, text));
+        assert_string_equal(text, "172.19.4.1/22");
 }
 
 int main(void) {
