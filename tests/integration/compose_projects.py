@@ -64,16 +64,17 @@ SIMPLE = {
     "label_file": [NEWER, "a.env", "[b.env]"], "profiles": [NEWER, "[on]", "[on, other]"],
     "x-faering": ["{machines: [a]}", "{machines: ['$SET'], schedule: daily}"],
 }
+# One list has only one of the items that replace each other. Compose is wrong about some such lists: see the last case of cases.txt.
 LISTS = {
     "ports": ["80", "'8080:80'", "'127.0.0.1:81:81/udp'", "'9000-9002:9000-9002'", "'127.0.0.1::82'", "'${UNSET:-83}:83'", "'7000-7010:70'",
               "{target: 84, published: '85', mode: host}", NEWER, "98-101", "'[::1]:86:86'", "{target: '87', protocol: udp, name: n}"],
-    "volumes": ["data:/data", "./x:/x:ro", "../y/:/y", "~/z:/z", "/abs:/abs:z", "/anonymous", "data:/x:nocopy", "'${PWD}/p:/p'", "outer:/o",
-                "{type: tmpfs, target: /tm, tmpfs: {size: 1m}}", "{type: volume, source: data, target: /data, read_only: true}",
+    "volumes": ["data:/data", "./x:/x:ro or data:/x:nocopy", "../y/:/y", "~/z:/z", "/abs:/abs:z", "/anonymous", "'${PWD}/p:/p'", "outer:/o",
+                "{type: tmpfs, target: /tm, tmpfs: {size: 1m}}", "{type: volume, source: data, target: /long, read_only: true}",
                 NEWER, "'/a:/b/:ro,rshared'", "data:/sel:Z", "{type: bind, source: ./l, target: /l/}",
                 "{type: bind, source: /m, target: /m, bind: {create_host_path: false}}"],
     "security_opt": [NEWER, "no-new-privileges", "apparmor=a"],
-    "cap_add": ["NET_ADMIN", "SYS_TIME"], "expose": ["1", "'2/udp'", "3-4"], "devices": [NEWER, "/dev/a", "/dev/b:/dev/a:r"],
-    "secrets": [NEWER, "key", "{source: token, target: t, mode: 0440}", "{source: key, uid: '1', mode: '0400'}"],
+    "cap_add": ["NET_ADMIN", "SYS_TIME"], "expose": ["1", "'2/udp'", "3-4"], "devices": [NEWER, "/dev/a or /dev/b:/dev/a:r", "/dev/c"],
+    "secrets": [NEWER, "key", "{source: token, target: t, mode: 0440}", "{source: key, target: k, uid: '1', mode: '0400'}"],
     "configs": ["page", NEWER, "{source: page, target: /p.html}"],
 }
 PAIRS = {"environment": ["A", "B", "SET", "UNSET", "DOT"], "labels": ["a.b", "c"], "sysctls": ["net.a"], "annotations": ["n"]}
@@ -101,7 +102,7 @@ class Generator:
         if key in SIMPLE:
             return self.random.choice(self.known(SIMPLE[key]))
         if key in LISTS:
-            return "[" + ", ".join(self.some(self.known(LISTS[key]), 3)) + "]"
+            return "[" + ", ".join(self.random.choice(item.split(" or ")) for item in self.some(self.known(LISTS[key]), 3)) + "]"
         names = self.some(PAIRS[key], 3)
         if self.random.random() < 0.5:
             return "{" + ", ".join(f"{name}: {self.random.choice(SCALARS)}" for name in names) + "}"
