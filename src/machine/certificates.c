@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "cluster/rules/authority.h"
+#include "machine/plan.h"
 #include "os/file.h"
 
 #define FOLDER "/etc/faering/local"
@@ -16,24 +17,29 @@
 static const char settings[] = "[Service]\nEnvironment=FLEET_CERT_FILE=" FOLDER "/machine.pem FLEET_KEY_FILE=" FOLDER
                                "/machine-key.pem FLEET_CA_FILE=" FOLDER "/ca.pem\n";
 
-/* The file has the certificate and then the key, so that it is written in one step. */
-static int get_authority(const char *directory, Buffer *both, Authority *ret, Error *error) {
-        _cleanup_free_ char *path = str_printf("%s/" CERTIFICATES_AUTHORITY, directory);
-        int r = path ? file_read(path, FILE_SMALL_MAX, both, error) : -ENOMEM;
-        const char *text, *key;
+/* DROP_IN is written last, so a disk with it has all files. */
+static bool has_certificates(const char *directory, const char *machine) {
+        _cleanup_free_ char *path = str_printf("%s/%s/upper" DROP_IN, directory, machine);
 
-        if (r == -ENOENT)
-                r = authority_make("local", 0, both, both, error)
-                            ?: file_replace(path, 0600, buffer_slice(both), false, error);
-        if (r < 0)
-                return r;
-        text = buffer_string(both) ?: "";
-        key = strstr(text, "-----BEGIN PRIVATE KEY-----");
-        if (!key)
-                return error_set(error, -EBADMSG, "%s is damaged: \"faering local down\" removes it with all machines",
-                                 path);
-        *ret = (Authority){{text, (size_t)(key - text)}, slice_from(key)};
-        return 0;
+        return path && access(path, F_OK) == 0;
+}
+
+static int read_from(const char *directory, const char *machine, const char *name, Buffer *to, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/%s/upper" FOLDER "/%s", directory, machine, name);
+
+        return path ? file_read(path, FILE_SMALL_MAX, to, error) : -ENOMEM;
+}
+
+static int get_authority(const char *directory, Buffer *certificate, Buffer *key, Error *error) {
+        for (unsigned i = 1; i <= PLAN_MACHINES_MAX; i++) {
+                char name[PLAN_NAME_MAX];
+
+                plan_name(i, name);
+                if (has_certificates(directory, name))
+                        return read_from(directory, name, "ca.pem", certificate, error)
+                                       ?: read_from(directory, name, "ca-key.pem", key, error);
+        }
+        return authority_make("local", 0, certificate, key, error);
 }
 
 static int put_files(const char *upper, const Authority *authority, Slice certificate, Slice key, Error *error) {
@@ -63,20 +69,22 @@ static int put_files(const char *upper, const Authority *authority, Slice certif
 }
 
 int certificates_put(const char *directory, const char *machine, const char *address, Error *error) {
-        _cleanup_buffer_ Buffer both = BUFFER_INIT, request = BUFFER_INIT, key = BUFFER_INIT, certificate = BUFFER_INIT;
+        _cleanup_buffer_ Buffer ca = BUFFER_INIT, ca_key = BUFFER_INIT;
+        _cleanup_buffer_ Buffer request = BUFFER_INIT, key = BUFFER_INIT, certificate = BUFFER_INIT;
         _cleanup_free_ char *upper = str_printf("%s/%s/upper", directory, machine);
-        _cleanup_free_ char *last = upper ? str_printf("%s" DROP_IN, upper) : NULL;
         Identity identity = {.role = MACHINE_VOTER};
-        Authority authority = {0};
+        Authority authority;
+        int r;
 
-        if (!last)
-                return -ENOMEM;
-        if (access(last, F_OK) == 0)
+        if (has_certificates(directory, machine))
                 return 0;
+        r = upper ? get_authority(directory, &ca, &ca_key, error) : -ENOMEM;
+        if (r < 0)
+                return r;
+        authority = (Authority){buffer_text(&ca), buffer_text(&ca_key)};
         (void)snprintf(identity.name, sizeof(identity.name), "%s", machine);
         (void)snprintf(identity.address, sizeof(identity.address), "%s", address);
-        return get_authority(directory, &both, &authority, error)
-                       ?: authority_make_request(&request, &key, error)
+        return authority_make_request(&request, &key, error)
                        ?: authority_sign(&authority, buffer_slice(&request), &identity, 0, &certificate, error)
                        ?: put_files(upper, &authority, buffer_slice(&certificate), buffer_slice(&key), error);
 }

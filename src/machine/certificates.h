@@ -5,8 +5,5 @@
  */
 #include "base/error.h"
 
-/* The CA of all machines, in their directory. */
-#define CERTIFICATES_AUTHORITY "authority.pem"
-
-/* Gives the machine's disk a certificate and the CA's key, unless it has them. Makes the CA if there is none. */
+/* Gives the machine's disk a certificate and the CA's key, unless it has them. The CA is that of another disk, or else new. */
 int certificates_put(const char *directory, const char *machine, const char *address, Error *error);

@@ -66,22 +66,10 @@ List *machines_waits(Machines *machines) {
 /* ---- going down ---- */
 
 /* What we made beside the machines. The socket goes last: while it is there, somebody may ask. */
-static bool has_disks(const char *directory) {
-        for (unsigned i = 1; i <= PLAN_MACHINES_MAX; i++) {
-                char name[PLAN_NAME_MAX];
-
-                plan_name(i, name);
-                if (disk_exists(directory, name))
-                        return true;
-        }
-        return false;
-}
-
 static void remove_own(const char *directory) {
-        static const char *const names[] = {"programs", "machines.log", "control.sock", CERTIFICATES_AUTHORITY};
-        const size_t count = ARRAY_SIZE(names) - has_disks(directory); /* machines that are added later need the CA */
+        static const char *const names[] = {"programs", "machines.log", "control.sock"};
 
-        for (size_t i = 0; i < count; i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
                 _cleanup_free_ char *path = str_printf("%s/%s", directory, names[i]);
 
                 if (path)

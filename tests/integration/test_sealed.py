@@ -218,6 +218,7 @@ def test_one_login_serves_all_machines_also_one_that_was_off(three: Machines) ->
     assert three.run("m3", "docker", "pull", "10.66.0.11:5000/private:other").returncode != 0
 
 
+@pytest.mark.full
 def test_a_new_key_changes_no_version_and_an_interrupted_change_is_finished(three: Machines) -> None:
     three.sh("m1", "cd /run; for n in $(seq 6); do head -c 1000000 /dev/urandom >part; faering files add many part; done")
     listing, old = three.sh("m1", "faering files list"), keys_on(three, "m1")
@@ -241,6 +242,20 @@ def test_a_bundle_that_was_moved_in_the_store_does_not_open(three: Machines) -> 
     three.sh("m1", f"{STORE} set /_faering/files/data/@{mine} $({STORE} get /_faering/files/data/@{other})")
     status, answer = api(three, "m1", "GET", f"files/{mine}")
     assert status == 500 and "damaged" in answer["error"]["message"]
+
+
+def test_an_idle_cluster_reads_nothing(three: Machines) -> None:
+    """For as long as the store takes to let a key expire."""
+    def reads() -> list[int]:
+        return [sum(json.loads(three.sh(name, "curl -s http://127.0.0.1:2379/v2/stats/store"))[kind] for kind in ("getsSuccess", "getsFail"))
+                for name in three.names]
+
+    def is_quiet() -> bool:
+        before = reads()
+        three.sh("m1", "index=$(etcdctl -o extended set --ttl 2 /idle x | sed -n 's/^Modified-Index: //p'); etcdctl watch --after-index $index /idle")
+        return reads() == before
+
+    wait_for("what the earlier tests began has ended", is_quiet)
 
 
 def test_no_disk_and_no_log_has_a_secret_and_the_store_has_no_key(three: Machines) -> None:
