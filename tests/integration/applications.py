@@ -1,0 +1,81 @@
+"""Local machines with a small image, and Compose projects on them, for the tests of `faering deploy`."""
+import json
+import shlex
+import subprocess
+import textwrap
+
+from fleets import wait_for
+from machines import Machines
+
+BUSYBOX = """mkdir -p /root/bb/bin /root/bb/tmp; cp "$(command -v busybox)" /root/bb/bin/
+for name in $(busybox --list); do [ -e /root/bb/bin/$name ] || ln -s busybox /root/bb/bin/$name; done
+tar -C /root/bb -c . | docker import - bb"""
+IDLE = "trap 'exit 0' TERM; sleep 86400 & wait"
+
+
+def prepare(machines: Machines) -> Machines:
+    """Only m1 gets the image `bb`."""
+    wait_for("all are listed", lambda: machines.sh("m1", "fleetctl list-machines --no-legend").count("\n") == machines.count)
+    machines.sh("m1", BUSYBOX)
+    return machines
+
+
+def service(script: str = "", **keys: object) -> dict:
+    """Runs the script, and then stays until it is stopped."""
+    return {"image": "bb", "command": ["sh", "-c", f"{textwrap.dedent(script)}\n{IDLE}".replace("$", "$$")], **keys}
+
+
+class Application:
+    """A project in a folder of m1. As a context, it removes the application at the end."""
+
+    def __init__(self, machines: Machines, name: str, services: dict, **top: object):
+        self.machines, self.name, self.folder = machines, name, f"/srv/{name}"
+        self.file = {"services": services, **top}
+        self.services = services
+
+    def __enter__(self) -> "Application":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.machines.run("m1", "faering", "app", "remove", self.name, "--yes")
+
+    def write(self, path: str, text: str) -> None:
+        self.machines.write("m1", f"{self.folder}/{path}", text)
+
+    def command(self, *options: str) -> list[str]:
+        self.write("compose.yaml", json.dumps(self.file, indent=1))
+        return self.machines.command("exec", "m1", "--", "env", "-C", self.folder, "faering", "deploy", "--yes", *options)
+
+    def try_deploy(self, *options: str) -> subprocess.CompletedProcess:
+        return subprocess.run(self.command(*options), capture_output=True, text=True, timeout=120, check=False)
+
+    def deploy(self, *options: str) -> str:
+        """All that it has printed."""
+        done = self.try_deploy(*options)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout + done.stderr
+
+    def app(self, verb: str, *arguments: str, machine: str = "m1") -> str:
+        return self.machines.sh(machine, shlex.join(["faering", "app", verb, self.name, *arguments]))
+
+    def ps(self, machine: str = "m1") -> dict[str, dict]:
+        return {f"{row['service']}.{row['instance']}": row for row in json.loads(self.app("ps", "--json", machine=machine))}
+
+    def states(self, machine: str = "m1") -> dict[str, str]:
+        return {name: row["state"] for name, row in self.ps(machine).items()}
+
+    def home(self) -> str:
+        (machine,) = {row["machine"] for row in self.ps().values()} - {""}
+        return machine
+
+    def sh(self, name: str, script: str, instance: int = 1) -> str:
+        return self.app("exec", name, "--instance", str(instance), "--", "sh", "-ec", script).strip()
+
+    def inspect(self, instance: str) -> dict:
+        return json.loads(self.machines.sh(self.home(), f"docker inspect {self.name}.{instance}"))[0]
+
+    def starts(self) -> dict[str, str]:
+        """When each container last started."""
+        lines = self.machines.sh(self.home(), "docker inspect -f '{{.Name}} {{.State.StartedAt}}' "
+                                              f"$(docker ps -aq -f label=faering.application={self.name})")
+        return dict(line.removeprefix(f"/{self.name}.").split() for line in lines.splitlines())
