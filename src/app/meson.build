@@ -11,3 +11,6 @@ app_sources = files(
 )
 libapp = static_library('app', app_sources, dependencies: [compose_dep, fleet_unit_dep])
 app_dep = declare_dependency(link_with: libapp, dependencies: [compose_dep, fleet_unit_dep])
+
+unit_tests += [{'folder': 'app', 'dependencies': [app_dep], 'names': ['draft', 'instance']}]
+fuzzers += [{'name': 'app', 'dependencies': [app_dep]}]

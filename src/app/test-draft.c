@@ -1,0 +1,173 @@
+/* What the keys of a Compose file become in units and bundles. tests/integration/test_deploy.py runs the result. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "app/diff.h"
+#include "app/test-project.h"
+
+/* `keys` are those of the service "web" in flow style. All that it gives is searched: its units, its work and warnings. */
+static void expect(const char *keys, const char *rest, const char *wanted, const char *unwanted) {
+        _cleanup_free_ char *text = str_printf("services:\n  web: {image: x, %s}\n%s", keys, rest), *work = NULL;
+        _cleanup_compose_project_ ComposeProject project = {0};
+        _cleanup_buffer_ Buffer all = BUFFER_INIT;
+        _cleanup_app_draft_ AppDraft draft = {0};
+        Error error = ERROR_NONE;
+
+        if (draft_bundle(slice_from(text), &project, &draft, &error) == 0) {
+                const json_t *record = json_object_get(json_object_get(draft.version, "services"), "web");
+
+                (void)json_object_del(json_object_get(draft.work, "web"), "model");
+                work = json_dumps(json_object_get(draft.work, "web"), JSON_COMPACT);
+                (void)buffer_printf(&all, "%s%s%s", app_text(record, "unit"), app_text(record, "timer"), work);
+        }
+        for (size_t i = 0; i < project.warnings.length; i++)
+                (void)buffer_printf(&all, "%s\n", project.warnings.items[i]);
+        (void)buffer_append_string(&all, error.text);
+        if (!strstr(buffer_string(&all), wanted) || (unwanted && strstr(buffer_string(&all), unwanted)))
+                fail_msg("%s should give %s, and not %s:\n%s", keys, wanted, unwanted ?: "-", buffer_string(&all));
+}
+
+static void test_each_mount_comes_from_its_place(void **state) {
+        static const char *const cases[][3] = {
+                {"volumes: [./a.conf:/etc/a:ro]", "/@bundle/files/%2Fetc%2Fa:/etc/a:ro", "project.folder"},
+                {"volumes: [./a.conf:/etc/a]", "does not last", "project.folder"},
+                {"volumes: [./pages:/p:ro]", "/@bundle/files/%2Fp:/p:ro", "project.folder"},
+                {"volumes: [./pages:/p]", "{\"from\":\"files/%2Fp\",\"to\":\"project/pages\"}", NULL},
+                {"volumes: [./empty:/p:ro]", "Volume=project.folder\n", NULL},
+                {"volumes: [./missing:/p]", "/@folder/project/missing:/p", "\"from\""},
+                {"volumes: [.:/p]", "/@folder/project:/p", NULL},
+                {"volumes: [../missing:/p]", "/@folder/up1/missing:/p", NULL},
+                {"volumes: [../project-missing:/p]", "/@folder/up1/project-missing:/p", NULL},
+                {"volumes: [~/missing:/p]", "/@folder/home/missing:/p", NULL},
+                {"volumes: [./large:/p:ro]", "\"to\":\"project/large\",\"mirror\":true", NULL},
+                {"volumes: [./large:/p]", "\"mirror\":false", NULL},
+                {"volumes: [./www:/p:ro, ./www/up:/q]", "/@folder/project/www:/p:ro", "@bundle"},
+                {"volumes: [./www:/p, ./www/a.conf:/q:ro]", "/@folder/project/www/a.conf:/q:ro", "@bundle"},
+                {"volumes: [./a.sock:/p]", "compose.yaml:2:29: /project/a.sock is a socket", NULL},
+                {"volumes: ['/srv/my data/:/p']", "Volume=\"/srv/my data\"\n", NULL},
+                {"volumes: [/srv/app/a.yml:/p]", "Volume=/srv/app\n", NULL},
+                {"volumes: [/etc/a.conf:/p]", "must exist on every machine", "Volume=/etc"},
+                {"volumes: [/etc/localtime:/p:ro, /var/log/a:/q:ro]", "/etc/localtime:/p:ro", "Volume=/"},
+                {"volumes: [/var/run/docker.sock:/p]", "sees only the containers of its own machine", "Volume=/"},
+                {"volumes: [/mnt/a/b:/p], x-faering: {shared: /mnt/a}", "/mnt/a/b:/p", "Volume=/"},
+                {"volumes: ['/srv/100%n:/p']", "compose.yaml:2:29: the cluster cannot keep track", NULL},
+                {"volumes: [/data]", "Volume=project.web.%i.data-", NULL},
+                {"tty: true", "Volume=project.web.%i.image-", NULL},
+                {"volumes: [./pages:/image:ro]", "Files=b@v", "Volume="},
+                {"tmpfs: /image", "Files=b@v", "Volume="},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], "", cases[i][1], cases[i][2]);
+        expect("volumes: [rows:/p]", "volumes: {rows: }", "Volume=project_rows\n", NULL);
+        expect("volumes: [rows:/p]", "volumes: {rows: {external: true}}", "\"external\":[\"rows\"]", NULL);
+        expect("volumes: [rows:/p]", "volumes: {rows: {driver_opts: {type: none, o: bind, device: /srv/x}}}",
+               "Volume=/srv/x\n", "Volume=project_rows");
+        expect("volumes: [rows:/p]", "volumes: {rows: {driver_opts: {type: tmpfs, device: tmpfs}}}", "project_rows",
+               "Volume=project_rows");
+        expect("secrets: [{source: key, mode: 0400, uid: '70'}]", "secrets: {key: {environment: SET}}",
+               "\"text\":\"set\",\"mode\":256,\"uid\":70", NULL);
+        expect("secrets: [key]", "secrets: {key: {environment: UNSET}}",
+               "compose.yaml:3:17: the variable UNSET is not set", NULL);
+        expect("configs: [key]", "configs: {key: {external: true}}", "belong to Docker Swarm", NULL);
+}
+
+static void test_keys_become_settings_of_the_unit(void **state) {
+        static const char *const cases[][3] = {
+                {"restart: unless-stopped", "Restart=always\n", "StartLimitBurst"},
+                {"restart: 'no'", "StartLimitIntervalSec=0\n", "Restart="},
+                {"restart: 'on-failure:3'", "StartLimitIntervalSec=infinity\nStartLimitBurst=4\n", NULL},
+                {"restart: always, deploy: {restart_policy: {condition: on-failure, delay: 5s}}",
+                 "Restart=on-failure\nRestartSec=5000ms\n", NULL},
+                {"restart: sometimes", "compose.yaml:2:19: expected no", NULL},
+                {"stop_grace_period: 2m", "TimeoutStopSec=130\n", NULL},
+                {"ports: [80-82:80-82, '127.0.0.1:53:53/udp', '[::1]:90:90']",
+                 "Port=80-82/tcp\nPort=127.0.0.1:53/udp\nPort=[::1]:90/tcp\n", NULL},
+                {"ports: [80, 8000-8010:81], scale: 2", "Files=b@v", "Port="},
+                {"ports: [80:80], deploy: {replicas: 2}", "web can have only one instance", NULL},
+                {"healthcheck: {test: 'true'}", "HealthCheck=container:project.web.%i\n", NULL},
+                {"healthcheck: {disable: true}", "Files=b@v", "HealthCheck="},
+                {"deploy: {resources: {reservations: {cpus: '0.5', memory: 64m}}}", "Memory=67108864\nCPU=0.500\n",
+                 NULL},
+                {"devices: [/dev/dri]", "may run on a machine that lacks /dev/dri", NULL},
+                {"x-faering: {machines: [m1, disk=ssd]}", "MachineName=m1\nMachineMetadata=disk=ssd\n", NULL},
+                {"x-faering: {machines: \"m1\\nExecStart=x\"}", "each entry must be", NULL},
+                {"x-faering: {machine: m1}", "did you mean machines", NULL},
+                {"x-faering: {once: true}", "Once=true\n", NULL},
+                {"x-faering: {schedule: daily}", "OnCalendar=daily\n", NULL},
+                {"x-faering: {schedule: '@hourly'}", "OnCalendar=hourly\n", NULL},
+                {"x-faering: {schedule: '*/20 3 * * 1-2,7'}", "OnCalendar=Sun,Mon,Tue *-*-* 03:00,20,40:00\n", NULL},
+                {"x-faering: {schedule: '0 0 1 JAN fri'}",
+                 "OnCalendar=*-01-01 00:00:00\nOnCalendar=Fri *-01-* 00:00:00\n", NULL},
+                {"x-faering: {schedule: '61 * * * *'}", "the schedule cannot be read", NULL},
+                {"build: {context: app, dockerfile: D, args: [A=b, C], no_cache: true}",
+                 "\"--build-arg=A=b\",\"--no-cache=true\",\"--file=/project/app/D\",\"--\",\"/project/app\"", NULL},
+                {"build: {ssh: [default]}", "cannot use ssh", NULL},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], "", cases[i][1], cases[i][2]);
+        expect("depends_on: {a-b: {condition: service_healthy, restart: true}}", "  a-b: {image: x}",
+               "Needs=project.a-b@.service healthy\n", NULL);
+        expect("network_mode: 'service:vpn'", "  vpn: {image: x}", "\nFollows=vpn ", "network:");
+        expect("networks: [n]", "networks: {n: {name: 'a %n'}}", "Together=application:project network:a+20+25n\n",
+               NULL);
+}
+
+static void test_a_job_keeps_its_text_until_it_changes(void **state) {
+        _cleanup_compose_project_ ComposeProject project = {0};
+        _cleanup_app_draft_ AppDraft draft = {0};
+        json_auto_t *earlier = NULL;
+        const json_t *record;
+
+        (void)state;
+        assert_int_equal(draft_bundle(slice_from("services: {job: {image: x, x-faering: {once: true}}}"), &project,
+                                      &draft, NULL),
+                         0);
+        record = json_object_get(json_object_get(draft.version, "services"), "job");
+        earlier = json_deep_copy(record);
+        assert_int_equal(app_draft_finish(&draft, "job", "b@v", earlier, 5), 0);
+        assert_true(str_ends_with(app_text(record, "unit"), "\nSince=1\n"));
+        assert_int_equal(app_draft_finish(&draft, "job", "b@w", earlier, 5), 0);
+        assert_true(str_ends_with(app_text(record, "unit"), "\nSince=5\n"));
+}
+
+static void test_names_of_two_applications_differ(void **state) {
+        (void)state;
+        assert_string_equal(app_unit_name("a-b", "c", 1, "service").text, "a-b-c@1.service");
+        assert_string_equal(app_unit_name("a", "b-c", 0, "timer").text, "a.b-c@.timer");
+        assert_string_equal(app_container_name("a", "b-c", 10).text, "a.b-c.10");
+        assert_int_equal(app_name_check("a.b", NULL), -EINVAL);
+        assert_false(app_owns_unit("a", "[Unit]\n\n[X-Faering]\nApplication=a-b\n"));
+}
+
+static void test_a_diff_names_files_and_shows_no_content(void **state) {
+        json_auto_t *old =
+                json_pack("[{s:s, s:s}, {s:s}]", "path", "files/%2Fetc%2Fa/b", "data", "b2xk", "path", "files/%2Fgone");
+        json_auto_t *new = json_pack("[{s:s, s:s}]", "path", "files/%2Fetc%2Fa/b", "data", "bmV3"),
+                    *phrases = json_array();
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)state;
+        assert_int_equal(app_diff((AppSide){NULL, old}, (AppSide){NULL, new}, phrases), 0);
+        app_list_join(phrases, ", ", &text);
+        assert_string_equal(buffer_string(&text), "file /etc/a/b, file /gone (removed)");
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_each_mount_comes_from_its_place),
+                cmocka_unit_test(test_keys_become_settings_of_the_unit),
+                cmocka_unit_test(test_a_job_keeps_its_text_until_it_changes),
+                cmocka_unit_test(test_names_of_two_applications_differ),
+                cmocka_unit_test(test_a_diff_names_files_and_shows_no_content),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

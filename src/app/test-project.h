@@ -1,0 +1,36 @@
+#pragma once
+/* For tests: drafts a project of compose/test-disk.h. The ending of a path says what lies there. */
+#include "app/draft.h"
+#include "compose/test-disk.h"
+
+static inline int look_by_name(void *userdata, const char *path, AppSource *ret, Error *error) {
+        (void)userdata;
+        (void)error;
+        *ret = str_ends_with(path, "missing") ? (AppSource){APP_SOURCE_MISSING, 0, 0}
+               : str_ends_with(path, "empty") ? (AppSource){APP_SOURCE_FOLDER, 0, 0}
+               : str_ends_with(path, "large") ? (AppSource){APP_SOURCE_FOLDER, APP_BUNDLE_BYTES + 1, 1}
+               : str_ends_with(path, ".sock") ? (AppSource){APP_SOURCE_SPECIAL, 0, 0}
+               : str_ends_with(path, ".conf") ? (AppSource){APP_SOURCE_FILE, 10, 0}
+                                              : (AppSource){APP_SOURCE_FOLDER, 10, 1};
+        return 0;
+}
+
+/* Each image has the VOLUME /image, and each bundle the version "v". */
+static inline int draft_bundle(Slice text, ComposeProject *project, AppDraft *draft, Error *error) {
+        const ComposeDisk disk = {read_bundle, &text};
+        json_auto_t *image = json_pack("{s:s, s:[s]}", "use", "image", "volumes", "/image/");
+        int r = load_bundle(text, project, error);
+
+        r = r
+                    ?: app_draft(
+                               &(AppInput){
+                                       .project = project, .disk = &disk, .look = look_by_name, .home = "/home/user"},
+                               draft, error);
+        for (size_t i = 0; r == 0 && i < json_array_size(json_object_get(draft->version, "order")); i++) {
+                const char *service = app_item(json_object_get(draft->version, "order"), i);
+
+                r = app_draft_set_image(draft, service, image, error)
+                            ?: app_draft_finish(draft, service, "b@v", NULL, 1);
+        }
+        return r;
+}

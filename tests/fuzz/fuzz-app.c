@@ -1,0 +1,40 @@
+/* Applications: any project is refused with a reason, or gives units that fleet takes, with no command but our two. */
+#include <assert.h>
+
+#include "app/test-project.h"
+#include "fleet/unit/validate.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
+
+static void check_unit(const char *app, const char *name, const char *text, size_t commands) {
+        _cleanup_unitfile_ UnitFile file = {0};
+
+        assert(unitfile_parse(&file, slice_from(text), NULL, NULL) == 0 && app_owns_unit(app, text));
+        assert(unit_validate_name(name, NULL) == 0 && unit_validate_options(&file, NULL) == 0);
+        assert(unit_validate_keys(&file, name, NULL) == 0);
+        for (size_t i = 0; i < file.n_options; i++)
+                commands -= str_starts_with(file.options[i].name, "Exec");
+        assert(commands == 0 && !strchr(text, '$') && !strchr(text, '\\'));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
+        _cleanup_compose_project_ ComposeProject project = {0};
+        _cleanup_app_draft_ AppDraft draft = {0};
+        Error error = ERROR_NONE;
+        const char *service;
+        json_t *record;
+        int r = draft_bundle((Slice){length ? (const char *)bytes : "", length}, &project, &draft, &error);
+
+        if (r < 0) {
+                assert(r == -EINVAL && error.text[0]);
+                return 0;
+        }
+        json_object_foreach (json_object_get(draft.version, "services"), service, record) {
+                check_unit(project.name, app_unit_name(project.name, service, 1, "service").text,
+                           app_text(record, "unit"), 2);
+                if (json_object_get(record, "timer"))
+                        check_unit(project.name, app_unit_name(project.name, service, 1, "timer").text,
+                                   app_text(record, "timer"), 0);
+        }
+        return 0;
+}
