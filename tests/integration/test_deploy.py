@@ -129,7 +129,7 @@ def test_the_lock_of_a_sleeping_deploy_runs_out_and_that_deploy_then_stops(three
         app.services["web"]["environment"]["MOOD"] = "second"
         assert "root@m1 is changing asleep" in app.deploy()
         three.sh("m1", f"kill -CONT {' '.join(asleep)}")
-        assert "ran out" in sleeper.communicate()[0] and sleeper.returncode == 1
+        assert "is not complete" in sleeper.communicate()[0] and sleeper.returncode == 1
         assert [app.sh("web", "echo $MOOD", number) for number in (1, 2)] == ["second", "second"]
 
 

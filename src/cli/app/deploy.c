@@ -243,6 +243,8 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
         code = project_read(group, &deploy.request, &deploy.project);
         if (code != 0)
                 return code;
+        if (project_is_empty(group, &deploy.project) && !deploy.print)
+                return CLI_FAILED;
         if (deploy.print) {
                 project_print_warnings(group, &deploy.project);
                 return project_print(group, &deploy.project, &deploy.scale);

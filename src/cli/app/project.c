@@ -2,16 +2,24 @@
 #include "cli/app/project.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <fts.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/app/app.h"
-#include "os/file.h"
 
+/* The file may be a pipe, as with "-f -" or "--env-file <(…)", so this waits for its writer. */
 static int read_file(void *userdata, const char *path, Buffer *content) {
+        _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+        char piece[1 << 16];
+        ssize_t length = -1;
+
         (void)userdata;
-        return file_read(path, content->limit ?: SIZE_MAX / 2, content, NULL);
+        while (fd >= 0 && (length = read(fd, piece, sizeof(piece))) > 0)
+                if (buffer_append(content, piece, (size_t)length) < 0)
+                        return buffer_failed(content);
+        return length < 0 ? -errno : 0;
 }
 
 static const ComposeDisk disk = {.read = read_file};
@@ -84,14 +92,16 @@ int project_read(FleetGroup *group, ComposeRequest *request, Project *project) {
         request->environment = environ;
         r = compose_load(request, &disk, &project->compose, &error);
         request->directory = NULL;
-        if (r < 0)
-                return complain(group, r, &error);
-        if (json_object_size(json_object_get(project->compose.model, "services")) > 0)
-                return project_redraft(group, project, NULL, NULL);
+        return r < 0 ? complain(group, r, &error) : project_redraft(group, project, NULL, NULL);
+}
+
+bool project_is_empty(const FleetGroup *group, const Project *project) {
+        if (json_object_size(project->draft.work) > 0)
+                return false;
         cli_complain(group->program, "%s",
                      project->compose.disabled.length > 0 ? "every service has a profile; select one with --profile"
                                                           : "the Compose file has no services");
-        return CLI_FAILED;
+        return true;
 }
 
 void project_print_warnings(const FleetGroup *group, const Project *project) {

@@ -17,6 +17,9 @@ int project_read(FleetGroup *group, ComposeRequest *request, Project *project);
 /* Drafts it again with what the cluster knows; see AppInput. */
 int project_redraft(FleetGroup *group, Project *project, const json_t *renamed, const json_t *shared);
 
+/* Says so if the project has no service to deploy. */
+bool project_is_empty(const FleetGroup *group, const Project *project);
+
 void project_print_warnings(const FleetGroup *group, const Project *project);
 
 /* Prints the units, with placeholders for what only a cluster knows. `scale` has SERVICE=N. */

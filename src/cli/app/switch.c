@@ -161,6 +161,11 @@ int app_switch(App *app, json_t *version, AppChange *change) {
                         "%s is not complete. What has started stays for you to look at: correct the cause and deploy "
                         "again, or run \"faering app remove %s\"",
                         app->name, app->name);
+        if (!change->is_applied && !change->has_failed && change->touched > 0)
+                fleet_complain(app->group,
+                               "the change of %s is not complete. The cluster finishes or undoes the step under way; "
+                               "run the same command again to continue",
+                               app->name);
         if (!change->is_applied)
                 return CLI_FAILED;
         if (app->pending && make_current(app, version) != 0)
