@@ -13,6 +13,7 @@ import pytest
 from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
+from test_compose import comparable, compose, differences
 from test_sealed import grep_for
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
@@ -263,6 +264,26 @@ def test_all_come_back_in_order_after_a_power_cut_of_all_machines(three: Machine
         three.up(*three.names)
         wait_for("it runs", lambda: three.run("m1", "faering", "app", "list").stdout, lambda text: " 4/4 " in text)
         assert app.sh("db", "cat /rows/log").split() == ["db", "migrate", "web", "web", "db", "web", "web"]
+
+
+def test_a_container_differs_from_that_of_compose_only_as_the_manual_says(three: Machines) -> None:
+    """test_compose.py tries many more options, but without the steps of a deploy."""
+    web = service(environment={"A": "b"}, labels={"a": "b"}, user="70", working_dir="/tmp", restart="always", init=True, mem_limit="64m", ports=["80"],
+                  volumes=["rows:/rows", "./pages:/pages:ro", "/etc/passwd:/etc/passwd:ro"], tmpfs="/run", healthcheck={**CHECK, "test": "true"},
+                  networks={"default": {"aliases": ["other"]}}, stop_grace_period="3s", **{"x-faering": {"machines": "m1"}})
+    with open(compose(), "rb") as program:
+        subprocess.run(three.command("exec", "m1", "--", "install", "/dev/stdin", "/root/compose"), stdin=program, check=True)
+    with Application(three, "same", {"web": web}, volumes={"rows": {}}) as app:
+        app.write("pages/file", "")
+        app.deploy()
+        run = "cd /srv/same; DOCKER_HOST=unix:///run/faering/containers.sock /root/compose"
+        both = [app.inspect("web.1"), json.loads(three.sh("m1", f"{run} up -d >&2; docker inspect same-web-1; {run} down --timeout 0 >&2 || true"))[0]]
+        assert app.states() == {"web.1": "running"}
+    ours, theirs = (comparable({"Name": one["Name"], "Config": one["Config"], "HostConfig": one["HostConfig"], "Networks": list(one["NetworkSettings"]["Networks"]),
+                                "Aliases": one["NetworkSettings"]["Networks"]["same_default"]["Aliases"],
+                                "Mounts": {mount["Destination"]: mount for mount in one["Mounts"]}}, {one["Id"][:12]: "ID", "same.web.1": "NAME"}) for one in both)
+    assert {line.split(":")[0] for line in differences(ours, theirs)} - {".HostConfig.Binds"} == {
+        ".Name", ".Config.Image", ".Config.Labels.faering.application", ".Config.Labels.faering.settings", ".Mounts./pages.Source"}
 
 
 def test_only_voters_and_full_clients_reach_an_engine(three: Machines) -> None:
