@@ -79,11 +79,11 @@ static const TopCommand commands[] = {
 
 static int print_help(void) {
         printf("Usage: faering [--context NAME] COMMAND [ARGUMENTS]\n\n"
-               "Runs systemd units and containers on a cluster of Linux machines.\n\nCommands:\n");
-        for (size_t i = 0; i < ARRAY_SIZE(commands); i++)
-                printf("  %-11s %s\n", commands[i].name, commands[i].summary);
-        printf("\n\"faering COMMAND --help\" says more. fleet, containers, store and boot also\n"
-               "run as fleetctl, docker, etcdctl and coreos-cloudinit.\n");
+               "Runs Compose applications and systemd units on a cluster of Linux machines.\n"
+               "\"faering COMMAND --help\" says more. Four also run under the name in brackets.\n\nCommands:\n");
+        for (const TopCommand *command = commands; command < commands + ARRAY_SIZE(commands); command++)
+                printf("  %-11s %s%s%s%s\n", command->name, command->summary, command->personality ? " (" : "",
+                       command->personality ?: "", command->personality ? ")" : "");
         return CLI_OK;
 }
 

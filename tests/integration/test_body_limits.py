@@ -163,7 +163,7 @@ def check_fleet(api: Daemon) -> None:
     large = {"PUT /fleet/v1/units/a.service": (8 * MIB, 80000), "PUT /v1-alpha/units/a.service": (8 * MIB, 80000),
              "PATCH /fleet/v1/machines": (MIB, 10000), "PATCH /v1-alpha/machines": (MIB, 10000),
              "PUT /faering/v1/rolls/a.service": (8 * MIB, 80000), "POST /faering/v1/plan": (8 * MIB, 200000),
-             "PUT /faering/v1/applications/a": (MIB, 80000), "PUT /faering/v1/application-versions/a@1": (8 * MIB, 200000),
+             "PUT /faering/v1/applications/a": (MIB, 80000), "PUT /faering/v1/application-versions/a@1": (3 * MIB, 200000),
              "PUT /faering/v1/trials/a.service": (8 * MIB, 80000),
              "POST /faering/v1/files/a": (10 * MIB, 80000), "POST /faering/v1/verify": (8 * MIB, 1000)}
     known = re.findall(r'^ +\{"(\S*)", "(\S+)", fleet_', (ROOT / "src/fleet/api/api.c").read_text(), re.M)

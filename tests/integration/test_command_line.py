@@ -22,7 +22,7 @@ def leaves() -> list[list[str]]:
 def test_the_help_fits_one_screen_and_begins_with_status() -> None:
     lines = faering("--help").stdout.splitlines()
     assert len(lines) <= 24 and max(map(len, lines)) <= 80
-    assert verbs()[:3] == ["status", "fleet", "machine"]
+    assert verbs()[:5] == ["status", "deploy", "app", "fleet", "machine"]
     assert "no volumes" in faering("--help").stdout and "volumes" in faering("backup", "--help").stdout
 
 
@@ -61,7 +61,7 @@ def test_every_listing_takes_both_spellings_of_json() -> None:
                                          ("containers drain", "faering machine drain"), ("boot init", "faering cluster init"), ("stauts", "status")])
 def test_a_verb_in_the_wrong_group_gets_a_hint(typed: str, hint: str) -> None:
     done = faering(*typed.split())
-    assert done.returncode != 0 and f'did you mean "{hint}"' in done.stderr
+    assert done.returncode != 0 and f'"{hint}"' in done.stderr.partition("did you mean ")[2]
 
 
 def test_the_old_names_give_no_such_hints() -> None:

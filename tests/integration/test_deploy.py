@@ -107,7 +107,7 @@ def test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_cont
         app.services["web"]["environment"]["MOOD"] = "ill"
         kill_deploy_at(app, "web 1 replacing").communicate()
         wait_for("the failed version has run", lambda: "mood ill" in app.app("logs", "web"))
-        wait_for("fleet has put the old one back", lambda: three.run("m1", "faering", "app", "exec", "lid", "web", "--instance", "1", "ls", "/tmp/well").returncode == 0)
+        wait_for("fleet has put the old one back", lambda: app.sh("web", "echo $MOOD") == "good")
         assert "interrupted" in three.run("m1", "faering", "app", "restart", "lid").stderr
 
         app.services["web"]["environment"]["MOOD"] = "fine"
@@ -151,7 +151,8 @@ def test_names_cannot_collide(three: Machines) -> None:
 
 def test_files_travel_and_what_the_service_wrote_stays(three: Machines) -> None:
     binds = ["./pages:/pages", "./pages/deep:/deep:ro", "./large:/large:ro"]
-    with Application(three, "site", {"web": service(volumes=binds, healthcheck={**CHECK, "test": ["CMD", "true"]}, **{"x-faering": {"machines": "m2"}})}) as app:
+    web = service(volumes=binds, healthcheck={**CHECK, "test": ["CMD", "true"]}, **{"x-faering": {"machines": "m2"}})
+    with Application(three, "site", {"web": web}) as app:
         for path in ("pages/both", "pages/here", "pages/there", "pages/gone", "pages/deep/file", "large/old"):
             app.write(path, "first")
         three.sh("m1", "cd /srv/site; head -c 5000000 /dev/urandom >large/noise; chown 70:71 pages/here large/noise")
@@ -277,11 +278,13 @@ def test_a_container_differs_from_that_of_compose_only_as_the_manual_says(three:
         app.write("pages/file", "")
         app.deploy()
         run = "cd /srv/same; DOCKER_HOST=unix:///run/faering/containers.sock /root/compose"
-        both = [app.inspect("web.1"), json.loads(three.sh("m1", f"{run} up -d >&2; docker inspect same-web-1; {run} down --timeout 0 >&2 || true"))[0]]
+        made = three.sh("m1", f"{run} up -d >&2; docker inspect same-web-1; {run} down --timeout 0 >&2 || true")
+        both = [app.inspect("web.1"), json.loads(made)[0]]
         assert app.states() == {"web.1": "running"}
-    ours, theirs = (comparable({"Name": one["Name"], "Config": one["Config"], "HostConfig": one["HostConfig"], "Networks": list(one["NetworkSettings"]["Networks"]),
-                                "Aliases": one["NetworkSettings"]["Networks"]["same_default"]["Aliases"],
-                                "Mounts": {mount["Destination"]: mount for mount in one["Mounts"]}}, {one["Id"][:12]: "ID", "same.web.1": "NAME"}) for one in both)
+    for one in both:
+        one["Mounts"] = {mount["Destination"]: mount | {"Mode": ""} for mount in one["Mounts"]}  # Compose 2 leaves a volume's mode out
+        one["Networks"] = {name: endpoint["Aliases"] for name, endpoint in one["NetworkSettings"]["Networks"].items()}
+    ours, theirs = (comparable({key: one[key] for key in ("Name", "Config", "HostConfig", "Mounts", "Networks")}, {one["Id"][:12]: "ID"}) for one in both)
     assert {line.split(":")[0] for line in differences(ours, theirs)} - {".HostConfig.Binds"} == {
         ".Name", ".Config.Image", ".Config.Labels.faering.application", ".Config.Labels.faering.settings", ".Mounts./pages.Source"}
 

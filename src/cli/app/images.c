@@ -4,6 +4,7 @@
  */
 #include "cli/app/images.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <unistd.h>
 
@@ -16,8 +17,9 @@ enum { TAG_DIGITS = 16 };
 typedef struct Resolver {
         App *app;
         bool pull;
-        json_t *known;           /* name and platform → image */
-        StringList servers;      /* the machines that serve images to others, the preferred first */
+        json_t *known;      /* name and platform → image */
+        StringList servers; /* the machines that serve images to others, the preferred first */
+        const char *first;
         ContainersGroup *engine; /* of the first */
 } Resolver;
 
@@ -70,21 +72,24 @@ static int connect_first(Resolver *resolver) {
                     string_list_add(&resolver->servers, id) < 0)
                         return app_out_of_memory(app);
         }
-        return app_engine_open(app->group, resolver->servers.items[0], &resolver->engine);
+        assert(resolver->servers.items);
+        resolver->first = resolver->servers.items[0];
+        return app_engine_open(app->group, resolver->first, &resolver->engine);
 }
 
 /* ---- fixing an image ---- */
 
 /* "nginx" of "docker.io/library/nginx:1.27", as the engine writes it. */
 static Slice repository_of(const char *name) {
+        const char *colon;
         size_t length;
 
         name += str_starts_with(name, "docker.io/") ? strlen("docker.io/") : 0;
         name += str_starts_with(name, "library/") ? strlen("library/") : 0;
         length = strcspn(name, "@");
-        for (size_t i = length; i-- > 0 && name[i] != '/';)
-                if (name[i] == ':')
-                        length = i;
+        colon = memrchr(name, ':', length);
+        if (colon && !memchr(colon, '/', length - (size_t)(colon - name))) /* otherwise it is that of a port */
+                length = (size_t)(colon - name);
         return (Slice){name, length};
 }
 
@@ -193,11 +198,11 @@ static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, js
                 fleet_complain(resolver->app->group, "no machine has the image %s, and its pull_policy is never", name);
                 return CLI_FAILED;
         }
-        printf("Pulling %s on %s\n", name, fleet_machine_label(resolver->servers.items[0]).text);
+        printf("Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
         cli_flush();
         if (pull_image(resolver->engine, name, app_text(wanted, "platform"), false) == 0) {
                 code = inspect(resolver->engine, name, &answer);
-                return code ?: fix(resolver, resolver->engine, resolver->servers.items[0], wanted, answer.json, ret);
+                return code ?: fix(resolver, resolver->engine, resolver->first, wanted, answer.json, ret);
         }
         code = upgrades ? fix_present(resolver, wanted, true, ret) : 0;
         if (code == 0 && *ret)
@@ -258,16 +263,16 @@ static int build(Resolver *resolver, const char *service, const json_t *wanted, 
 
         if (code != 0)
                 return code;
-        printf("Building %s on %s\n", service, fleet_machine_label(resolver->servers.items[0]).text);
+        printf("Building %s on %s\n", service, fleet_machine_label(resolver->first).text);
         cli_flush();
         if (run_build(resolver, wanted, name) != 0) {
                 fleet_complain(app->group, "the build of %s has failed, and nothing was changed", service);
                 return CLI_FAILED;
         }
-        if (json_object_set_new(app->head, "builder", json_string(resolver->servers.items[0])) < 0)
+        if (json_object_set_new(app->head, "builder", json_string(resolver->first)) < 0)
                 return app_out_of_memory(app);
         code = inspect(resolver->engine, name, &found)
-                       ?: fix(resolver, resolver->engine, resolver->servers.items[0], wanted, found.json, ret);
+                       ?: fix(resolver, resolver->engine, resolver->first, wanted, found.json, ret);
         return code ?: containers_ask_about(resolver->engine, "DELETE", "images", name, "", NULL, &answer);
 }
 

@@ -142,12 +142,14 @@ static int make_bridge(Engine *engine, Network *network, bool rules_later, Error
         _cleanup_free_ char *directory = str_printf("%s/netns", engine->settings->run_dir);
         _cleanup_string_list_ StringList reserved = {0};
         const char *range = json_text(network->ipam, "IPRange"), *key;
+        const char *wish = json_text(network->labels, APPLICATION_RANGE_LABEL);
+        const bool is_small =
+                json_object_get(network->labels, APPLICATION_LABEL) && str_equals(network->address, SUBNET_DEFAULT);
         const NetworkSettings settings = {.first = engine->network,
                                           .bridge = network->link,
                                           .internal = network->internal,
-                                          .small = json_object_get(network->labels, APPLICATION_LABEL) &&
-                                                   str_equals(network->address, SUBNET_DEFAULT),
-                                          .first_small = (unsigned)strtoul(json_text(network->labels, APPLICATION_RANGE_LABEL), NULL, 10),
+                                          .small = is_small,
+                                          .first_small = (unsigned)strtoul(wish, NULL, 10),
                                           .rules_later = rules_later,
                                           .options = network->bridge,
                                           .loop = engine->loop,
