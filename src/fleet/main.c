@@ -249,6 +249,7 @@ int main(int argc, char **argv) {
 
         /* answers about thousands of units give their memory back, and leave no holes between what stays */
         (void)mallopt(M_MMAP_THRESHOLD, BUFFERS_APART);
+        (void)mallopt(M_ARENA_MAX, 1); /* an arena for each thread that opens bundles would keep what it once needed */
         log_init("faering-fleet", LOG_LEVEL_INFO);
         if (fleet_settings_parse(argc, argv, &settings, &error) < 0) {
                 log_error("%s", error.text[0] ? error.text : "out of memory");
