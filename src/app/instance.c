@@ -48,7 +48,8 @@ Instance instance_judge(const json_t *entry, const char *kind) {
                 return judge_active(entry, kind);
         if (is_scheduled)
                 return (Instance){INSTANCE_WAITING, "for its schedule"};
-        if (str_equals(active, "inactive") && str_equals(kind, "service") && app_number(entry, "since") > 0)
+        if (str_equals(active, "inactive") &&
+            str_equals(kind, "service")) /* fleet reports nothing before it has begun */
                 return (Instance){INSTANCE_DONE, "it has ended by itself"};
         return (Instance){INSTANCE_WAITING, ""};
 }

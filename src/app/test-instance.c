@@ -32,8 +32,8 @@ static void test_an_entry_has_one_state(void **state) {
                 {"\"active\":\"failed\"", "job", INSTANCE_FAILED},
                 {"\"active\":\"active\",\"sub\":\"exited\"", "job", INSTANCE_STARTING},
                 {"\"done\":true,\"waiting\":\"m1 is away\"", "job", INSTANCE_DONE},
-                {"\"active\":\"inactive\",\"since\":5", "service", INSTANCE_DONE},
-                {"\"active\":\"inactive\"", "service", INSTANCE_WAITING},
+                {"\"active\":\"inactive\"", "service", INSTANCE_DONE},
+                {"\"active\":\"inactive\",\"launched\":false", "service", INSTANCE_WAITING},
                 {"\"active\":\"inactive\",\"since\":5,\"desired\":\"loaded\"", "scheduled", INSTANCE_WAITING},
         };
 

@@ -92,6 +92,18 @@ def test_a_version_that_fails_is_taken_back_with_all_that_came_before_it(three: 
         assert three.sh("m1", "faering files list --no-legend").count("ill.") == 3
 
 
+def test_a_first_deploy_bears_with_a_service_that_ends_or_crashes_once(three: Machines) -> None:
+    late = service("[ -e /tmp/again ] || { touch /tmp/again; exit 1; }; touch /tmp/well", restart="always", healthcheck=CHECK, depends_on=["setup"])
+    with Application(three, "rough", {"setup": {"image": "bb", "command": "true"}, "late": late}) as app:
+        output = app.deploy()
+        assert "has ended, and starts again" in output and "once: true" in output
+        assert app.states() == {"late.1": "running", "setup.1": "done"}
+        app.services["broken"] = {"image": "bb", "command": ["sh", "-c", "echo last words; exit 3"]}
+        done = app.try_deploy()
+        assert done.returncode == 1 and "broken of rough has failed" in done.stderr and "last words" in done.stderr
+        assert app.states() == {"late.1": "running", "setup.1": "done"}
+
+
 def kill_deploy_at(app: Application, line: str, signal: str = "KILL") -> subprocess.Popen:
     """The process that renews the lock gets the signal, too."""
     process = subprocess.Popen(app.command(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
