@@ -23,9 +23,9 @@ static int write_record(Engine *engine, const VolumeCase *volume, const VolumeRe
         };
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        (void)buffer_printf(&text, "volume %s %s machine ", volume->name, phrases[next->state]);
+        (void)buffer_printf(&text, "volume %s %s machine ", volume->name, phrases[next->state] ?: "");
         volume_describe_machine(volume, next->machine, &text);
-        if (buffer_string(&text))
+        if (buffer_string(&text) && *next->machine)
                 engine->events->note(engine->userdata, buffer_string(&text));
         return engine_count_write(engine,
                                   registry_put_volume(engine->registry, volume->name, next, engine_step_done, engine));
@@ -135,6 +135,19 @@ static int tend_volume(Engine *engine, const Picture *picture, const RegistryVol
         return give_home(engine, picture, known->name, tried);
 }
 
+/* No unit wants the volume, and it has no home. The generation of an earlier removal must stay. */
+static int close_record(Engine *engine, const RegistryVolume *volume) {
+        const VolumeRecord removed = {VOLUME_REMOVED, "", volume->record.generation, volume->record.epoch};
+
+        if (volume->record.state == VOLUME_REMOVED)
+                return 0;
+        return engine_count_write(
+                engine,
+                removed.generation > 0
+                        ? registry_put_volume(engine->registry, volume->name, &removed, engine_step_done, engine)
+                        : registry_drop_volume(engine->registry, volume, engine_step_done, engine));
+}
+
 /* Puts the volumes of wanted units into `wanted`, and opens the records that are missing. */
 static int open_records(Engine *engine, const Picture *picture, Map *wanted) {
         const VolumeRecord record = {.state = VOLUME_OPEN, .machine = "", .epoch = registry_epoch(engine->registry)};
@@ -212,9 +225,9 @@ int engine_tend_volumes(Engine *engine, const Picture *picture) {
 
                 if (engine->writing >= WRITES_AT_ONCE)
                         return 0; /* these writes bring the next pass */
-                if (volume->record.state == VOLUME_OPEN && !map_get(&wanted, slice_from(volume->name)))
-                        r = engine_count_write(
-                                engine, registry_drop_volume(engine->registry, volume, engine_step_done, engine));
+                if ((volume->record.state == VOLUME_OPEN || volume->record.state == VOLUME_REMOVED) &&
+                    !map_get(&wanted, slice_from(volume->name)))
+                        r = close_record(engine, volume);
                 else if (changed || volume->record.state != VOLUME_SETTLED)
                         r = tend_volume(engine, picture, volume, may_choose, &tried);
                 if (r < 0)

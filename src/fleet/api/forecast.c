@@ -5,6 +5,7 @@
 #include "fleet/api/handlers.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/forecast.h"
+#include "fleet/schedule/homes.h"
 #include "net/url.h"
 
 static void write_optional(JsonWriter *json, const char *key, const char *value) {
@@ -187,17 +188,27 @@ static void forget_waiting(Picture *before, json_t *body) {
         }
 }
 
-/* No machine has been asked for volumes that are new, so the plan takes them to have no data anywhere. */
+static bool is_new_volume(const Registry *registry, const char *name) {
+        const RegistryVolume *volume = registry_volume(registry, name);
+
+        return !volume || volume_is_absent(&volume->record);
+}
+
+/* No machine has been asked for volumes that are new, so the plan takes them to have no data but where "homes" says. */
 static int assume_homes(const Registry *registry, Picture *picture, json_t *body) {
+        const char *name;
         json_t *one;
         size_t i;
 
+        json_object_foreach(json_object_get(body, "homes"), name, one)
+                if (is_new_volume(registry, name) && picture_set_home(picture, name, json_string_value(one)) < 0)
+                        return -ENOMEM;
         json_array_foreach(json_object_get(body, "units"), i, one) {
                 const PictureUnit *unit = picture_unit(picture, json_string_value(json_object_get(one, "name")));
                 const StringList *names = &unit->requirements->volumes;
 
                 for (size_t k = 0; k < names->length; k++)
-                        if (!registry_volume(registry, names->items[k]) && schedule_assume_home(picture, names->items[k]) < 0)
+                        if (is_new_volume(registry, names->items[k]) && schedule_assume_home(picture, names->items[k]) < 0)
                                 return -ENOMEM;
         }
         return 0;

@@ -1,5 +1,5 @@
 /*
- * volume-orders/ORDER: what people decide about volumes. abandon, adopt and confirm take {"name", "index"}, and adopt
+ * volume-orders/ORDER: what people decide about volumes. Most orders take {"name", "index"}, and adopt and fill
  * also "machine". The index is that of the record which the person saw. forget takes {"machine"}; without a machine it
  * is about the unknown ones from before a restore.
  */
@@ -103,8 +103,30 @@ static void forget(FleetApi *api, HttpRequest *request, const char *id) {
 
 /* ---- the others ---- */
 
+/* A template is no user, and an inactive unit is one. */
+static bool refuse_if_used(FleetApi *api, HttpRequest *request, const char *name) {
+        const Picture *picture = api->picture(api->userdata);
+        Error error;
+
+        for (size_t i = 0; picture && i < picture->with_volumes.length; i++) {
+                const PictureUnit *unit = picture->with_volumes.items[i];
+
+                if (!string_list_contains(&unit->requirements->volumes, name) ||
+                    unit_name_split(slice_from(picture_unit_name(unit))).kind == UNIT_NAME_TEMPLATE)
+                        continue;
+                (void)error_set(&error, -EBUSY, "the unit %s names volume %s", picture_unit_name(unit), name);
+                fleet_fail(request, 409, error.text);
+                return true;
+        }
+        if (!picture)
+                fleet_fail(request, 500, "out of memory");
+        return !picture;
+}
+
 static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, const json_t *body) {
-        const RegistryVolume *known = registry_volume(api->registry, text_of(body, "name"));
+        const RegistryVolume fresh = {.name = (char *)(uintptr_t)text_of(body, "name"),
+                                      .record = {VOLUME_REMOVED, "", 0, ""}};
+        const RegistryVolume *known = registry_volume(api->registry, fresh.name) ?: &fresh;
         const json_t *index = json_object_get(body, "index");
         _cleanup_volume_case_ VolumeCase volume = {0};
         Error error = ERROR_NONE;
@@ -112,7 +134,9 @@ static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, c
         VolumeRecord next;
         int r;
 
-        if (!known) {
+        if (order == VOLUME_ORDER_FILL
+                    ? volume_name_check(known->name, NULL) < 0
+                    : known == &fresh || (volume_is_absent(&known->record) && order != VOLUME_ORDER_DROP)) {
                 fleet_fail(request, 404, "volume does not exist");
                 return;
         }
@@ -120,6 +144,8 @@ static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, c
                 fleet_fail(request, 409, "the volume has changed meanwhile; repeat the command");
                 return;
         }
+        if (order == VOLUME_ORDER_REMOVE && refuse_if_used(api, request, known->name))
+                return;
         if (registry_volume_case(api->registry, known, &volume) < 0) {
                 fleet_fail(request, 500, "out of memory");
                 return;
@@ -149,8 +175,14 @@ void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char 
                 give_order(api, request, VOLUME_ORDER_ADOPT, body);
         else if (str_equals(path, "confirm"))
                 give_order(api, request, VOLUME_ORDER_CONFIRM, body);
+        else if (str_equals(path, "fill"))
+                give_order(api, request, VOLUME_ORDER_FILL, body);
+        else if (str_equals(path, "remove"))
+                give_order(api, request, VOLUME_ORDER_REMOVE, body);
+        else if (str_equals(path, "drop"))
+                give_order(api, request, VOLUME_ORDER_DROP, body);
         else if (str_equals(path, "forget"))
                 forget(api, request, text_of(body, "machine"));
         else
-                fleet_fail(request, 404, "the order must be abandon, adopt, confirm or forget");
+                fleet_fail(request, 404, "the order must be abandon, adopt, confirm, fill, remove, drop or forget");
 }

@@ -98,11 +98,14 @@ static int write_absent(JsonWriter *json, const Registry *registry) {
 }
 
 static int write_volumes(JsonWriter *json, const Registry *registry, const Picture *picture) {
-        _cleanup_string_list_ StringList names = {0};
+        _cleanup_string_list_ StringList names = {0}, removed = {0};
 
-        map_foreach (registry_volumes(registry), entry)
-                if (string_list_add(&names, ((const RegistryVolume *)entry->value)->name) < 0)
+        map_foreach (registry_volumes(registry), entry) {
+                const RegistryVolume *volume = entry->value;
+
+                if (string_list_add(volume_is_absent(&volume->record) ? &removed : &names, volume->name) < 0)
                         return -ENOMEM;
+        }
         string_list_sort(&names);
         json_key(json, "volumes");
         json_begin_array(json);
@@ -110,6 +113,7 @@ static int write_volumes(JsonWriter *json, const Registry *registry, const Pictu
                 if (write_volume(json, registry, picture, names.items[i]) < 0)
                         return -ENOMEM;
         json_end_array(json);
+        json_field_strings(json, "removed", &removed);
         return write_absent(json, registry);
 }
 

@@ -9,7 +9,8 @@ const char *volume_verdict_word(VolumeVerdictKind kind) {
                 [VERDICT_ASKING] = "pending",      [VERDICT_HOME_AWAY] = "away",       [VERDICT_HOME_OLD] = "away",
                 [VERDICT_UNASKED] = "unconfirmed", [VERDICT_SEVERAL] = "ambiguous",    [VERDICT_LOST] = "missing",
                 [VERDICT_MISSING] = "missing",     [VERDICT_IN_THE_WAY] = "ambiguous", [VERDICT_PROBLEM] = "damaged",
-                [VERDICT_DISPUTED] = "ambiguous",  [VERDICT_UNREADABLE] = "damaged",
+                [VERDICT_DISPUTED] = "ambiguous",  [VERDICT_UNREADABLE] = "damaged",   [VERDICT_FILLING] = "filling",
+                [VERDICT_REMOVING] = "removing",
         };
 
         return words[kind];
@@ -89,7 +90,7 @@ static void describe_away(const VolumeCase *volume, Buffer *to) {
 
 static void describe_unasked(const VolumeCase *volume, Buffer *to) {
         (void)buffer_printf(to,
-                            volume->record->generation > 0
+                            volume->record->state != VOLUME_OPEN
                                     ? "the store was restored, and a machine that cannot be asked may have later data "
                                       "of volume %s: "
                                     : "volume %s has no home yet, and a machine that cannot be asked may have its "
@@ -159,6 +160,14 @@ void volume_describe(const VolumeCase *volume, VolumeVerdictKind kind, Buffer *t
                 describe_home(volume, "was in use on", to);
                 (void)buffer_append_string(to, ", but a machine knows of later data, which the store had forgotten");
                 break;
+        case VERDICT_FILLING:
+                describe_home(volume, "is being copied to", to);
+                (void)buffer_append_string(to, ". If that was interrupted, repeat \"faering deploy\"");
+                return;
+        case VERDICT_REMOVING:
+                describe_home(volume, "is being removed from", to);
+                (void)buffer_printf(to, ". If that was interrupted, repeat \"faering volume remove %s\"", volume->name);
+                return;
         case VERDICT_UNREADABLE:
                 (void)buffer_printf(to,
                                     volume->record->state == VOLUME_NEWER

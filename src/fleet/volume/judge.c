@@ -10,6 +10,9 @@
  * and units run in SETTLED only. So a disk that has lost the mark never gets it back by itself, whatever ID its machine
  * has. Each step to CREATING or ADOPTING takes a generation above all that are known, so no two disks get the same.
  *
+ * Commands hold a volume in FILLING or REMOVING while they change its files. REMOVED becomes OPEN when a unit wants the
+ * name again. Both keep the generation of the removal, and marks and memories below that count for nothing.
+ *
  * In a new epoch the record proves nothing, as the store may have lost later steps. Then the disks decide.
  */
 #include "fleet/volume/judge.h"
@@ -34,8 +37,8 @@ bool volume_witness_is_heard(const VolumeWitness *witness) {
 }
 
 const char *volume_home(const VolumeRecord *record, const char *epoch) {
-        bool has_home =
-                record->state == VOLUME_CREATING || record->state == VOLUME_ADOPTING || record->state == VOLUME_SETTLED;
+        bool has_home = record->state == VOLUME_CREATING || record->state == VOLUME_ADOPTING ||
+                        record->state == VOLUME_SETTLED || record->state == VOLUME_FILLING;
 
         return has_home && str_equals(record->epoch, epoch) ? record->machine : NULL;
 }
@@ -92,7 +95,9 @@ static VolumeVerdict step(const VolumeCase *volume, VolumeState state, const cha
 
 /* For a volume that is new, or whose record is of an earlier epoch, once every machine that counts has answered. */
 static VolumeVerdict judge_by_disks(const VolumeCase *volume, const Tally *sum) {
-        if (*volume->epoch && sum->latest > 0) {
+        const uint64_t removed = volume->record->state == VOLUME_OPEN ? volume->record->generation : 0;
+
+        if (*volume->epoch && sum->latest > removed) {
                 if (sum->n_latest != 1)
                         return just(sum->n_latest == 0 ? VERDICT_LOST : VERDICT_SEVERAL);
                 return step(volume, VOLUME_SETTLED, sum->with_latest->id, sum->latest);
@@ -101,7 +106,7 @@ static VolumeVerdict judge_by_disks(const VolumeCase *volume, const Tally *sum) 
                 return just(VERDICT_SEVERAL);
         if (sum->n_data == 1)
                 return step(volume, VOLUME_ADOPTING, sum->with_data->id, sum->highest + 1);
-        if (volume->record->generation > 0)
+        if (volume->record->generation > removed)
                 return just(VERDICT_LOST);
         return step(volume, VOLUME_CREATING, "", sum->highest + 1);
 }
@@ -142,6 +147,11 @@ VolumeVerdict volume_judge(const VolumeCase *volume) {
                 return just(VERDICT_UNREADABLE);
         if (record->state == VOLUME_DISPUTED)
                 return just(VERDICT_DISPUTED);
+        if (record->state == VOLUME_REMOVED) /* the engine asks only if a unit wants it */
+                return step(volume, VOLUME_OPEN, "", record->generation);
+        if ((record->state == VOLUME_FILLING || record->state == VOLUME_REMOVING) &&
+            str_equals(record->epoch, volume->epoch))
+                return just(record->state == VOLUME_FILLING ? VERDICT_FILLING : VERDICT_REMOVING);
         if (volume_home(record, volume->epoch))
                 return judge_home(volume, &sum);
         if (sum.pending > 0)
@@ -198,6 +208,52 @@ static int order_confirm(const VolumeCase *volume, const Tally *sum, VolumeRecor
         return 0;
 }
 
+static int order_fill(const VolumeCase *volume, const char *machine, VolumeRecord *next, Error *error) {
+        const VolumeWitness *witness = volume_witness(volume, machine);
+        const VolumeRecord *record = volume->record;
+
+        if (!volume_is_absent(record) && (record->state != VOLUME_FILLING || !str_equals(record->machine, machine)))
+                return error_set(error, -EINVAL, "the cluster has a volume %s already", volume->name);
+        if (!witness || witness->status == WITNESS_AWAY || witness->status == WITNESS_OLD)
+                return error_set(error, -EINVAL, "machine %s is away, or runs an older release", machine);
+        next->state = VOLUME_FILLING;
+        next->machine = witness->id;
+        return 0;
+}
+
+/* It must be clear which machine's data is meant, and that machine must be there. */
+static int order_remove(const VolumeCase *volume, VolumeRecord *next, Error *error) {
+        const VolumeWitness *home = volume_witness(volume, volume->record->machine);
+        const VolumeVerdictKind kind = volume_judge(volume).kind;
+
+        if (!*volume->record->machine) {
+                next->state = VOLUME_REMOVED;
+                return 0;
+        }
+        if (!home || home->status == WITNESS_AWAY || home->status == WITNESS_OLD)
+                return error_set(error, -EINVAL,
+                                 "the home of volume %s is away. If it is gone for good, run \"faering volume abandon "
+                                 "%s\" first",
+                                 volume->name, volume->name);
+        if (kind == VERDICT_ASKING || kind == VERDICT_WRITE)
+                return error_set(error, -EAGAIN, "not all machines have answered about %s yet", volume->name);
+        if (kind == VERDICT_UNASKED || kind == VERDICT_SEVERAL || kind == VERDICT_DISPUTED)
+                return error_set(error, -EINVAL,
+                                 "it is not clear which machine has the data of %s; \"faering volume list\" says how "
+                                 "to settle that",
+                                 volume->name);
+        next->state = VOLUME_REMOVING;
+        next->machine = home->id;
+        return 0;
+}
+
+static int order_drop(const VolumeCase *volume, VolumeRecord *next, Error *error) {
+        if (volume->record->state != VOLUME_REMOVING && volume->record->state != VOLUME_REMOVED)
+                return error_set(error, -EINVAL, "volume %s is not being removed", volume->name);
+        next->state = VOLUME_REMOVED;
+        return 0;
+}
+
 int volume_order(const VolumeCase *volume, VolumeOrder order, const char *machine, uint64_t now_msec, VolumeRecord *ret,
                  Error *error) {
         Tally sum = tally(volume);
@@ -211,6 +267,12 @@ int volume_order(const VolumeCase *volume, VolumeOrder order, const char *machin
                 r = order_adopt(volume, machine, &next, error);
         else if (order == VOLUME_ORDER_CONFIRM)
                 r = order_confirm(volume, &sum, &next, error);
+        else if (order == VOLUME_ORDER_FILL)
+                r = order_fill(volume, machine, &next, error);
+        else if (order == VOLUME_ORDER_REMOVE)
+                r = order_remove(volume, &next, error);
+        else if (order == VOLUME_ORDER_DROP)
+                r = order_drop(volume, &next, error);
         if (r < 0)
                 return r;
         assert(next.generation > volume->record->generation);
@@ -231,7 +293,8 @@ VolumeDuty volume_duty(const VolumeRecord *record, const char *epoch, const char
                 return VOLUME_DUTY_MARK;
         if (home && record->state == VOLUME_ADOPTING && volume_finding_has_data(found))
                 return VOLUME_DUTY_MARK;
-        if (!home && found->mark > 0 && (record->state == VOLUME_RELEASED || record->state == VOLUME_SETTLED))
+        if (!home && found->mark > 0 &&
+            (record->state == VOLUME_RELEASED || record->state == VOLUME_SETTLED || record->state == VOLUME_REMOVED))
                 return VOLUME_DUTY_UNMARK;
         return VOLUME_DUTY_NONE;
 }
@@ -248,6 +311,8 @@ bool volume_is_settled_on(const VolumeRecord *record, const char *epoch, const c
 
 bool volume_needs_report(const VolumeRecord *record, const char *epoch, const char *machine,
                          const VolumeFinding *found) {
+        if (record->state == VOLUME_REMOVED)
+                return false;
         return record->state != VOLUME_SETTLED || !str_equals(record->epoch, epoch) ||
                str_equals(record->machine, machine) || found->content != VOLUME_NOTHING ||
                found->seen > record->generation;

@@ -51,6 +51,8 @@ typedef enum VolumeVerdictKind {
         VERDICT_IN_THE_WAY, /* the home was to make it empty, and has found data */
         VERDICT_PROBLEM,    /* the home cannot look at it, or mark it */
         VERDICT_DISPUTED,
+        VERDICT_FILLING, /* these two last only if their command was interrupted */
+        VERDICT_REMOVING,
         VERDICT_UNREADABLE,
 } VolumeVerdictKind;
 
@@ -71,6 +73,11 @@ const VolumeWitness *volume_witness(const VolumeCase *volume, const char *id);
 /* Whether the machine has told what it has. */
 bool volume_witness_is_heard(const VolumeWitness *witness);
 
+/* Whether the cluster has no such volume. `record` may be NULL. */
+static inline bool volume_is_absent(const VolumeRecord *record) {
+        return !record || record->state == VOLUME_REMOVED;
+}
+
 /* The machine that units are placed on; NULL: none. Borrowed from the record. */
 const char *volume_home(const VolumeRecord *record, const char *epoch);
 
@@ -80,9 +87,12 @@ typedef enum VolumeOrder {
         VOLUME_ORDER_ABANDON, /* give the data up */
         VOLUME_ORDER_ADOPT,   /* take what a machine has for the data */
         VOLUME_ORDER_CONFIRM, /* decide without the machines that cannot be asked */
+        VOLUME_ORDER_FILL,    /* keep units away while data is copied to a machine; ADOPT ends that */
+        VOLUME_ORDER_REMOVE,  /* keep units away while the data is deleted */
+        VOLUME_ORDER_DROP,    /* the data is deleted, or is to stay as ordinary files */
 } VolumeOrder;
 
-/* The record that the order leads to, which borrows from the case. `machine` is for ADOPT. `now_msec` is the wall clock:
+/* The record that the order leads to, which borrows from the case. `machine` is for ADOPT and FILL. `now_msec` is the wall clock:
  * it ranks this order above earlier ones that a rewound store has forgotten. -EAGAIN: answers are still to come.
  * -EINVAL: the order is refused. Both with `error`. */
 int volume_order(const VolumeCase *volume, VolumeOrder order, const char *machine, uint64_t now_msec, VolumeRecord *ret,

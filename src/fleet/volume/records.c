@@ -8,11 +8,12 @@
 #include "base/array.h"
 #include "base/json-write.h"
 
-enum { RECORD_FORMAT = 1 };
+enum { RECORD_FORMAT = 2 };
 
 static const char *const state_names[] = {
         [VOLUME_OPEN] = "open",         [VOLUME_RELEASED] = "released", [VOLUME_CREATING] = "creating",
         [VOLUME_ADOPTING] = "adopting", [VOLUME_SETTLED] = "settled",   [VOLUME_DISPUTED] = "disputed",
+        [VOLUME_FILLING] = "filling",   [VOLUME_REMOVING] = "removing", [VOLUME_REMOVED] = "removed",
 };
 static const char *const content_names[] = {
         [VOLUME_NOTHING] = "nothing", [VOLUME_EMPTY] = "empty", [VOLUME_DATA] = "data"};
@@ -47,12 +48,17 @@ void volume_record_deinit(VolumeRecord *record) {
         *record = (VolumeRecord){0};
 }
 
+/* Version 0.2.0 reads format 1, so every record that it can understand is written as that. */
+static unsigned format_of(VolumeState state, uint64_t generation) {
+        return state >= VOLUME_FILLING || (state == VOLUME_OPEN && generation > 0) ? RECORD_FORMAT : 1;
+}
+
 int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to) {
         JsonWriter json = json_writer(to);
 
         assert(record->state < ARRAY_SIZE(state_names));
         json_begin_object(&json);
-        json_field_u64(&json, "format", RECORD_FORMAT);
+        json_field_u64(&json, "format", format_of(record->state, record->generation));
         json_field_string(&json, "name", name);
         json_field_string(&json, "machine", record->machine);
         json_field_string(&json, "state", state_names[record->state]);
@@ -64,13 +70,15 @@ int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to
 
 static VolumeState read_state(const json_t *object, uint64_t *ret_generation) {
         size_t state = word_of(object, "state", state_names, ARRAY_SIZE(state_names));
-        bool homeless = state == VOLUME_OPEN || state == VOLUME_RELEASED;
+        bool homeless = state == VOLUME_OPEN || state == VOLUME_RELEASED || state == VOLUME_REMOVED;
+        const json_int_t format = json_integer_value(json_object_get(object, "format"));
 
-        if (json_integer_value(json_object_get(object, "format")) > RECORD_FORMAT)
+        if (format > RECORD_FORMAT)
                 return VOLUME_NEWER;
         if (state == ARRAY_SIZE(state_names) ||
             !read_number(object, "generation", VOLUME_GENERATION_MAX, ret_generation) ||
-            homeless != !*text_of(object, "machine") || (state == VOLUME_OPEN) != (*ret_generation == 0))
+            homeless != !*text_of(object, "machine") || (state != VOLUME_OPEN && *ret_generation == 0) ||
+            format_of((VolumeState)state, *ret_generation) > max_of(format, (json_int_t)1))
                 return VOLUME_UNREADABLE;
         return (VolumeState)state;
 }

@@ -18,6 +18,9 @@ typedef enum VolumeState {
         VOLUME_ADOPTING,   /* the home is to mark the data that it has */
         VOLUME_SETTLED,    /* the only state in which units run */
         VOLUME_DISPUTED,   /* a later generation has turned up, so a person must choose */
+        VOLUME_FILLING,    /* a command is copying data to the home */
+        VOLUME_REMOVING,   /* a command is deleting the data on the home */
+        VOLUME_REMOVED,    /* only the generation is left, so that the next volume of this name gets a higher one */
         VOLUME_UNREADABLE, /* never written: the record is damaged */
         VOLUME_NEWER,      /* never written: the record has a later format */
 } VolumeState;

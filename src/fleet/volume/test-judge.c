@@ -47,6 +47,51 @@ static void test_later_data_that_turns_up_stops_the_units_until_a_person_chooses
         assert_int_equal(next.generation, 6);
 }
 
+static void test_a_removed_volume_starts_empty_also_after_a_restore(void **state) {
+        VolumeWitness witnesses[] = {HAS("a", VOLUME_DATA, 1, 1), HAS("b", VOLUME_NOTHING, 0, 1)};
+        VolumeCase volume = CASE(settled, "", witnesses);
+        VolumeRecord removing, removed, open;
+
+        (void)state;
+        assert_int_equal(volume_order(&volume, VOLUME_ORDER_DROP, "", 0, &removed, NULL), -EINVAL);
+        witnesses[0].status = WITNESS_AWAY;
+        assert_int_equal(volume_order(&volume, VOLUME_ORDER_REMOVE, "", 0, &removing, NULL), -EINVAL);
+        witnesses[0].status = WITNESS_ANSWERED;
+        assert_int_equal(volume_order(&volume, VOLUME_ORDER_REMOVE, "", 0, &removing, NULL), 0);
+        assert_false(volume_is_settled_on(&removing, "", "a"));
+        volume.record = &removing;
+        assert_int_equal(volume_judge(&volume).kind, VERDICT_REMOVING);
+        assert_int_equal(volume_order(&volume, VOLUME_ORDER_DROP, "", 0, &removed, NULL), 0);
+        assert_int_equal(volume_duty(&removed, "", "a", &witnesses[0].found), VOLUME_DUTY_UNMARK);
+
+        witnesses[0].found = witnesses[1].found;
+        volume = (VolumeCase)CASE(removed, "x", witnesses);
+        open = volume_judge(&volume).next;
+        volume.record = &open;
+        assert_int_equal(volume_judge(&volume).kind, VERDICT_CREATE);
+        assert_true(volume_judge(&volume).next.generation > removed.generation);
+        witnesses[1].found.seen = 9; /* it was made again after the backup */
+        assert_int_equal(volume_judge(&volume).kind, VERDICT_LOST);
+        witnesses[1].found.mark = 9;
+        assert_int_equal(volume_judge(&volume).next.state, VOLUME_SETTLED);
+}
+
+static void test_half_a_copy_is_never_adopted(void **state) {
+        VolumeWitness witnesses[] = {HAS("a", VOLUME_DATA, 0, 0)};
+        VolumeCase volume = CASE(settled, "", witnesses);
+        VolumeRecord filling;
+
+        (void)state;
+        assert_int_equal(volume_order(&volume, VOLUME_ORDER_FILL, "a", 0, &filling, NULL), -EINVAL);
+        volume.record = &(VolumeRecord){VOLUME_REMOVED, "", 0, ""};
+        assert_int_equal(volume_order(&volume, VOLUME_ORDER_FILL, "a", 0, &filling, NULL), 0);
+        assert_int_equal(volume_duty(&filling, "", "a", &witnesses[0].found), VOLUME_DUTY_NONE);
+        volume.record = &filling;
+        assert_int_equal(volume_judge(&volume).kind, VERDICT_FILLING);
+        volume.epoch = "x";
+        assert_int_equal(volume_judge(&volume).kind, VERDICT_LOST);
+}
+
 static void test_a_home_marks_one_disk_only(void **state) {
         const VolumeRecord creating = {VOLUME_CREATING, "a", 3, ""};
 
@@ -60,7 +105,7 @@ static void test_a_home_marks_one_disk_only(void **state) {
 static void test_a_record_that_is_not_understood_is_not_a_new_volume(void **state) {
         static const char *const texts[] = {"", "{\"name\":\"db\",\"machine\":\"a\"}",
                                             "{\"state\":\"settled\",\"generation\":0,\"machine\":\"a\"}",
-                                            "{\"format\":2,\"state\":\"open\",\"generation\":0}"};
+                                            "{\"format\":3,\"state\":\"open\",\"generation\":0}"};
         VolumeWitness witnesses[] = {HAS("a", VOLUME_NOTHING, 0, 0)};
 
         (void)state;
@@ -93,6 +138,8 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_after_a_rewind_the_highest_mark_wins_and_a_tie_waits),
                 cmocka_unit_test(test_later_data_that_turns_up_stops_the_units_until_a_person_chooses),
+                cmocka_unit_test(test_a_removed_volume_starts_empty_also_after_a_restore),
+                cmocka_unit_test(test_half_a_copy_is_never_adopted),
                 cmocka_unit_test(test_a_home_marks_one_disk_only),
                 cmocka_unit_test(test_a_record_that_is_not_understood_is_not_a_new_volume),
                 cmocka_unit_test(test_each_verdict_has_words_that_name_the_volume),
