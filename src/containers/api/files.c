@@ -269,6 +269,7 @@ void api_container_archive_put(ContainersApi *api, HttpRequest *request, const c
         if (!one)
                 return;
         one->call.keep_kinds = api_query_bool(request, "noOverwriteDirNonDir", false);
+        one->call.sync = api_query_bool(request, "sync", false);
         one->call.give = api_query_bool(request, "copyUIDGID", false);
         r = read_path(one, &error);
         if (r >= 0)

@@ -130,6 +130,16 @@ static int pack_root(const Work *work, bool is_layer, Error *error) {
         return tree_pack(&pack, work->call->file, error);
 }
 
+static int sync_mounts(const Work *work, Error *error) {
+        for (size_t i = 0; i < work->n_mounts; i++) {
+                _cleanup_close_ int fd = open(work->mounts[i].source, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+                if (fd < 0 ? errno != ENOTDIR : syncfs(fd) < 0)
+                        return error_set_errno(error, -errno, "cannot write %s to the disk", work->mounts[i].source);
+        }
+        return 0;
+}
+
 static void do_work(uv_work_t *request) {
         Work *work = container_of(request, Work, work);
         const FilesView view = {
@@ -140,6 +150,8 @@ static void do_work(uv_work_t *request) {
         case FILES_GET:
         case FILES_PUT:
                 work->r = files_view_run(&view, visit, work, &work->error);
+                if (work->r >= 0 && work->call->sync)
+                        work->r = sync_mounts(work, &work->error);
                 break;
         case FILES_EXPORT:
                 work->r = pack_root(work, false, &work->error);

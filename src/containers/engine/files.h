@@ -30,6 +30,7 @@ struct FilesCall {
         int file;        /* -1: none */
         bool keep_kinds; /* PUT: a folder does not take the place of a file, nor a file that of a folder */
         bool give;       /* PUT: what comes in belongs to the container's user, if it names one */
+        bool sync;       /* PUT: the files of the container's volumes are on the disk before the call ends */
 
         FileStat stat;
         StringList changes; /* "A/new", "C/changed", "D/gone", by path */

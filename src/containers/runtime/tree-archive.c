@@ -329,7 +329,22 @@ bool tree_is_archive(const char *path) {
         return r == ARCHIVE_OK || r == ARCHIVE_WARN;
 }
 
+/* libarchive sets the time of a folder at the end only if it has made that folder. The first entry often is one that exists. */
+static void restore_time(struct archive_entry *top) {
+        const struct timespec times[] = {{.tv_nsec = UTIME_OMIT},
+                                         {archive_entry_mtime(top), archive_entry_mtime_nsec(top)}};
+
+        if (archive_entry_filetype(top) == AE_IFDIR &&
+            archive_entry_pathname(top)[strspn(archive_entry_pathname(top), "./")])
+                (void)utimensat(AT_FDCWD, archive_entry_pathname(top), times, AT_SYMLINK_NOFOLLOW);
+}
+
+static void entry_freep(struct archive_entry **entry) {
+        archive_entry_free(*entry);
+}
+
 static int unpack_all(const TreeUnpack *unpack, struct archive *from, struct archive *to, int fd, Error *error) {
+        _cleanup_(entry_freep) struct archive_entry *top = NULL;
         struct archive_entry *entry;
         int r;
 
@@ -344,9 +359,12 @@ static int unpack_all(const TreeUnpack *unpack, struct archive *from, struct arc
                 r = unpack_one(unpack, from, to, entry, error);
                 if (r < 0)
                         return r;
+                top = top ?: archive_entry_clone(entry);
         }
         if (r != ARCHIVE_EOF)
                 return failed(from, NULL, error);
+        if (top)
+                restore_time(top);
         return archive_write_close(to) < ARCHIVE_WARN ? failed(to, NULL, error) : 0;
 }
 
