@@ -11,6 +11,7 @@ typedef enum AppSourceKind {
         APP_SOURCE_MISSING,
         APP_SOURCE_FILE,
         APP_SOURCE_FOLDER,
+        APP_SOURCE_CLOSED,  /* a folder of which the user may not read all */
         APP_SOURCE_SPECIAL, /* a socket, a pipe or a device */
 } AppSourceKind;
 
@@ -40,6 +41,7 @@ typedef struct AppDraft {
          *   "container"  container.json
          *   "files"      [{"path" in the bundle, and "source" or "text"; optional "mode", "uid", "gid", "keepsOwner"}]
          *   "uploads"    [{"source", "to" in the folder volume, "mirror"}], which are too large for the bundle
+         *   "closed"     {source: true}, if there are writable folders that the user may not read; they are not sent
          *   "external"   the names of the volumes that must exist already
          *   "image"      {"name", "platform", "pull": "always", "never" or "missing"}; for a build also "arguments" of
          *                "docker build", the Dockerfile's "text" if it is inline, and the "variables" of its secrets

@@ -53,7 +53,10 @@ static int survey_source(const AppInput *input, const json_t *mount, json_t *sou
                         "%s is a socket, pipe or device, which cannot travel to another machine. Give the "
                         "absolute path that it has there",
                         path);
-        if (source.kind == APP_SOURCE_MISSING ||
+        if (source.kind == APP_SOURCE_CLOSED && is_read_only(mount))
+                return compose_refuse(input->project, mount, NULL, error,
+                                      "you may not read all of %s. Change its modes, or deploy with \"sudo -E\"", path);
+        if (source.kind == APP_SOURCE_MISSING || source.kind == APP_SOURCE_CLOSED ||
             (source.kind == APP_SOURCE_FOLDER && (!is_read_only(mount) || app_number(known, "entries") == 0)))
                 return json_object_set_new(known, "data", json_true()) < 0 ? -ENOMEM : 0;
         return 0;
@@ -224,6 +227,7 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
         _cleanup_free_ char *place = place_in_folder(service, mount), *shown = NULL;
         const AppName volume = app_folder_volume(service->app);
         const char *path = app_text(mount, "source");
+        json_auto_t *closed = json_pack("{s:{s:b}}", "closed", path, true);
         int r = 0;
 
         shown = place ? str_printf("%s/%s", volume.text, place) : NULL;
@@ -233,6 +237,8 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
                 if (looks_like_file(path) && looks_like_file(app_text(mount, "target")))
                         r = compose_warn(service->project, mount, NULL,
                                          "%s does not exist, so %s gets an empty folder there", path, service->name);
+        } else if (app_number(source, "kind") == APP_SOURCE_CLOSED) {
+                r = json_object_update_recursive(service->work, closed) < 0 ? -ENOMEM : 0;
         } else if (bundled) {
                 r = append(service->work, "files",
                            json_pack("{s:s, s:s, s:b}", "path", bundled, "source", path, "keepsOwner", true))

@@ -25,6 +25,8 @@ typedef struct App {
         json_t *units;        /* name → entry of /faering/v1/instances, for the application's own units */
         json_t *foreign;      /* name → true, for other units whose names begin alike */
         json_int_t changes;
+        json_t *homes; /* for the plan: new volume → the ID of the machine that has its data; may be NULL */
+        char *planned; /* the ID of the machine that the plan has named, or NULL */
         AppLock lock;
 } App;
 

@@ -71,9 +71,11 @@ static int gather(FilesGathered *gathered, json_t *work, Error *error) {
 int project_gather(FleetGroup *group, Project *project, const char *service, json_t **ret_files) {
         FilesGathered gathered = {0};
         Error error = {.text = "out of memory"};
+        const int r = gather(&gathered, json_object_get(project->draft.work, service), &error);
 
-        if (gather(&gathered, json_object_get(project->draft.work, service), &error) < 0) {
-                cli_complain(group->program, "the files of %s: %s", service, error.text);
+        if (r < 0) {
+                cli_complain(group->program, "the files of %s: %s%s", service, error.text,
+                             r == -EACCES ? ". Change its modes, or deploy with \"sudo -E\"" : "");
                 json_decref(gathered.files);
                 return CLI_FAILED;
         }

@@ -5,6 +5,7 @@
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
 #include "cli/app/project.h"
+#include "cli/app/takeover.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 
@@ -18,9 +19,11 @@ typedef struct Deploy {
         Project project;
         json_t *bundles; /* service → the entries of a bundle that is not stored yet */
         App app;
+        Takeover takeover;
 } Deploy;
 
 static void deploy_deinit(Deploy *deploy) {
+        takeover_deinit(&deploy->takeover);
         app_deinit(&deploy->app);
         project_deinit(&deploy->project);
         json_decref(deploy->bundles);
@@ -177,29 +180,25 @@ static json_t *choose_version(App *app, json_t *drafted) {
 
 static int prepare(Deploy *deploy) {
         App *app = &deploy->app;
-        int code = app_lock(app) ?: app_read(app, false) ?: begin_sealing(app) ?: app_settle_claims(app, &deploy->project);
+        int code = app_lock(app) ?: app_read(app, false) ?: begin_sealing(app);
 
+        code = code ?: takeover_rename(&deploy->takeover) ?: app_settle_claims(app, &deploy->project);
         project_print_warnings(app->group, &deploy->project);
         for (size_t i = 0; code == 0 && i < deploy->scale.length; i++)
                 code = app_set_scale(app, deploy->project.draft.version, deploy->scale.items[i]);
-        return code ?: app_resolve_images(app, &deploy->project.draft, deploy->pull) ?: gather_all(deploy) ?: keep_other_profiles(deploy);
+        code = code ?: app_resolve_images(app, &deploy->project.draft, deploy->pull) ?: takeover_plan(&deploy->takeover);
+        return code ?: gather_all(deploy) ?: keep_other_profiles(deploy);
 }
 
 static int run(Deploy *deploy) {
         App *app = &deploy->app;
         AppChange change = {.yes = deploy->yes};
         json_auto_t *version = NULL;
-        Error error = ERROR_NONE;
         bool changes = false;
         int code = prepare(deploy) ?: app_show_plan(app, deploy->project.draft.version, deploy->bundles, &changes);
 
-        if (code != 0)
-                return code;
-        if (changes && cli_ask("Deploy?", deploy->yes, &error) < 0) {
-                fleet_complain(app->group, "%s", error.text);
-                return CLI_FAILED;
-        }
-        code = seal_all(deploy);
+        code = code ?: takeover_confirm(&deploy->takeover, changes, deploy->yes);
+        code = code ?: takeover_copy(&deploy->takeover) ?: seal_all(deploy);
         if (code != 0)
                 return code;
         version = json_incref(choose_version(app, deploy->project.draft.version));
@@ -223,6 +222,9 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
                 {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run so many instances; the cluster remembers this",
                  &deploy.scale, NULL},
                 {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now", &deploy.pull,
+                 NULL},
+                {"takeover", 0, OPTION_STRING, "FROM", NULL,
+                 "where to copy the data of docker compose from: a machine, docker, or none", &deploy.takeover.from,
                  NULL},
                 {"print", 0, OPTION_SWITCH, NULL, NULL, "only print the units; needs no cluster", &deploy.print, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &deploy.yes, NULL},
@@ -250,5 +252,7 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
                 return project_print(group, &deploy.project, &deploy.scale);
         }
         deploy.app = (App){.group = group, .name = deploy.project.compose.name};
+        deploy.takeover.app = &deploy.app;
+        deploy.takeover.project = &deploy.project;
         return run(&deploy);
 }

@@ -114,7 +114,7 @@ static int gateway_start(Gateway *gateway, const char *machine, Error *error) {
         return r < 0 && gateway->refusal.text[0] ? error_set(error, r, "%s", gateway->refusal.text) : r;
 }
 
-static ContainersGroup *engine_new(FleetGroup *fleet, const char *machine, Error *error) {
+static Gateway *gateway_new(FleetGroup *fleet) {
         Gateway *gateway = calloc(1, sizeof(*gateway));
 
         if (!gateway || uv_loop_init(&gateway->group.loop) < 0) {
@@ -127,7 +127,30 @@ static ContainersGroup *engine_new(FleetGroup *fleet, const char *machine, Error
         gateway->listener.data = gateway;
         list_init(&gateway->links);
         (void)uv_pipe_init(&gateway->group.loop, &gateway->listener, false);
+        return gateway;
+}
+
+static ContainersGroup *engine_new(FleetGroup *fleet, const char *machine, Error *error) {
+        Gateway *gateway = gateway_new(fleet);
+
+        if (!gateway)
+                return NULL;
         return gateway_start(gateway, machine, error) < 0 ? app_engine_close(&gateway->group) : &gateway->group;
+}
+
+ContainersGroup *app_engine_at(FleetGroup *fleet, const char *host, Error *error) {
+        _cleanup_app_engine_ ContainersGroup *engine = (ContainersGroup *)gateway_new(fleet);
+        HttpCallSpec ping = {.target = "/_ping", .head_timeout = HEAD_SEC * USEC_PER_SEC};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+        if (!engine)
+                return NULL;
+        engine->endpoint_text = strdup(host);
+        ping.url = &engine->endpoint;
+        if (!engine->endpoint_text || containers_connect(engine, error) < 0 ||
+            cli_request(&engine->loop, engine->http, &ping, &answer, error) < 0)
+                return NULL;
+        return take_ptr(engine);
 }
 
 int app_engine_open(FleetGroup *fleet, const char *machine, ContainersGroup **ret) {
@@ -164,6 +187,7 @@ ContainersGroup *app_engine_close(ContainersGroup *engine) {
         (void)uv_loop_close(&engine->loop);
         if (gateway->socket >= 0)
                 (void)close(gateway->socket);
+        cli_tls_deinit(&engine->tls);
         free(engine->endpoint_text);
         free(gateway->target);
         free(gateway);

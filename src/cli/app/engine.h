@@ -9,6 +9,9 @@ int app_engine_open(FleetGroup *fleet, const char *machine, ContainersGroup **re
 /* The same, but it says nothing, and neither does the engine later if it cannot be reached. NULL: it cannot be used. */
 ContainersGroup *app_engine_try(FleetGroup *fleet, const char *machine);
 
+/* An engine at an address such as DOCKER_HOST has, without fleet. NULL with `error`. */
+ContainersGroup *app_engine_at(FleetGroup *fleet, const char *host, Error *error);
+
 ContainersGroup *app_engine_close(ContainersGroup *engine);
 CLEANUP_DEFINE(ContainersGroup, app_engine_close)
 #define _cleanup_app_engine_ _cleanup_(app_engine_closep)

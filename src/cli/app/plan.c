@@ -76,7 +76,8 @@ static int read_forecast(App *app, const json_t *rows, const json_t *names, char
 }
 
 static int forecast(App *app, const json_t *version, char **ret_machine, bool *ret_differs) {
-        json_auto_t *body = json_pack("{s:[], s:[]}", "units", "destroy"), *names = json_object();
+        json_auto_t *body = json_pack("{s:[], s:[], s:O*}", "units", "destroy", "homes", app->homes);
+        json_auto_t *names = json_object();
         const json_t *order = json_object_get(version, "order"), *entry;
         _cleanup_cli_answer_ CliAnswer answer = {0};
         const char *unit;
@@ -267,6 +268,8 @@ int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *
         if (code != 0)
                 return code;
         label = machine || app_machine(app) ? fleet_machine_label(machine ?: app_machine(app)) : (MachineLabel){"-"};
+        free(app->planned);
+        app->planned = machine || app_machine(app) ? strdup(machine ?: app_machine(app)) : NULL;
         table_init(&rows.table, COLUMNS);
         code = add_rows(app, &rows, version, bundles);
         *ret_changes = differs || rows.changed > 0;

@@ -34,12 +34,16 @@ static int measure_folder(const char *path, AppSource *source, Error *error) {
                (entry = fts_read(walk))) {
                 if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS)
                         r = error_set_errno(error, -entry->fts_errno, "cannot read %s", entry->fts_path);
+                else if (entry->fts_info == FTS_F && access(entry->fts_path, R_OK) < 0)
+                        r = error_set_errno(error, -errno, "cannot read %s", entry->fts_path);
                 source->entries += entry->fts_level > 0 && entry->fts_info != FTS_DP;
                 source->bytes += entry->fts_info == FTS_F ? (size_t)entry->fts_statp->st_size : 0;
         }
         if (walk)
                 (void)fts_close(walk);
-        return r;
+        if (r == -EACCES)
+                *source = (AppSource){.kind = APP_SOURCE_CLOSED};
+        return r == -EACCES ? 0 : r;
 }
 
 static int look(void *userdata, const char *path, AppSource *ret, Error *error) {

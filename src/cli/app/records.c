@@ -13,6 +13,8 @@ void app_deinit(App *app) {
         json_decref(app->pending);
         json_decref(app->units);
         json_decref(app->foreign);
+        json_decref(app->homes);
+        free(app->planned);
 }
 
 int app_out_of_memory(const App *app) {

@@ -20,8 +20,7 @@ static json_t *sizes_on(FleetGroup *group, const char *id, json_t *known) {
         return json_object_get(known, id);
 }
 
-/* Sets "size" of each machine with data, and of the volume if its home is one of them. */
-static void add_sizes(FleetGroup *group, json_t *volume, json_t *known) {
+void volume_add_sizes(FleetGroup *group, json_t *volume, json_t *known) {
         json_t *copy;
         size_t i;
 
@@ -37,7 +36,7 @@ static void add_sizes(FleetGroup *group, json_t *volume, json_t *known) {
         }
 }
 
-static void format_size(const json_t *size, Buffer *to) {
+void volume_format_size(const json_t *size, Buffer *to) {
         static const char units[] = "BKMGTP";
         double amount = (double)json_integer_value(json_object_get(size, "bytes"));
         size_t unit = 0;
@@ -62,7 +61,7 @@ static void add_row(Table *table, const json_t *volume) {
         if (*cli_text(volume, "machine"))
                 (void)buffer_append_string(&text, fleet_machine_label(cli_text(volume, "machine")).text);
         add_cell(table, &text);
-        format_size(json_object_get(volume, "size"), &text);
+        volume_format_size(json_object_get(volume, "size"), &text);
         add_cell(table, &text);
         (void)table_add(table, cli_text(volume, "state"));
         fleet_volume_users(volume, ",", &text);
@@ -84,7 +83,7 @@ static void tell_troubles(const json_t *volume) {
                         continue;
                 fleet_volume_machine(cli_text(copy, "machine"), cli_text(copy, "hostname"), &text);
                 (void)buffer_append_string(&text, json_object_get(copy, "size") ? " has " : " has some");
-                format_size(json_object_get(copy, "size"), &text);
+                volume_format_size(json_object_get(copy, "size"), &text);
                 (void)fprintf(stderr, "volume %s: %s data that is not in use\n", cli_text(volume, "name"),
                               buffer_string(&text) ?: "");
         }
@@ -116,7 +115,7 @@ int volume_verb_list(void *userdata, int argc, char **argv) {
                 return code;
         volumes = json_object_get(all, "volumes");
         json_array_foreach (volumes, i, volume)
-                add_sizes(group, volume, sizes);
+                volume_add_sizes(group, volume, sizes);
         if (as_json) {
                 (void)json_dumpf(volumes, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
                 printf("\n");

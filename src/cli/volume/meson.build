@@ -1,5 +1,6 @@
 cli_sources += files(
   'list.c',
   'orders.c',
+  'remove.c',
   'volume.c',
 )

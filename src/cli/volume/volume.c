@@ -9,6 +9,7 @@ const Verb volume_verbs[] = {
          "confirm records"},
         {"abandon", "VOLUME", "give up a volume's data, so that its units may start empty", volume_verb_abandon,
          "abandon records"},
+        {"remove", "VOLUME…", "delete volumes and their data", volume_verb_remove, "remove records"},
         {"forget", "[MACHINE…]", "stop waiting for machines that are gone for good (default: all that are away)",
          volume_verb_forget, "forget m4"},
         {0},

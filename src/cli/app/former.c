@@ -1,0 +1,212 @@
+/* Asks each machine's engine, and Docker on this computer. If Docker does not answer, its files say what it had. */
+#include "cli/app/former.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <unistd.h>
+
+#include "base/app-labels.h"
+#include "cli/app/engine.h"
+#include "cli/fleet/names.h"
+
+#define DOCKER_FILES "/var/lib/docker"
+
+/* The containers of applications have some of Compose's labels, too. */
+static const char *project_of(const json_t *container) {
+        return *former_label(container, APPLICATION_LABEL) ? "" : former_label(container, FORMER_LABEL "project");
+}
+
+bool former_owns(const json_t *site, const json_t *container) {
+        return str_equals(project_of(container), cli_text(site, "project"));
+}
+
+const json_t *former_volume(const json_t *site, const char *name) {
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (json_object_get(site, "volumes"), i, volume)
+                if (str_equals(cli_text(volume, "Name"), name))
+                        return volume;
+        return NULL;
+}
+
+/* The project that was started from this folder counts. Of several, it is the one with the application's name. */
+static int add_site(App *app, const char *directory, json_t *site, json_t *sites) {
+        const char *project = NULL;
+        const json_t *container;
+        size_t i;
+
+        json_array_foreach (json_object_get(site, "containers"), i, container)
+                if (str_equals(project_of(container), app->name) ||
+                    (!project && *project_of(container) &&
+                     str_equals(former_label(container, FORMER_LABEL "project.working_dir"), directory)))
+                        project = project_of(container);
+        return json_object_set_new(site, "project", json_string(project ?: app->name)) < 0 ||
+                               json_array_append(sites, site) < 0
+                       ? app_out_of_memory(app)
+                       : 0;
+}
+
+static int read_lists(App *app, ContainersGroup *engine, json_t *site) {
+        _cleanup_cli_answer_ CliAnswer containers = {0}, volumes = {0};
+        const int code = containers_request(engine, "GET", "/containers/json?all=1", NULL, &containers)
+                                 ?: containers_request(engine, "GET", "/volumes", NULL, &volumes);
+
+        if (code == 0 &&
+            json_object_update_new(site, json_pack("{s:O?, s:O?}", "containers", containers.json, "volumes",
+                                                   json_object_get(volumes.json, "Volumes"))) < 0)
+                return app_out_of_memory(app);
+        return code;
+}
+
+int former_open(App *app, const json_t *site, ContainersGroup **ret) {
+        Error error = {.text = "out of memory"};
+
+        if (!*cli_text(site, "machine") && !*cli_text(site, "host")) {
+                fleet_complain(app->group,
+                               "Docker has data of the Compose project %s in " DOCKER_FILES
+                               ", but does not run. Nothing "
+                               "was changed: start Docker, or add --takeover none to start without that data",
+                               cli_text(site, "project"));
+                return CLI_FAILED;
+        }
+        if (!*cli_text(site, "host"))
+                return app_engine_open(app->group, cli_text(site, "machine"), ret);
+        *ret = app_engine_at(app->group, cli_text(site, "host"), &error);
+        if (!*ret)
+                fleet_complain(app->group, "%s", error.text);
+        return *ret ? 0 : CLI_FAILED;
+}
+
+/* ---- Docker's files ---- */
+
+static json_t *read_container(const char *path) {
+        json_auto_t *config = json_load_file(path, 0, NULL), *mounts = json_array();
+        const char *target;
+        json_t *mount;
+
+        json_object_foreach (json_object_get(config, "MountPoints"), target, mount)
+                if (json_array_append(mounts, mount) < 0)
+                        return NULL;
+        return json_pack("{s:[s], s:s, s:O?, s:O}", "Names", cli_text(config, "Name"), "State",
+                         cli_flag(json_object_get(config, "State"), "Running") ? "running" : "exited", "Labels",
+                         json_object_get(json_object_get(config, "Config"), "Labels"), "Mounts", mounts);
+}
+
+static json_t *read_volume(const char *path) {
+        const char *name = path + strlen(DOCKER_FILES "/volumes/");
+
+        return json_pack("{s:s%, s:s}", "Name", name, strcspn(name, "/"), "Mountpoint", path);
+}
+
+static int read_each(const char *pattern, json_t *(*read_one)(const char *path), json_t *site, const char *key) {
+        glob_t found = {0};
+        int r = json_object_set_new(site, key, json_array());
+
+        if (glob(pattern, 0, NULL, &found) == GLOB_NOSPACE)
+                r = -ENOMEM;
+        for (size_t i = 0; r == 0 && i < found.gl_pathc; i++)
+                r = json_array_append_new(json_object_get(site, key), read_one(found.gl_pathv[i]));
+        globfree(&found);
+        return r;
+}
+
+static int read_files(App *app, json_t *site) {
+        return read_each(DOCKER_FILES "/containers/*/config.v2.json", read_container, site, "containers") < 0 ||
+                               read_each(DOCKER_FILES "/volumes/*/_data", read_volume, site, "volumes") < 0
+                       ? app_out_of_memory(app)
+                       : 0;
+}
+
+int former_look_again(App *app, json_t *site) {
+        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+
+        if (cli_flag(site, "isGone"))
+                return read_files(app, site);
+        return former_open(app, site, &engine) ?: read_lists(app, engine, site);
+}
+
+/* `here` is the ID of this computer as a machine, or "". */
+static int find_docker_files(App *app, const char *directory, const char *here, json_t *sites) {
+        json_auto_t *site = json_pack("{s:s, s:s, s:b, s:b}", "name", FORMER_DOCKER, "machine", here, "isHere", true,
+                                      "isGone", true);
+
+        if (access(DOCKER_FILES "/volumes", R_OK | X_OK) == 0)
+                return read_files(app, site) ?: add_site(app, directory, site, sites);
+        if (errno == EACCES)
+                fleet_complain(app->group, "warning: Docker does not answer, and only root may read " DOCKER_FILES
+                                           ". Volumes that docker compose has left there are not taken over");
+        return 0;
+}
+
+/* ---- engines ---- */
+
+/* The sockets of rootless Docker, of Docker Desktop and of dockerd. NULL: there is none. */
+static char *docker_host(void) {
+        const char *const places[][2] = {{getenv("XDG_RUNTIME_DIR"), "/docker.sock"},
+                                         {getenv("HOME"), "/.docker/desktop/docker.sock"},
+                                         {"/var/run", "/docker.sock"}};
+        const char *given = getenv("DOCKER_HOST");
+
+        if (given && *given)
+                return strdup(given);
+        for (size_t i = 0; i < ARRAY_SIZE(places); i++) {
+                _cleanup_free_ char *host = places[i][0] ? str_printf("unix://%s%s", places[i][0], places[i][1]) : NULL;
+
+                if (host && access(host + strlen("unix://"), F_OK) == 0)
+                        return take_ptr(host);
+        }
+        return NULL;
+}
+
+/* Docker's socket often leads to Faering's engine, which is among the `known` IDs then. */
+static int find_docker(App *app, const char *directory, const char *here, const json_t *known, json_t *sites) {
+        _cleanup_free_ char *host = docker_host();
+        Error error = {.text = "out of memory"};
+        _cleanup_app_engine_ ContainersGroup *engine = host ? app_engine_at(app->group, host, &error) : NULL;
+        _cleanup_cli_answer_ CliAnswer info = {0};
+        const bool is_here = engine && engine->endpoint.scheme == URL_UNIX;
+        json_auto_t *site = NULL;
+        int code = engine ? containers_request(engine, "GET", "/info", NULL, &info) : 0;
+
+        if (host && !engine)
+                fleet_complain(app->group, "warning: Docker at %s cannot be asked for volumes of docker compose: %s",
+                               host, error.text);
+        if (code != 0 || !engine || app_list_has(known, cli_text(info.json, "ID")))
+                return code ?: find_docker_files(app, directory, here, sites);
+        site = json_pack("{s:s, s:s, s:s, s:b}", "name", FORMER_DOCKER, "machine", is_here ? here : "", "host", host,
+                         "isHere", is_here);
+        return read_lists(app, engine, site) ?: add_site(app, directory, site, sites);
+}
+
+static int find_on(App *app, const char *directory, const char *machine, bool is_here, json_t *known, json_t *sites) {
+        _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machine);
+        json_auto_t *site = json_pack("{s:s, s:s, s:b}", "name", fleet_machine_label(machine).text, "machine", machine,
+                                      "isHere", is_here);
+        _cleanup_cli_answer_ CliAnswer info = {0};
+        int code;
+
+        if (!engine) {
+                fleet_complain(app->group,
+                               "warning: the container engine of %s cannot be asked for volumes of docker compose",
+                               cli_text(site, "name"));
+                return 0;
+        }
+        code = containers_request(engine, "GET", "/info", NULL, &info) ?: read_lists(app, engine, site);
+        if (code == 0 && app_list_add(known, cli_text(info.json, "ID")) < 0)
+                return app_out_of_memory(app);
+        return code ?: add_site(app, directory, site, sites);
+}
+
+int former_find(App *app, const char *directory, json_t *sites) {
+        _cleanup_string_list_ StringList machines = {0}, servers = {0};
+        json_auto_t *known = json_array();
+        int code = app_list_machines(app->group, &machines) ?: app_list_image_servers(app->group, &servers);
+        const char *here = code == 0 && app->group->endpoint.scheme == URL_UNIX && !app->group->tunnel_folder
+                                   ? servers.items[0]
+                                   : "";
+
+        for (size_t i = 0; code == 0 && i < machines.length; i++)
+                code = find_on(app, directory, machines.items[i], str_equals(machines.items[i], here), known, sites);
+        return code ?: find_docker(app, directory, here, known, sites);
+}

@@ -1,0 +1,149 @@
+/*
+ * remove: deletes volumes. fleet first keeps all units away, then the home's engine deletes the files, and only then does
+ * fleet drop the volume. So an interrupted command leaves a volume that is whole or gone, and can be repeated.
+ */
+#include "cli/app/engine.h"
+#include "cli/confirm.h"
+#include "cli/volume/volume.h"
+
+static bool has_files_to_delete(const json_t *volume) {
+        return *cli_text(volume, "machine") && !volume_is_path(cli_text(volume, "name"));
+}
+
+/* The engine refuses, too, but only after fleet has given the volume up. */
+static int check_containers(FleetGroup *group, const json_t *volume) {
+        const char *name = cli_text(volume, "name"), *machine = cli_text(volume, "machine");
+        _cleanup_free_ char *filters = str_printf("{\"volume\":[\"%s\"]}", name);
+        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        const char *user;
+        int code = app_engine_open(group, machine, &engine);
+
+        (void)buffer_append_string(&target, "/containers/json?all=1");
+        containers_add_query(&target, "filters", filters);
+        if (code != 0 || !filters || !buffer_string(&target))
+                return CLI_FAILED;
+        code = containers_request(engine, "GET", buffer_string(&target), NULL, &answer);
+        user = json_string_value(json_array_get(json_object_get(json_array_get(answer.json, 0), "Names"), 0));
+        if (code != 0 || !user)
+                return code;
+        fleet_complain(group,
+                       "the container %s on %s uses volume %s. Nothing was changed: remove it there with \"docker rm\"",
+                       user + (*user == '/'), fleet_machine_label(machine).text, name);
+        return CLI_FAILED;
+}
+
+static int check(FleetGroup *group, const json_t *volume) {
+        const char *name = cli_text(volume, "name");
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        fleet_volume_users(volume, ", ", &text);
+        if (buffer_length(&text) > 0) {
+                fleet_complain(group,
+                               "volume %s belongs to %s. Nothing was changed: first use \"faering app remove\" or "
+                               "\"faering fleet destroy\"",
+                               name, buffer_string(&text) ?: "");
+                return CLI_FAILED;
+        }
+        if (!*cli_text(volume, "machine") || cli_flag(volume, "present"))
+                return has_files_to_delete(volume) ? check_containers(group, volume) : 0;
+        fleet_volume_machine(cli_text(volume, "machine"), cli_text(volume, "hostname"), &text);
+        fleet_complain(group,
+                       "volume %s is on %s, which is away. Nothing was changed: bring that machine back. If it is gone "
+                       "for good, run \"%s abandon %s\" first",
+                       name, buffer_string(&text) ?: "", group->program, name);
+        return CLI_FAILED;
+}
+
+static void describe(const json_t *volume, Buffer *facts) {
+        const char *name = cli_text(volume, "name"), *home = cli_text(volume, "machine");
+        const json_t *copy;
+        size_t i;
+
+        (void)buffer_printf(facts, "%sThis %s volume %s", buffer_length(facts) > 0 ? "\n" : "",
+                            has_files_to_delete(volume) ? "deletes" : "forgets", name);
+        if (*home)
+                (void)buffer_printf(facts, " on %s", fleet_machine_label(home).text);
+        if (json_object_get(volume, "size")) {
+                (void)buffer_append_string(facts, " (");
+                volume_format_size(json_object_get(volume, "size"), facts);
+                (void)buffer_append_byte(facts, ')');
+        }
+        (void)buffer_append_string(facts, has_files_to_delete(volume) ? " with all its data." : ". Its files stay.");
+        json_array_foreach (json_object_get(volume, "dataOn"), i, copy)
+                if (!str_equals(cli_text(copy, "machine"), home))
+                        (void)buffer_printf(facts, " The old files on %s stay, and a new volume %s would use them.",
+                                            fleet_machine_label(cli_text(copy, "machine")).text, name);
+}
+
+static int delete_files(FleetGroup *group, const json_t *volume) {
+        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const char *name = cli_text(volume, "name"), *machine = cli_text(volume, "machine");
+        int code = app_engine_open(group, machine, &engine)
+                           ?: containers_ask_about(engine, "DELETE", "volumes", name, "", NULL, &answer);
+
+        if (code == 0 && answer.status == 409)
+                code = containers_complain(engine, &answer);
+        if (code == 0 && answer.status == 404)
+                fleet_complain(group, "%s had no files of volume %s", fleet_machine_label(machine).text, name);
+        if (code != 0)
+                fleet_complain(group,
+                               "volume %s is not removed yet. Repeat the command, or keep it with \"%s adopt %s %s\"",
+                               name, group->program, name, fleet_machine_label(machine).text);
+        return code;
+}
+
+static int remove_one(FleetGroup *group, json_t *volume) {
+        const char *name = cli_text(volume, "name");
+        int code = fleet_order_volume(group, "remove", volume, "");
+
+        if (code == 0 && *cli_text(volume, "machine")) {
+                (void)json_object_del(volume, "index"); /* the first order has changed it */
+                code = (has_files_to_delete(volume) ? delete_files(group, volume) : 0)
+                               ?: fleet_order_volume(group, "drop", volume, "");
+        }
+        if (code == 0)
+                printf("Volume %s is %s\n", name,
+                       has_files_to_delete(volume) ? "removed" : "forgotten; its files stay");
+        return code;
+}
+
+int volume_verb_remove(void *userdata, int argc, char **argv) {
+        FleetGroup *group = userdata;
+        bool yes = false;
+        const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
+        _cleanup_string_list_ StringList names = {0};
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        json_auto_t *all = NULL, *sizes = json_object(), *chosen = json_object();
+        const char *name;
+        json_t *volume;
+        int code;
+
+        if (verb_parse(verb_find(volume_verbs, "remove", false), group->program, options, OPTIONS_GNU, argc, argv,
+                       &names, &code) < 0)
+                return code;
+        if (names.length == 0) {
+                fleet_complain(group, "remove needs the names of volumes; see \"%s list\"", group->program);
+                return CLI_USAGE;
+        }
+        code = fleet_get_volumes(group, &all);
+        for (size_t i = 0; code == 0 && i < names.length; i++) {
+                volume_name_normalize(names.items[i]);
+                volume = fleet_find_volume(all, names.items[i]);
+                if (!volume)
+                        fleet_complain(group, "there is no volume %s; see \"%s list\"", names.items[i], group->program);
+                code = json_object_set(chosen, names.items[i], volume) < 0 ? CLI_FAILED : check(group, volume);
+        }
+        if (code != 0)
+                return code;
+        json_object_foreach (chosen, name, volume) {
+                volume_add_sizes(group, volume, sizes);
+                describe(volume, &facts);
+        }
+        code = fleet_ask_user(group, &facts, yes);
+        json_object_foreach (chosen, name, volume)
+                code = code ?: remove_one(group, volume);
+        return code;
+}
