@@ -97,13 +97,13 @@ static int read_build(Drafting *service, json_t *build, json_t *image, Error *er
         const char *context = app_text(build, "context"), *file = app_text(build, "dockerfile"), *key;
         json_t *arguments = json_array(), *text = json_object_get(build, "dockerfile_inline"), *value;
         const bool is_beside = context[0] == '/' && file[0] != '/';
+        int r;
 
         if (json_object_set_new(image, "arguments", arguments) < 0 ||
             json_object_set_new(image, "variables", json_object()) < 0)
                 return -ENOMEM;
         json_object_foreach (build, key, value) {
-                int r = read_key(service, build, key, arguments, error);
-
+                r = read_key(service, build, key, arguments, error);
                 if (r < 0)
                         return r;
         }
@@ -112,7 +112,13 @@ static int read_build(Drafting *service, json_t *build, json_t *image, Error *er
                             add(arguments, json_sprintf("--file=%s%s%s", is_beside ? context : "", is_beside ? "/" : "",
                                                         file)) < 0)
                 return -ENOMEM;
-        return add_secrets(service, build, image) ?: add(arguments, json_string("--")) ?: add(arguments, json_string(context));
+        r = add_secrets(service, build, image);
+        if (r < 0)
+                return r;
+        r = add(arguments, json_string("--"));
+        if (r < 0)
+                return r;
+        return add(arguments, json_string(context));
 }
 
 int app_draft_image(Drafting *service, Error *error) {

@@ -204,11 +204,25 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
                 return compose_refuse(service->project, service->model, NULL, error,
                                       "the name of a service may have %d characters, as a name in DNS",
                                       APP_SERVICE_MAX);
-        r = app_draft_own_keys(service, error)
-                    ?: read_needs(service, json_object_get(draft->version, "services"), error);
-        r = r ?: app_draft_image(service, error) ?: app_draft_mounts(service, sources, mounts, error);
-        r = r ?: compose_container(service->project, service->name, mounts, service->input->disk, &body, error);
-        r = r ?: app_draft_unit(service, body, error) ?: read_replicas(service, error);
+        r = app_draft_own_keys(service, error);
+        if (r < 0)
+                return r;
+        r = read_needs(service, json_object_get(draft->version, "services"), error);
+        if (r < 0)
+                return r;
+        r = app_draft_image(service, error);
+        if (r < 0)
+                return r;
+        r = app_draft_mounts(service, sources, mounts, error);
+        if (r < 0)
+                return r;
+        r = compose_container(service->project, service->name, mounts, service->input->disk, &body, error);
+        if (r < 0)
+                return r;
+        r = app_draft_unit(service, body, error);
+        if (r < 0)
+                return r;
+        r = read_replicas(service, error);
         if (r < 0)
                 return r;
         json_object_foreach (json_object_get(service->model, "networks"), key, value) {

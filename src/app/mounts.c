@@ -253,14 +253,22 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
                                        "copied to the application's machine, and a rollback leaves it as it is",
                                        path, APP_BUNDLE_BYTES >> 20, APP_BUNDLE_ENTRIES);
         }
-        return r ?: note_data(service->record, app_text(mount, "target"), shown)
-                            ?: set_source(own, APP_IN_FOLDER, place) ?: tie(service, mount, volume.text, error);
+        if (r < 0)
+                return r;
+        r = note_data(service->record, app_text(mount, "target"), shown);
+        if (r < 0)
+                return r;
+        r = set_source(own, APP_IN_FOLDER, place);
+        if (r < 0)
+                return r;
+        return tie(service, mount, volume.text, error);
 }
 
 static int add_relative(Drafting *service, const json_t *mount, json_t *own, const json_t *sources, Error *error) {
         const char *path = app_text(mount, "source");
         const json_t *source = json_object_get(sources, path);
         _cleanup_free_ char *bundled = place_in_bundle(service, app_text(mount, "target"));
+        int r;
 
         if (!bundled)
                 return -ENOMEM;
@@ -274,9 +282,11 @@ static int add_relative(Drafting *service, const json_t *mount, json_t *own, con
                          "what %s writes to this file does not last. Add \":ro\", or mount the file's folder",
                          service->name) < 0)
                 return -ENOMEM;
-        return append(service->work, "files",
-                      json_pack("{s:s, s:s, s:b}", "path", bundled, "source", path, "keepsOwner", !is_read_only(mount)))
-                       ?: set_source(own, APP_IN_BUNDLE, bundled);
+        r = append(service->work, "files",
+                   json_pack("{s:s, s:s, s:b}", "path", bundled, "source", path, "keepsOwner", !is_read_only(mount)));
+        if (r < 0)
+                return r;
+        return set_source(own, APP_IN_BUNDLE, bundled);
 }
 
 /* ---- volumes ---- */
@@ -287,6 +297,7 @@ int app_add_unnamed_volume(const char *app, const char *service, const char *tar
         char digest[APP_DIGEST_TEXT];
         _cleanup_free_ char *key = str_printf("%s %s", service, target);
         const char *last = strrchr(target, '/') ? strrchr(target, '/') + 1 : target;
+        int r;
 
         /* The digest keeps the names apart when they are cut, and when two paths end alike. */
         if (!key || app_digest(slice_from(key), digest) < 0)
@@ -299,10 +310,14 @@ int app_add_unnamed_volume(const char *app, const char *service, const char *tar
         *ret_name = buffer_steal_string(&name, NULL);
         if (!*ret_name)
                 return -ENOMEM;
-        return append(json_object_get(work, "container"), "volumes",
-                      json_pack("{s:s, s:{s:s}}", "Name", *ret_name, "Labels", APPLICATION_LABEL, app))
-                       ?: app_list_add(json_object_get(record, "volumes"), *ret_name)
-                                  ?: note_data(record, target, *ret_name);
+        r = append(json_object_get(work, "container"), "volumes",
+                   json_pack("{s:s, s:{s:s}}", "Name", *ret_name, "Labels", APPLICATION_LABEL, app));
+        if (r < 0)
+                return r;
+        r = app_list_add(json_object_get(record, "volumes"), *ret_name);
+        if (r < 0)
+                return r;
+        return note_data(record, target, *ret_name);
 }
 
 static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error *error) {
@@ -394,7 +409,12 @@ static int add_secret(Drafting *service, const char *kind, const json_t *use, js
                         return -ENOMEM;
         }
         r = copy_number(service, use, "mode", 8, file, error) ?: copy_number(service, use, "uid", 10, file, error);
-        r = r ?: copy_number(service, use, "gid", 10, file, error) ?: append(service->work, "files", json_incref(file));
+        if (r < 0)
+                return r;
+        r = copy_number(service, use, "gid", 10, file, error);
+        if (r < 0)
+                return r;
+        r = append(service->work, "files", json_incref(file));
         if (r < 0)
                 return r;
         mount = json_pack("{s:s, s:s+, s:s, s:b}", "type", "bind", "source", APP_IN_BUNDLE, bundled, "target", target,

@@ -77,7 +77,9 @@ int app_draft_own_keys(Drafting *service, Error *error) {
                                 near ? "did you mean " : "it has machines, once, schedule and shared", near ?: "");
         }
         r = read_list(service, own, "machines", error) ?: read_list(service, own, "shared", error);
-        r = r ?: read_machines(service, own, error);
+        if (r < 0)
+                return r;
+        r = read_machines(service, own, error);
         if (r < 0)
                 return r;
         if (once && !json_is_boolean(once))
@@ -110,6 +112,7 @@ static int read_restart(Drafting *service, Error *error) {
         const char *restart = "no", *colon = strchr(text, ':');
         uint64_t attempts = (uint64_t)app_number(policy, "max_attempts");
         Usec delay = USEC_PER_SEC;
+        int r;
 
         if (slice_find_word(slice_from("always unless-stopped any"), ' ', slice_from(text)) >= 0)
                 restart = is_service ? "always" : "on-failure";
@@ -130,22 +133,31 @@ static int read_restart(Drafting *service, Error *error) {
                 return compose_refuse(service->project, policy, "delay", error, "expected a time such as 5s");
         if (str_equals(restart, "no"))
                 return add_line(service->unit, "Unit", "StartLimitIntervalSec=0");
-        return add_line(service->unit, "Unit", "StartLimitIntervalSec=%s", attempts > 0 ? "infinity" : "0")
-               ?: (attempts > 0 ? add_line(service->unit, "Unit", "StartLimitBurst=%" PRIu64, attempts + 1) : 0)
-               ?: add_line(service->unit, "Service", "Restart=%s", restart)
-               ?: add_line(service->unit, "Service", "RestartSec=%" PRIu64 "ms", (uint64_t)(delay / USEC_PER_MSEC));
+        r = add_line(service->unit, "Unit", "StartLimitIntervalSec=%s", attempts > 0 ? "infinity" : "0");
+        if (r < 0)
+                return r;
+        r = attempts > 0 ? add_line(service->unit, "Unit", "StartLimitBurst=%" PRIu64, attempts + 1) : 0;
+        if (r < 0)
+                return r;
+        r = add_line(service->unit, "Service", "Restart=%s", restart);
+        if (r < 0)
+                return r;
+        return add_line(service->unit, "Service", "RestartSec=%" PRIu64 "ms", (uint64_t)(delay / USEC_PER_MSEC));
 }
 
 /* ---- ports ---- */
 
 static int flush_port(Drafting *service, const UnitPort *port) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        int r;
 
         if (port->first == 0)
                 return 0;
         unit_port_format(port, &text);
-        return buffer_failed(&text)
-                       ?: app_list_add(json_object_get(service->record, "ports"), buffer_string(&text) ?: "");
+        r = buffer_failed(&text);
+        if (r < 0)
+                return r;
+        return app_list_add(json_object_get(service->record, "ports"), buffer_string(&text) ?: "");
 }
 
 /* Notes the ports that a browser may be sent to, by the port that the container listens at. */
@@ -206,14 +218,18 @@ static int read_reservations(Drafting *service, const json_t *body) {
         const json_t *cpus = json_object_get(json_object_get(resources, "reservations"), "cpus");
         const double cpu = json_is_string(cpus) ? strtod(json_string_value(cpus), NULL) : json_number_value(cpus);
         const json_int_t memory = app_number(json_object_get(body, "HostConfig"), "MemoryReservation");
+        int r;
 
-        return (memory > 0 ? add_line(service->unit, "X-Fleet", "Memory=%" JSON_INTEGER_FORMAT, memory) : 0)
-                       ?: (cpu >= 0.001 && cpu < 1e6 ? add_line(service->unit, "X-Fleet", "CPU=%.3f", cpu) : 0);
+        r = memory > 0 ? add_line(service->unit, "X-Fleet", "Memory=%" JSON_INTEGER_FORMAT, memory) : 0;
+        if (r < 0)
+                return r;
+        return cpu >= 0.001 && cpu < 1e6 ? add_line(service->unit, "X-Fleet", "CPU=%.3f", cpu) : 0;
 }
 
 int app_draft_unit(Drafting *service, const json_t *body, Error *error) {
         const json_t *timeout = json_object_get(body, "StopTimeout");
         const json_t *devices = json_object_get(json_object_get(body, "HostConfig"), "Devices");
+        int r;
 
         for (size_t i = 0; i < json_array_size(devices); i++) {
                 const char *path = app_text(json_array_get(devices, i), "PathOnHost");
@@ -226,7 +242,15 @@ int app_draft_unit(Drafting *service, const json_t *body, Error *error) {
                             service->name, path) < 0)
                         return -ENOMEM;
         }
-        return add_line(service->unit, "Service", "TimeoutStopSec=%" JSON_INTEGER_FORMAT,
-                        (timeout ? max_of(json_integer_value(timeout), 0) : STOP_SEC_DEFAULT) + STOP_SEC_MARGIN)
-               ?: read_restart(service, error) ?: read_ports(service, error) ?: read_reservations(service, body);
+        r = add_line(service->unit, "Service", "TimeoutStopSec=%" JSON_INTEGER_FORMAT,
+                     (timeout ? max_of(json_integer_value(timeout), 0) : STOP_SEC_DEFAULT) + STOP_SEC_MARGIN);
+        if (r < 0)
+                return r;
+        r = read_restart(service, error);
+        if (r < 0)
+                return r;
+        r = read_ports(service, error);
+        if (r < 0)
+                return r;
+        return read_reservations(service, body);
 }

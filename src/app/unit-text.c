@@ -39,9 +39,12 @@ static void write_needs(Buffer *to, const char *app, const json_t *record) {
 /* The line changes a unit whenever that of the other service changes, so that both are replaced. */
 static int write_follows(Buffer *to, const char *other, const json_t *record) {
         char digest[APP_DIGEST_TEXT];
+        int r;
 
-        return app_digest(slice_from(app_text(record, "unit")), digest)
-                       ?: buffer_printf(to, "Follows=%s %.12s\n", other, digest);
+        r = app_digest(slice_from(app_text(record, "unit")), digest);
+        if (r < 0)
+                return r;
+        return buffer_printf(to, "Follows=%s %.12s\n", other, digest);
 }
 
 static int write_timer(const char *app, const char *name, json_t *record, const json_t *unit) {

@@ -125,7 +125,7 @@ def test_fleet_ends_the_step_of_a_deploy_that_has_died_and_the_same_command_cont
         app.services["web"]["environment"]["MOOD"] = "fine"
         kill_deploy_at(app, "web 1 replacing").communicate()
         both = [subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for command in [app.command()] * 2]
-        outputs = sorted((one.communicate()[0] for one in both), key=lambda text: "unchanged\nlid is running" in text)
+        outputs = sorted((one.communicate()[0] for one in both), key=lambda text: "3 services, unchanged\nEach tag" in text and "This continues" not in text)
         assert [one.returncode for one in both] == [0, 0], outputs
         assert "This continues" in outputs[0] and "web 2    replacing" in outputs[0] and "web 1    replacing" not in outputs[0]
         assert "lid: 3 services, unchanged" in outputs[1]

@@ -220,7 +220,9 @@ static int send_uploads(Applying *run) {
                         code = app_put_unit(app, step->unit.text, NULL, "loaded") ?: app_look(app);
                 while (code == 0 && !app_machine(app) && !cli_flag(entry_of(run, step), "unplaceable"))
                         code = settle_volumes(run, step) ?: app_wait(app, 0);
-                code = code ?: app_machine(app) ? app_upload(app, step->record, work, sent) : 0;
+                if (code != 0)
+                        return code;
+                code = app_machine(app) ? app_upload(app, step->record, work, sent) : 0;
                 if (code != 0)
                         return code;
         }
@@ -247,12 +249,15 @@ static int begin_trial(Applying *run, Step *step) {
 
 static int begin_restart(Applying *run, Step *step) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code;
 
         step->phase = PHASE_STOPPING;
-        return app_put_unit(run->app, step->unit.text, NULL, "loaded")
-                       ?: str_equals(step->kind, "job") ? app_request(run->app->group, "DELETE", NULL, &answer,
-                                                                      "/faering/v1/done/%s", step->unit.text)
-                                                        : 0;
+        code = app_put_unit(run->app, step->unit.text, NULL, "loaded");
+        if (code != 0)
+                return code;
+        return str_equals(step->kind, "job")
+                       ? app_request(run->app->group, "DELETE", NULL, &answer, "/faering/v1/done/%s", step->unit.text)
+                       : 0;
 }
 
 static bool is_on_trial(const json_t *entry) {
@@ -435,7 +440,9 @@ static int advance(Applying *run, Step *steps, size_t count) {
                 const bool is_new = step->phase != PHASE_PENDING && step->is_touched && run->has_acted;
 
                 /* What was just changed is judged after the next look. */
-                code = code ?: is_under_way(step) && !is_new ? follow(run, step) : 0;
+                if (code != 0)
+                        return code;
+                code = is_under_way(step) && !is_new ? follow(run, step) : 0;
                 if (code != 0)
                         return code;
                 state = instance_judge(entry_of(run, step), step->kind).state;
@@ -492,8 +499,20 @@ static int run_steps(Applying *run) {
 int app_apply(App *app, AppChange *change) {
         _cleanup_(applying_deinit) Applying run = {.app = app, .change = change, .ready = json_object()};
         bool is_well = true;
-        int code = list_steps(&run) ?: remove_units(&run, false) ?: submit_new(&run) ?: send_uploads(&run) ?: run_steps(&run);
+        int code = list_steps(&run);
 
+        if (code != 0)
+                return code;
+        code = remove_units(&run, false);
+        if (code != 0)
+                return code;
+        code = submit_new(&run);
+        if (code != 0)
+                return code;
+        code = send_uploads(&run);
+        if (code != 0)
+                return code;
+        code = run_steps(&run);
         if (code != 0)
                 return code;
         change->has_failed = run.has_failed;
@@ -508,5 +527,7 @@ int app_apply(App *app, AppChange *change) {
         }
         code = change->has_failed ? 0 : remove_units(&run, true);
         change->is_applied = code == 0 && !change->has_failed;
-        return code ?: is_well ? CLI_OK : CLI_FAILED;
+        if (code != 0)
+                return code;
+        return is_well ? CLI_OK : CLI_FAILED;
 }

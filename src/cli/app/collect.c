@@ -50,9 +50,10 @@ static int remove_version(App *app, long long number, const json_t *needed) {
                     !json_object_get(needed, app_text(record, "bundle"))) /* 409: some unit still has it */
                         code = fleet_request_any(app->group, "DELETE", target, NULL, &answer);
         }
-        return code
-                       ?: app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%lld",
-                                      app->name, number);
+        if (code != 0)
+                return code;
+        return app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%lld", app->name,
+                           number);
 }
 
 /* The head gives a version up before its parts go, and forgets it only afterwards. */
@@ -72,7 +73,12 @@ static int collect_store(App *app, json_t *needed) {
         code = app_write_head(app);
         for (size_t i = 0; code == 0 && i < json_array_size(abandoned); i++)
                 code = remove_version(app, json_integer_value(json_array_get(abandoned, i)), needed);
-        return code ?: json_array_clear(abandoned) ?: app_write_head(app);
+        if (code != 0)
+                return code;
+        code = json_array_clear(abandoned);
+        if (code != 0)
+                return code;
+        return app_write_head(app);
 }
 
 /* ---- one machine. What is in use answers 409 and stays; nothing here fails the command. ---- */

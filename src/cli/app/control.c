@@ -19,8 +19,7 @@ static int control_open(Control *control, FleetGroup *group, const char *verb, i
         const StringList *arguments = &control->arguments;
         App *app = &control->app;
         const json_t *order;
-        int code = app_parse(group, verb, NULL, argc, argv, scales ? 2 : 1, SIZE_MAX, &control->arguments)
-                           ?: app_open(app, group, arguments->items[0], true);
+        int code = app_open_named(app, group, verb, NULL, argc, argv, SIZE_MAX, &control->arguments);
 
         if (code != 0)
                 return code;
@@ -60,9 +59,12 @@ int app_add_dependencies(const App *app, const json_t *version, StringList *serv
 /* Starts the services and those that they depend on. */
 static int start(Control *control, const StringList *restarts) {
         AppChange change = {.version = app_latest(&control->app), .only = &control->services, .restarts = restarts};
+        int code;
 
-        return app_add_dependencies(&control->app, change.version, &control->services)
-                       ?: app_apply(&control->app, &change);
+        code = app_add_dependencies(&control->app, change.version, &control->services);
+        if (code != 0)
+                return code;
+        return app_apply(&control->app, &change);
 }
 
 int app_verb_start(void *group, int argc, char **argv) {
@@ -106,7 +108,13 @@ int app_verb_scale(void *group, int argc, char **argv) {
                 return CLI_FAILED;
         }
         version = json_incref(control.app.current);
-        return app_show_plan(&control.app, version, NULL, &changes) ?: app_add_dependencies(&control.app, version, &control.services) ?: app_switch(&control.app, version, &change);
+        code = app_show_plan(&control.app, version, NULL, &changes);
+        if (code != 0)
+                return code;
+        code = app_add_dependencies(&control.app, version, &control.services);
+        if (code != 0)
+                return code;
+        return app_switch(&control.app, version, &change);
 }
 
 int app_verb_stop(void *group, int argc, char **argv) {

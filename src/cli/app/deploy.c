@@ -109,9 +109,11 @@ static int gather_all(Deploy *deploy) {
         for (size_t i = 0; i < json_array_size(order); i++) {
                 const json_t *own = json_object_get(json_object_get(draft->work, app_item(order, i)), "uploads");
                 json_auto_t *files = NULL;
-                int code = project_gather(deploy->app.group, &deploy->project, app_item(order, i), &files)
-                                   ?: seal(deploy, app_item(order, i), files, true);
+                int code = project_gather(deploy->app.group, &deploy->project, app_item(order, i), &files);
 
+                if (code != 0)
+                        return code;
+                code = seal(deploy, app_item(order, i), files, true);
                 if (code != 0)
                         return code;
                 for (size_t k = 0; k < json_array_size(own); k++)
@@ -186,8 +188,15 @@ static int prepare(Deploy *deploy) {
         project_print_warnings(app->group, &deploy->project);
         for (size_t i = 0; code == 0 && i < deploy->scale.length; i++)
                 code = app_set_scale(app, deploy->project.draft.version, deploy->scale.items[i]);
-        code = code ?: app_resolve_images(app, &deploy->project.draft, deploy->pull) ?: takeover_plan(&deploy->takeover);
-        return code ?: gather_all(deploy) ?: keep_other_profiles(deploy);
+        if (code != 0)
+                return code;
+        code = app_resolve_images(app, &deploy->project.draft, deploy->pull);
+        if (code != 0)
+                return code;
+        code = takeover_plan(&deploy->takeover);
+        if (code != 0)
+                return code;
+        return gather_all(deploy) ?: keep_other_profiles(deploy);
 }
 
 static int run(Deploy *deploy) {
@@ -197,8 +206,14 @@ static int run(Deploy *deploy) {
         bool changes = false;
         int code = prepare(deploy) ?: app_show_plan(app, deploy->project.draft.version, deploy->bundles, &changes);
 
-        code = code ?: takeover_confirm(&deploy->takeover, changes, deploy->yes);
-        code = code ?: takeover_copy(&deploy->takeover) ?: seal_all(deploy);
+        if (code != 0)
+                return code;
+        if (!changes && !deploy->pull)
+                printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
+        code = takeover_confirm(&deploy->takeover, changes, deploy->yes);
+        if (code != 0)
+                return code;
+        code = takeover_copy(&deploy->takeover) ?: seal_all(deploy);
         if (code != 0)
                 return code;
         version = json_incref(choose_version(app, deploy->project.draft.version));

@@ -110,10 +110,13 @@ static int list_words(const AppCommand *command, unsigned number, StringList *wo
                 r = string_list_take(words, str_printf("--workdir=%s", command->directory));
         for (size_t i = 0; r == 0 && i < command->environment.length; i++)
                 r = string_list_take(words, str_printf("--env=%s", command->environment.items[i]));
-        r = r ?: string_list_add(words, app_container_name(command->app.name, arguments->items[1], number).text);
-        return r
-                       ?: string_list_add_all(
-                                  words, &(StringList){.items = arguments->items + 2, .length = arguments->length - 2});
+        if (r < 0)
+                return r;
+        r = string_list_add(words, app_container_name(command->app.name, arguments->items[1], number).text);
+        if (r < 0)
+                return r;
+        return string_list_add_all(words,
+                                   &(StringList){.items = arguments->items + 2, .length = arguments->length - 2});
 }
 
 int app_verb_exec(void *group, int argc, char **argv) {
@@ -127,7 +130,7 @@ int app_verb_exec(void *group, int argc, char **argv) {
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
         _cleanup_string_list_ StringList words = {0};
         const json_t *entry;
-        const int code = app_command_read(&command, group, "exec", options, argc, argv);
+        int code = app_command_read(&command, group, "exec", options, argc, argv);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -136,6 +139,8 @@ int app_verb_exec(void *group, int argc, char **argv) {
                 return CLI_FAILED;
         if (list_words(&command, (unsigned)number, &words) < 0)
                 return app_out_of_memory(&command.app);
-        return app_engine_open(group, cli_text(entry, "machine"), &engine)
-                       ?: containers_verb_exec(engine, (int)words.length, words.items);
+        code = app_engine_open(group, cli_text(entry, "machine"), &engine);
+        if (code != 0)
+                return code;
+        return containers_verb_exec(engine, (int)words.length, words.items);
 }

@@ -38,7 +38,9 @@ static int tag(ContainersGroup *engine, const char *name, const char *as) {
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", as);
         int code = action ? containers_ask_about(engine, "POST", "images", name, action, NULL, &answer) : CLI_FAILED;
 
-        return code ?: answer.status >= 400 ? containers_complain(engine, &answer) : 0;
+        if (code != 0)
+                return code;
+        return answer.status >= 400 ? containers_complain(engine, &answer) : 0;
 }
 
 static int pull_image(ContainersGroup *engine, const char *name, const char *platform, bool quiet) {
@@ -48,10 +50,12 @@ static int pull_image(ContainersGroup *engine, const char *name, const char *pla
 int app_provide_image(ContainersGroup *engine, const json_t *image) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
         const char *use = app_text(image, "use");
+        int code;
 
-        return inspect(engine, use, &answer)
-                       ?: answer.status == 200 ? 0
-                                               : pull_image(engine, use, app_text(image, "platform"), true);
+        code = inspect(engine, use, &answer);
+        if (code != 0)
+                return code;
+        return answer.status == 200 ? 0 : pull_image(engine, use, app_text(image, "platform"), true);
 }
 
 /* The machine that built last has the cache, and only a build from the cache gives the same image again. */
@@ -212,7 +216,9 @@ static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, js
                                "the image %s cannot be had, and nothing was changed. For a private registry, run "
                                "\"faering registry login\"",
                                name);
-        return code ?: *ret ? 0 : CLI_FAILED;
+        if (code != 0)
+                return code;
+        return *ret ? 0 : CLI_FAILED;
 }
 
 /* ---- building ---- */
@@ -271,8 +277,10 @@ static int build(Resolver *resolver, const char *service, const json_t *wanted, 
         }
         if (json_object_set_new(app->head, "builder", json_string(resolver->first)) < 0)
                 return app_out_of_memory(app);
-        code = inspect(resolver->engine, name, &found)
-                       ?: fix(resolver, resolver->engine, resolver->first, wanted, found.json, ret);
+        code = inspect(resolver->engine, name, &found);
+        if (code != 0)
+                return code;
+        code = fix(resolver, resolver->engine, resolver->first, wanted, found.json, ret);
         return code ?: containers_ask_about(resolver->engine, "DELETE", "images", name, "", NULL, &answer);
 }
 

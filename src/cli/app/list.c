@@ -126,8 +126,7 @@ int app_verb_ps(void *group, int argc, char **argv) {
         _cleanup_app_ App app = {0};
         const json_t *entry;
         const char *unit;
-        int code = app_parse(group, "ps", options, argc, argv, 1, 1, &arguments)
-                           ?: app_open(&app, group, arguments.items[0], false);
+        int code = app_open_named(&app, group, "ps", options, argc, argv, 1, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);

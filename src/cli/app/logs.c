@@ -50,8 +50,7 @@ int app_verb_logs(void *group, int argc, char **argv) {
         };
         _cleanup_string_list_ StringList arguments = {0}, words = {0};
         _cleanup_app_ App app = {0};
-        int code = app_parse(group, "logs", options, argc, argv, 1, SIZE_MAX, &arguments)
-                           ?: app_open(&app, group, arguments.items[0], false);
+        int code = app_open_named(&app, group, "logs", options, argc, argv, SIZE_MAX, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -60,6 +59,8 @@ int app_verb_logs(void *group, int argc, char **argv) {
             string_list_take(&words, str_printf("--output=%s", form ?: "short")) < 0 ||
             (follow && string_list_add(&words, "--follow") < 0))
                 return app_out_of_memory(&app);
-        return add_units(&app, &arguments, instance, &words)
-                       ?: fleet_verb_journal(group, (int)words.length, words.items);
+        code = add_units(&app, &arguments, instance, &words);
+        if (code != 0)
+                return code;
+        return fleet_verb_journal(group, (int)words.length, words.items);
 }

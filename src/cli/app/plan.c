@@ -10,7 +10,9 @@ int app_compare(App *app, const json_t *from, const json_t *to, const json_t *fi
         json_auto_t *old = NULL, *new = json_incref((json_t *)files);
         int code = is_same ? 0 : app_read_bundle(app, app_text(from, "bundle"), &old) ?: new ? 0 : app_read_bundle(app, app_text(to, "bundle"), &new);
 
-        return code ?: app_diff((AppSide){from, old}, (AppSide){to, new}, phrases) < 0 ? app_out_of_memory(app) : 0;
+        if (code != 0)
+                return code;
+        return app_diff((AppSide){from, old}, (AppSide){to, new}, phrases) < 0 ? app_out_of_memory(app) : 0;
 }
 
 /* ---- where it would run ---- */
@@ -93,8 +95,10 @@ static int forecast(App *app, const json_t *version, char **ret_machine, bool *r
         }
         if (code != 0 || !*ret_differs)
                 return code;
-        return app_request(app->group, "POST", body, &answer, "/faering/v1/plan")
-                       ?: read_forecast(app, json_object_get(answer.json, "units"), names, ret_machine);
+        code = app_request(app->group, "POST", body, &answer, "/faering/v1/plan");
+        if (code != 0)
+                return code;
+        return read_forecast(app, json_object_get(answer.json, "units"), names, ret_machine);
 }
 
 /* ---- the rows ---- */

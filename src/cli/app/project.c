@@ -118,11 +118,14 @@ static int finish_with_placeholders(Project *project, const char *service, Error
         _cleanup_free_ char *bundle =
                 str_printf("%s@VERSION", app_container_name(project->compose.name, service, 0).text);
         json_auto_t *image = json_pack("{s:s, s:s}", "name", name, "use", "");
+        int code;
 
         if (!bundle || !image)
                 return -ENOMEM;
-        return app_draft_set_image(&project->draft, service, image, error)
-                       ?: app_draft_finish(&project->draft, service, bundle, NULL, 1);
+        code = app_draft_set_image(&project->draft, service, image, error);
+        if (code != 0)
+                return code;
+        return app_draft_finish(&project->draft, service, bundle, NULL, 1);
 }
 
 int project_print(FleetGroup *group, Project *project, const StringList *scale) {

@@ -136,10 +136,13 @@ int app_open(App *app, FleetGroup *group, const char *name, bool changes) {
 
 int app_write_version(App *app, const json_t *version) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code;
 
-        return app_check_lock(app)
-                       ?: app_request(app->group, "PUT", version, &answer, "/faering/v1/application-versions/%s@%lld",
-                                      app->name, (long long)app_number(version, "number"));
+        code = app_check_lock(app);
+        if (code != 0)
+                return code;
+        return app_request(app->group, "PUT", version, &answer, "/faering/v1/application-versions/%s@%lld", app->name,
+                           (long long)app_number(version, "number"));
 }
 
 int app_write_head(App *app) {

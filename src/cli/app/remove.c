@@ -60,10 +60,11 @@ int app_verb_remove(void *group, int argc, char **argv) {
         Error error = ERROR_NONE;
         const json_t *entry;
         const char *unit;
-        int code = app_parse(group, "remove", options, argc, argv, 1, 1, &arguments)
-                           ?: app_open(&app, group, arguments.items[0], true);
+        int code = app_open_named(&app, group, "remove", options, argc, argv, 1, &arguments);
 
-        code = code ?: describe_volumes(&app, &volumes);
+        if (code != 0)
+                return max_of(code, 0);
+        code = describe_volumes(&app, &volumes);
         if (code != 0)
                 return max_of(code, 0);
         if (!yes)

@@ -219,7 +219,9 @@ static int run_one_off(OneOff *run) {
         const char *machine = NULL;
         int code = text ? app_sweep_one_offs(app) ?: start_dependencies(run) : app_out_of_memory(app);
 
-        code = code ?: app_put_unit(app, run->unit.text, text, "launched");
+        if (code != 0)
+                return code;
+        code = app_put_unit(app, run->unit.text, text, "launched");
         if (code != 0)
                 return code;
         code = await_container(run, &machine) ?: app_engine_open(app->group, machine, &engine) ?: create_again(run, engine);

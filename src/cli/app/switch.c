@@ -51,11 +51,20 @@ static int begin(App *app, json_t *version) {
         if (code == 0 &&
             json_object_set_new(app->head, "last", json_integer(max_of(number, app_number(app->head, "last")))) < 0)
                 return app_out_of_memory(app);
-        return code ?: set_pending(app, version) ?: claim_names(app, version) ?: app_write_head(app);
+        if (code != 0)
+                return code;
+        code = set_pending(app, version);
+        if (code != 0)
+                return code;
+        code = claim_names(app, version);
+        if (code != 0)
+                return code;
+        return app_write_head(app);
 }
 
 static int make_current(App *app, json_t *version) {
         const json_int_t number = app_number(version, "number");
+        int code;
 
         if ((!app_keeps_version(app, number) &&
              json_array_append_new(json_object_get(app->head, "versions"), json_integer(number)) < 0) ||
@@ -64,7 +73,13 @@ static int make_current(App *app, json_t *version) {
         json_incref(version);
         json_decref(app->current);
         app->current = version;
-        return set_pending(app, NULL) ?: claim_names(app, version) ?: app_write_head(app);
+        code = set_pending(app, NULL);
+        if (code != 0)
+                return code;
+        code = claim_names(app, version);
+        if (code != 0)
+                return code;
+        return app_write_head(app);
 }
 
 /* The container of a service that has merged files says which of them had changed on both sides. */

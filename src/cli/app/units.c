@@ -43,8 +43,12 @@ static int read_units(App *app, bool with_texts, bool *ret_has_new) {
 
 int app_look(App *app) {
         bool has_new = false;
+        int code;
 
-        return read_units(app, !app->units, &has_new) ?: has_new ? read_units(app, true, &has_new) : 0;
+        code = read_units(app, !app->units, &has_new);
+        if (code != 0)
+                return code;
+        return has_new ? read_units(app, true, &has_new) : 0;
 }
 
 /* fleet waits for whole seconds only, so the last one before `until` is spent in short pauses. */
@@ -52,15 +56,18 @@ int app_wait(App *app, Usec until) {
         const Usec now = clock_monotonic();
         const Usec left = until == 0 ? WAIT_SEC * USEC_PER_SEC : until > now ? until - now : 0;
         _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code;
 
         cli_flush();
         if (left < USEC_PER_SEC) {
                 (void)poll(NULL, 0, (int)min_of((left + USEC_PER_MSEC - 1) / USEC_PER_MSEC, (Usec)SHORT_WAIT_MSEC));
                 return app_look(app);
         }
-        return app_request(app->group, "GET", NULL, &answer, "/faering/v1/changes?since=%lld&wait=%u",
-                           (long long)app->changes, (unsigned)min_of(left / USEC_PER_SEC, (Usec)WAIT_SEC))
-                       ?: app_look(app);
+        code = app_request(app->group, "GET", NULL, &answer, "/faering/v1/changes?since=%lld&wait=%u",
+                           (long long)app->changes, (unsigned)min_of(left / USEC_PER_SEC, (Usec)WAIT_SEC));
+        if (code != 0)
+                return code;
+        return app_look(app);
 }
 
 AppName app_service_of(const App *app, const char *unit, unsigned *ret_number) {
@@ -133,8 +140,11 @@ int app_parse_unit(const App *app, const char *text, json_t **ret_options, char 
 int app_put_unit(App *app, const char *unit, const char *text, const char *desired) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
         json_auto_t *options = NULL, *body = NULL;
-        int code = app_check_lock(app) ?: text ? app_parse_unit(app, text, &options, NULL) : 0;
+        int code = app_check_lock(app);
 
+        if (code != 0)
+                return code;
+        code = text ? app_parse_unit(app, text, &options, NULL) : 0;
         if (code != 0)
                 return code;
         body = json_pack("{s:s, s:O*}", "desiredState", desired, "options", options);
@@ -204,7 +214,9 @@ int app_stop_units(App *app, const StringList *units, bool destroy) {
                                 code = app_request(app->group, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
                         (void)json_object_del(left, unit);
                 }
-                code = code ?: json_object_size(left) == before ? app_wait(app, 0) : 0;
+                if (code != 0)
+                        return code;
+                code = json_object_size(left) == before ? app_wait(app, 0) : 0;
                 if (code != 0)
                         return code;
         }

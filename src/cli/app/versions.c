@@ -39,7 +39,9 @@ static int add_version(App *app, json_int_t number, json_t *rows) {
         json_t *value;
         int code = app_read_version(app, number, &version) ?: read_previous(app, version, &previous);
 
-        code = code ?: previous ? compare_versions(app, previous, version, false, changes) : 0;
+        if (code != 0)
+                return code;
+        code = previous ? compare_versions(app, previous, version, false, changes) : 0;
         if (code != 0)
                 return code;
         json_object_foreach (changes, service, value)
@@ -62,8 +64,7 @@ int app_verb_versions(void *group, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *rows = json_array();
         _cleanup_app_ App app = {0};
-        int code = app_parse(group, "versions", options, argc, argv, 1, 1, &arguments)
-                           ?: app_open(&app, group, arguments.items[0], false);
+        int code = app_open_named(&app, group, "versions", options, argc, argv, 1, &arguments);
         const json_t *numbers = json_object_get(app.head, "versions");
 
         for (size_t i = 0; code == 0 && i < json_array_size(numbers); i++)
@@ -91,8 +92,7 @@ int app_verb_diff(void *group, int argc, char **argv) {
         _cleanup_app_ App app = {0};
         const char *service;
         json_t *phrases;
-        int code = app_parse(group, "diff", options, argc, argv, 1, 3, &arguments)
-                           ?: app_open(&app, group, arguments.items[0], false);
+        int code = app_open_named(&app, group, "diff", options, argc, argv, 3, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -152,10 +152,14 @@ int app_verb_rollback(void *group, int argc, char **argv) {
         _cleanup_app_ App app = {0};
         Error error = {.text = "out of memory"};
         bool changes = false;
-        int code = app_parse(group, "rollback", options, argc, argv, 1, 2, &arguments)
-                           ?: app_open(&app, group, arguments.items[0], true);
+        int code = app_open_named(&app, group, "rollback", options, argc, argv, 2, &arguments);
 
-        code = code ?: choose_target(&app, arguments.items[1], &version) ?: app_show_plan(&app, version, NULL, &changes);
+        if (code != 0)
+                return max_of(code, 0);
+        code = choose_target(&app, arguments.items[1], &version);
+        if (code != 0)
+                return max_of(code, 0);
+        code = app_show_plan(&app, version, NULL, &changes);
         if (code != 0)
                 return max_of(code, 0);
         question = str_printf("Go back to version %lld?", (long long)app_number(version, "number"));

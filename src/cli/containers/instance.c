@@ -183,7 +183,9 @@ static int provide_network(Making *making, const json_t *entry) {
                                ?: containers_ask_about(making->group, "GET", "networks", name, "", NULL, &found);
         if (code == 0 && found.status != 200)
                 return containers_complain(making->group, answer.status >= 400 ? &answer : &found);
-        return code ?: app_list_add(making->networks, cli_text(found.json, "Id")) < 0 ? out_of_memory(making) : 0;
+        if (code != 0)
+                return code;
+        return app_list_add(making->networks, cli_text(found.json, "Id")) < 0 ? out_of_memory(making) : 0;
 }
 
 /* ---- the container ---- */

@@ -135,7 +135,9 @@ static int merge_file(Merge *merge, int from, const char *name, const struct sta
         else if (r == 0 && !str_equals(there.text, source.text))
                 r = string_list_add(merge->conflicts, key);
         merge->changed = true;
-        return r ?: json_object_set_new(merge->files, key, json_string(source.text)) < 0 ? -ENOMEM : 0;
+        if (r < 0)
+                return r;
+        return json_object_set_new(merge->files, key, json_string(source.text)) < 0 ? -ENOMEM : 0;
 }
 
 /* A new directory gets the owner and mode of `like`, which may be NULL. */
@@ -181,8 +183,10 @@ static int merge_entry(Merge *merge, int from, const char *name, int to, const c
 
                 if (str_equals(entry->d_name, ".") || str_equals(entry->d_name, ".."))
                         continue;
-                r = buffer_printf(&merge->path, "/%s", entry->d_name)
-                            ?: merge_entry(merge, dirfd(source), entry->d_name, there, entry->d_name, depth + 1);
+                r = buffer_printf(&merge->path, "/%s", entry->d_name);
+                if (r < 0)
+                        return r;
+                r = merge_entry(merge, dirfd(source), entry->d_name, there, entry->d_name, depth + 1);
                 if (r < 0)
                         return r;
                 buffer_truncate(&merge->path, length);
