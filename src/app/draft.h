@@ -41,7 +41,7 @@ typedef struct AppDraft {
          *   "container"  container.json
          *   "files"      [{"path" in the bundle, and "source" or "text"; optional "mode", "uid", "gid", "keepsOwner"}]
          *   "uploads"    [{"source", "to" in the folder volume, "mirror"}], which are too large for the bundle
-         *   "closed"     {source: true}, if there are writable folders that the user may not read; they are not sent
+         *   "closed"     {source: its place in the folder volume} for writable folders that the user may not read
          *   "external"   the names of the volumes that must exist already
          *   "image"      {"name", "platform", "pull": "always", "never" or "missing"}; for a build also "arguments" of
          *                "docker build", the Dockerfile's "text" if it is inline, and the "variables" of its secrets

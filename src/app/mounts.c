@@ -227,7 +227,7 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
         _cleanup_free_ char *place = place_in_folder(service, mount), *shown = NULL;
         const AppName volume = app_folder_volume(service->app);
         const char *path = app_text(mount, "source");
-        json_auto_t *closed = json_pack("{s:{s:b}}", "closed", path, true);
+        json_auto_t *closed = json_pack("{s:{s:s}}", "closed", path, place);
         int r = 0;
 
         shown = place ? str_printf("%s/%s", volume.text, place) : NULL;

@@ -10,8 +10,10 @@ import pytest
 from applications import BUSYBOX, Application, prepare, service
 from dockerd import Dockerd
 from fleets import wait_for
+from hosts import Hosts, import_image, wait_until
 from machines import FAERING, Machines
 from stock import Docker, program
+from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
@@ -165,6 +167,34 @@ def test_the_volumes_of_dockerd_are_copied_while_it_runs_and_after_it_is_gone(pa
         subprocess.run(["cp", "-a", dockerd.state / "volumes", dockerd.state / "containers", f"/proc/{pid}/root/var/lib/docker/"], check=True)
         app.deploy("--takeover", "docker")
         assert app.sh("db", LIST) == before and app.sh("db", "cat /unnamed/note") == "unnamed"
+
+
+@pytest.mark.full
+@needs_ssh[0]
+@needs_ssh[1]
+def test_a_user_brings_the_data_of_dockerd_from_a_laptop(tmp_path_factory: pytest.TempPathFactory) -> None:
+    folder = tmp_path_factory.mktemp("docker")
+    folder.chmod(0o755)
+    with Dockerd(folder) as dockerd, Hosts(tmp_path_factory.mktemp("hosts"), 2, binds={"/srv/trip": folder}) as hosts:
+        docker = Docker(dockerd, folder)
+        docker.write({"compose.yaml": json.dumps({"name": "trip", "services": {"db": service(volumes=["rows:/rows", "./deep/shut:/shut"])},
+                                                  "volumes": {"rows": {}}})})
+        docker("compose", "up", "-d")
+        docker("exec", "trip-db-1", "sh", "-ec", "echo rows >/rows/note; echo shut >/shut/note; chmod 700 /shut")
+        docker("compose", "stop")
+        dockerd.socket.chmod(0o666)
+        hosts.power_on()
+        one, laptop = hosts
+        prepare_ssh([one], laptop)
+        one.ok("faering", "cluster", "init")
+        wait_until("fleet has it", lambda: one.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 1)
+        import_image(one)
+        keyholder(laptop, "context", "add", "prod", f"core@{one.address}")
+        output = laptop.ok(*as_keyholder("DOCKER_HOST=unix:///srv/trip/engine.sock", "faering", "deploy", "--yes", "/srv/trip/compose.yaml"))
+        assert "has data on Docker. It is copied to h1" in output
+        assert keyholder(laptop, "app", "exec", "trip", "db", "--", "sh", "-c", "busybox cat /rows/note /shut/note; busybox stat -c %a /shut") == "rows\nshut\n700\n"
+        keyholder(laptop, "app", "remove", "trip", "--yes")
+        assert "trip.folder is removed" in keyholder(laptop, "volume", "remove", "--yes", "trip.volume.rows", "trip.folder")
 
 
 @pytest.mark.full

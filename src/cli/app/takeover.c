@@ -66,6 +66,7 @@ static int survey(Takeover *takeover, json_t *names) {
         bool is_needed = !app->current;
         const char *name;
         json_t *value;
+        size_t i;
         int code = list_volumes(takeover, names);
 
         if (code != 0 || json_object_size(names) == 0 || takeover->sites)
@@ -77,6 +78,9 @@ static int survey(Takeover *takeover, json_t *names) {
                                                           : name);
         if (code != 0 || !is_needed)
                 return code;
+        json_array_foreach (json_object_get(takeover->volumes, "away"), i, value)
+                fleet_complain(app->group, "warning: %s is away, and cannot be asked for volumes of docker compose",
+                               fleet_machine_label(cli_text(value, "id")).text);
         takeover->sites = json_array();
         return former_find(app, takeover->project->compose.directory, takeover->sites);
 }
@@ -467,10 +471,12 @@ static int check_closed(const Takeover *takeover, const json_t *work) {
         const char *path;
 
         json_object_foreach (json_object_get(work, "closed"), path, value) {
-                bool is_covered = mounts && !cli_flag(takeover->site, "isHere");
+                bool is_covered = false;
 
                 for (size_t i = 0; i < json_array_size(mounts); i++)
-                        is_covered |= volume_contains(cli_text(json_array_get(mounts, i), "Source"), path);
+                        is_covered |= volume_contains(cli_text(json_array_get(mounts, i), "Target") +
+                                                              strlen(TRANSFER_PLACE "/"),
+                                                      json_string_value(value));
                 if (is_covered)
                         continue;
                 fleet_complain(

@@ -19,7 +19,7 @@
 #include "cli/containers/human.h"
 #include "os/file.h"
 
-enum { EMPTY_ARCHIVE_BYTES = 1024, TELL_MSEC = 5000, NAME_BYTES = APP_NAME_MAX + 64 };
+enum { EMPTY_ARCHIVE_BYTES = 1024, TELL_SEC = 5, TICK_MSEC = 1000, NAME_BYTES = APP_NAME_MAX + 64 };
 
 /* The names are fixed, so that the next attempt removes what an interrupted one has left. */
 typedef struct Holder {
@@ -68,20 +68,28 @@ typedef struct Flow {
         const json_t *copy;
         int pipe;
         uint64_t bytes;
+        Usec told;
         bool has_ended;
         Error error;
 } Flow;
 
-static void tell(uv_timer_t *timer) {
-        const Flow *flow = timer->data;
+/* Both processes call this, since the parent's loop does not turn while the pipe has more. */
+static void tell(Flow *flow) {
         _cleanup_buffer_ Buffer size = BUFFER_INIT;
 
+        if (clock_monotonic() < flow->told + TELL_SEC * USEC_PER_SEC)
+                return;
+        flow->told = clock_monotonic();
         human_size(flow->bytes, &size);
         printf("  %s: %s %s\n", cli_text(flow->copy, "what"), buffer_string(&size) ?: "",
                flow->has_ended   ? "sent; writing the files"
                : flow->bytes > 0 ? "sent"
                                  : "sent; reading the files");
         cli_flush();
+}
+
+static void on_tick(uv_timer_t *timer) {
+        tell(timer->data);
 }
 
 static void on_piece(HttpCall *call, Slice bytes) {
@@ -92,6 +100,7 @@ static void on_piece(HttpCall *call, Slice bytes) {
         else if (file_write_all(flow->pipe, bytes) < 0)
                 _exit(CLI_FAILED);
         flow->bytes += bytes.length;
+        tell(flow);
 }
 
 static void on_end(HttpCall *call, int r, const Error *error) {
@@ -125,17 +134,17 @@ static int download(App *app, const json_t *site, const Holder *holder, Flow *fl
 static int upload(App *app, const char *machine, const Holder *holder, int archive, Flow *flow) {
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
         struct pollfd first = {.fd = archive, .events = POLLIN};
-        uv_timer_t timer = {.data = flow};
+        uv_timer_t timer;
         int code;
 
-        while (poll(&first, 1, TELL_MSEC) == 0)
-                tell(&timer);
+        while (poll(&first, 1, TICK_MSEC) == 0)
+                tell(flow);
         code = first.revents & POLLIN ? app_engine_open(app->group, machine, &engine) : CLI_FAILED;
         if (code != 0)
                 return code;
         (void)uv_timer_init(&engine->loop, &timer);
         timer.data = flow;
-        (void)uv_timer_start(&timer, tell, TELL_MSEC, TELL_MSEC);
+        (void)uv_timer_start(&timer, on_tick, TICK_MSEC, TICK_MSEC);
         code = containers_upload(engine, "PUT", holder->archive, archive);
         uv_close((uv_handle_t *)&timer, NULL);
         engine = app_engine_close(engine); /* before the timer's memory goes */
@@ -152,7 +161,7 @@ static int pump(App *app, const json_t *site, const json_t *copy, const char *ma
                 return app_out_of_memory(app);
         cli_flush();
         if (pipe2(ends, O_CLOEXEC) == 0) {
-                *flow = (Flow){.copy = copy, .pipe = ends[1]};
+                *flow = (Flow){.copy = copy, .pipe = ends[1], .told = clock_monotonic()};
                 child = fork();
         }
         if (child < 0)
