@@ -60,13 +60,11 @@ static int open_images(ContainersServer *server, Error *error) {
 
 /* Clients of the engine before are there at once: what ends meanwhile, they hear. */
 static int open_api(ContainersServer *server, int kept) {
-        const ContainersSettings *settings = server->settings;
-
         server->api = (ContainersApi){
                 .engine = server->engine,
                 .images = {.engine = server->engine,
                            .store = server->images,
-                           .certificates = {settings->tls.ca_file, settings->tls.cert_file, settings->tls.key_file}}};
+                           .certificates = server->engine_settings.certificates}};
         list_init(&server->api.waits);
         buildkit_init(&server->api.buildkit, server->engine);
         server->http = http_server_new(server->loop, &containers_api_ops, &server->api, &containers_api_limits);
@@ -89,6 +87,7 @@ static int open_engine(ContainersServer *server, int kept, Error *error) {
                 .no_network = settings->no_network,
                 .mtu = settings->mtu,
                 .defaults = settings->defaults,
+                .certificates = {settings->tls.ca_file, settings->tls.cert_file, settings->tls.key_file},
                 .note = on_note,
         };
         r = engine_new(server->loop, &server->engine_settings, server->images, &server->engine, error);

@@ -88,6 +88,7 @@ static int pull(Build *build, const Reference *reference, Error *error) {
         const PullOptions options = {.name = build->pulled,
                                      .platform = build->pull_platform,
                                      .peers = &build->peers,
+                                     .certificates = build->engine->settings->certificates,
                                      .username = json_string_value(json_object_get(login, "username")),
                                      .password = json_string_value(json_object_get(login, "password")),
                                      .identity_token = json_string_value(json_object_get(login, "identitytoken")),

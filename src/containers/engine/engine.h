@@ -7,6 +7,7 @@
 #include "containers/engine/cgroup-gate.h"
 #include "containers/engine/container.h"
 #include "containers/engine/exec.h"
+#include "containers/image/image-pull.h"
 #include "containers/image/image-store.h"
 #include "containers/runtime/bundle.h"
 #include "os/cgroup.h"
@@ -41,6 +42,7 @@ typedef struct EngineSettings {
         unsigned mtu;    /* of the first bridge; 0: the kernel's */
         json_t *defaults; /* members of HostConfig for new containers that do not give them; may be NULL */
         void (*note)(const char *text);
+        PeerCertificates certificates; /* for fetching images from other machines */
 } EngineSettings;
 
 struct Engine {
