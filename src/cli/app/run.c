@@ -41,7 +41,7 @@ static char *write_unit(const OneOff *run) {
                 &text,
                 "[Unit]\nDescription=One-off container of %s\n\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
                 "ExecStart=faering containers create --name %s --from /run/faering/files/%%n/container.json\n"
-                "ExecStop=-faering containers rm --force %s\n\n[X-Fleet]\n",
+                "ExecStop=-/bin/sh -c \"faering containers rm --force %s >/dev/null 2>&1\"\n\n[X-Fleet]\n",
                 run->service, run->container.text, run->container.text);
         while (slice_split(&rest, '\n', &line))
                 for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
