@@ -115,6 +115,10 @@ static void test_keys_become_settings_of_the_unit(void **state) {
                 expect(cases[i][0], "", cases[i][1], cases[i][2]);
         expect("depends_on: {a-b: {condition: service_healthy, restart: true}}", "  a-b: {image: x}",
                "Needs=project.a-b@.service healthy\n", NULL);
+        expect("depends_on: {seed: {condition: service_completed_successfully}, db: {condition: service_started}}",
+               "  seed: {image: x, depends_on: {migrate: {condition: service_completed_successfully}}}\n"
+               "  migrate: {image: x, depends_on: {db: {condition: service_healthy}}}\n  db: {image: x}",
+               "Needs=project-db@.service healthy\n", "migrate");
         expect("network_mode: 'service:vpn'", "  vpn: {image: x}", "\nFollows=vpn ", "network:");
         expect("networks: [n]", "networks: {n: {name: 'a %n'}}", "Together=application:project network:a+20+25n\n",
                NULL);

@@ -24,11 +24,30 @@ static void write_together(Buffer *to, const char *app, const json_t *record) {
         (void)buffer_append_byte(to, '\n');
 }
 
-static void write_needs(Buffer *to, const char *app, const json_t *record) {
-        const json_t *condition;
+/* A job that has finished does not run after a boot or a move, so those who wait for it also wait for what it needs. */
+static int collect_needs(const json_t *services, const json_t *record, bool is_inherited, json_t *jobs, json_t *needs) {
+        json_t *condition;
         const char *other;
 
         json_object_foreach (json_object_get(record, "needs"), other, condition) {
+                const bool is_job = str_equals(json_string_value(condition), "done");
+
+                if (!(is_job && is_inherited) && !str_equals(app_text(needs, other), "healthy") &&
+                    json_object_set(needs, other, condition) < 0)
+                        return -ENOMEM;
+                if (is_job && !json_object_get(jobs, other) &&
+                    (json_object_set_new(jobs, other, json_true()) < 0 ||
+                     collect_needs(services, json_object_get(services, other), true, jobs, needs) < 0))
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static void write_needs(Buffer *to, const char *app, json_t *needs) {
+        const json_t *condition;
+        const char *other;
+
+        json_object_foreach (needs, other, condition) {
                 const bool is_plain = str_equals(json_string_value(condition), "started");
 
                 (void)buffer_printf(to, "Needs=%s%s%s\n", app_unit_name(app, other, 0, "service").text,
@@ -47,14 +66,14 @@ static int write_follows(Buffer *to, const char *other, const json_t *record) {
         return buffer_printf(to, "Follows=%s %.12s\n", other, digest);
 }
 
-static int write_timer(const char *app, const char *name, json_t *record, const json_t *unit) {
+static int write_timer(const char *app, const char *name, json_t *record, const json_t *unit, json_t *needs) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         (void)buffer_printf(&text, "[Unit]\nDescription=Schedule of %s of %s\n\n[Timer]\n", name, app);
         write_each(&text, "OnCalendar=", json_object_get(unit, "calendars"), "");
         (void)buffer_append_string(&text, "AccuracySec=1s\n");
         write_together(&text, app, record);
-        write_needs(&text, app, record);
+        write_needs(&text, app, needs);
         /* A timer fails when its service is unloaded, so it is replaced with that. */
         (void)buffer_printf(&text, "\n[X-Faering]\nApplication=%s\n", app);
         if (write_follows(&text, name, record) < 0)
@@ -64,14 +83,15 @@ static int write_timer(const char *app, const char *name, json_t *record, const 
                        : 0;
 }
 
-static void write_service(Buffer *to, const char *app, const char *name, const json_t *record, const json_t *unit) {
+static void write_service(Buffer *to, const char *app, const char *name, const json_t *record, const json_t *unit,
+                          json_t *needs) {
         const char *kind = app_text(record, "kind"), *other;
         const AppName container = app_container_name(app, name, 0);
         const json_t *condition;
 
         (void)buffer_printf(to, "[Unit]\nDescription=%s of %s\nAfter=faering-containers.service docker.service", name,
                             app);
-        json_object_foreach (json_object_get(record, "needs"), other, condition) /* for the order of a shutdown */
+        json_object_foreach (needs, other, condition) /* for the order of a shutdown */
                 (void)buffer_printf(to, " %s", app_unit_name(app, other, 1, "service").text);
         (void)buffer_append_byte(to, '\n');
         write_each(to, "", json_object_get(unit, "Unit"), "");
@@ -86,7 +106,7 @@ static void write_service(Buffer *to, const char *app, const char *name, const j
         write_together(to, app, record);
         (void)buffer_printf(to, "Files=%s\n", app_text(record, "bundle"));
         if (!str_equals(kind, "scheduled"))
-                write_needs(to, app, record);
+                write_needs(to, app, needs);
         write_each(to, "Port=", json_object_get(record, "ports"), "");
         for (size_t i = 0; i < json_array_size(json_object_get(record, "volumes")); i++) {
                 const char *volume = app_item(json_object_get(record, "volumes"), i);
@@ -109,10 +129,12 @@ int app_draft_finish(AppDraft *draft, const char *service, const char *bundle, c
         const char *app = app_text(draft->version, "name"), *before = app_text(earlier, "unit");
         json_t *record = json_object_get(services, service);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        json_auto_t *jobs = json_object(), *needs = json_object();
 
-        if (json_object_set_new(record, "bundle", json_string(bundle)) < 0)
+        if (json_object_set_new(record, "bundle", json_string(bundle)) < 0 ||
+            collect_needs(services, record, false, jobs, needs) < 0)
                 return -ENOMEM;
-        write_service(&text, app, service, record, unit);
+        write_service(&text, app, service, record, unit, needs);
         for (size_t i = 0; i < json_array_size(follows); i++)
                 if (write_follows(&text, app_item(follows, i), json_object_get(services, app_item(follows, i))) < 0)
                         return -ENOMEM;
@@ -126,5 +148,5 @@ int app_draft_finish(AppDraft *draft, const char *service, const char *bundle, c
         }
         if (buffer_failed(&text) || json_object_set_new(record, "unit", json_string(buffer_string(&text))) < 0)
                 return -ENOMEM;
-        return str_equals(app_text(record, "kind"), "scheduled") ? write_timer(app, service, record, unit) : 0;
+        return str_equals(app_text(record, "kind"), "scheduled") ? write_timer(app, service, record, unit, needs) : 0;
 }
