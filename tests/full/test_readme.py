@@ -1,4 +1,4 @@
-"""The README's commands, typed word for word on three fresh Debian hosts with the real packages, end in a running service.
+"""The README's commands, typed word for word on three fresh Debian hosts with the real packages, end in a running application.
 
 The hosts have no way out, so a registry of the test answers under the name of Docker's."""
 import shutil
@@ -50,6 +50,6 @@ def test_the_first_ten_minutes(tmp_path: Path) -> None:
         reader.follow_blocks(typed)
 
         [home] = [host for host in hosts if "hello" in host.ok("docker", "ps")]
-        assert wait_until("the page is served", lambda: read_page(hosts, home.address)) == f"Hello from m{home.number}\n"
+        assert wait_until("the page is served", lambda: read_page(hosts, home.address)) == "Hello\n"
         assert [host.failed_units() for host in hosts] == ["", "", ""]
     registry.communicate()

@@ -27,6 +27,7 @@ FOR_DEVELOPERS = ("ARCHITECTURE", "HACKING", "performance")
 
 # Sections whose commands no test types from the page: why not, and the test that runs them.
 UNTYPED = {
+    ("README", "Faering"): ("it is a part of the demo's output", "tests/integration/test_demo.py"),
     ("README", "Try it"): ("they build the tree, and one of them runs this test", "tests/integration/test_demo.py"),
     ("README", "Three real machines"): ("building the packages takes minutes", "tests/full/test_readme.py"),
     ("install", "From source"): ("it needs a build of its own; each test host gets its files by meson install", "tests/integration/hosts.py"),

@@ -10,9 +10,13 @@ from pathlib import Path
 import pytest
 
 from hosts import KEEPER
-from stores import BUILD
+from pages import all_blocks
+from stores import BUILD, ROOT
 
-ROOT = Path(__file__).resolve().parent.parent.parent
+sys.path.insert(0, str(ROOT / "tools"))
+
+import demo_images
+
 ENVIRONMENT = {**os.environ, "FAERING_BUILD": str(BUILD)}
 LOCAL = Path("/var/lib/faering/local")
 
@@ -24,6 +28,7 @@ def child_of(process: subprocess.Popen) -> int:
 @pytest.fixture
 def host(tmp_path: Path) -> Iterator[int]:
     """The first process of namespaces with a /var/lib of their own. The demo meets neither other tests there, nor somebody's local machines."""
+    demo_images.make(demo_images.DEMO, BUILD)  # here, because those namespaces have no way out
     script = f'mount --bind {tmp_path} /var/lib; ip link set lo up; exec "$@"'
     with subprocess.Popen(["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, "sh",
                            sys.executable, "-c", KEEPER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True) as keeper:
@@ -57,19 +62,30 @@ def left_behind(host: int) -> list[str]:
     return left
 
 
+def anywhere(line: str) -> str:
+    """Without the machine, which differs from run to run."""
+    return re.sub(r"\bm\d\b|10\.66\.0\.\d+", "MACHINE", line.strip())
+
+
 def test_demo_shows_all_it_promises(host: int):
     done = subprocess.run(demo(host), env=ENVIRONMENT, capture_output=True, text=True, timeout=170)
     assert done.returncode == 0, done.stdout[-6000:] + done.stderr
-    failover = re.search(r"serves both, ([0-9.]+) s after the plug was pulled", done.stdout)
-    assert failover, done.stdout[-6000:]
-    assert "exit code 137" in done.stdout
-    assert "spread: 2 on m1, 2 on m2, 2 on m3" in done.stdout
+    assert re.findall(r"^\$ curl .*\n  (.*)", done.stdout, re.M) == [
+        "Guestbook: Ada", "Visitors: Ada, Grace", "Guestbook: Ada, Grace", "Guestbook: Ada, Grace, Edsger", "Guestbook: Ada, Grace, Edsger"]
+    home, = re.findall(r"local down (m\d) --plug", done.stdout)
+    assert len(re.findall(r"^ +db +debian-postgres +m\d +unchanged$", done.stdout, re.M)) == 2, done.stdout
+    assert re.search(rf"^ +clock +1 +running +1/1 +(?!{home})m\d", done.stdout, re.M), done.stdout
+    assert re.search(rf"^ +db +1 +{home} .* waiting .*pgdata is on {home}, which is away", done.stdout, re.M), done.stdout
+    assert "only-for-the-demo" not in done.stdout  # the password
+    assert len(done.stdout.splitlines()) <= 110
+    shown = next(all_blocks("README")).lines[1:]
+    assert {anywhere(line) for line in shown} <= {anywhere(line) for line in done.stdout.splitlines()}, done.stdout
     assert "Fetched" not in done.stderr
     assert left_behind(host) == []
 
 
-@pytest.mark.parametrize("line", ["== Three machines", "$ faering local up 3", "== A container image", "== Pages through the balancer"],
-                         ids=["first", "up", "image", "service"])
+@pytest.mark.parametrize("line", ["== Three machines", "$ faering local up 3", "$ [m1] faering deploy", "== Change it"],
+                         ids=["first", "up", "deploy", "running"])
 def test_interrupted_demo_leaves_nothing(host: int, line: str):
     with subprocess.Popen(demo(host), env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as running:
         output = ""

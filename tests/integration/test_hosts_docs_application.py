@@ -1,0 +1,128 @@
+"""The first application does what its page says; pages.py tells how it is read. The other tests deploy from a laptop to the same hosts."""
+import json
+import sys
+from collections.abc import Iterator
+
+import pytest
+from hosts import Host, Hosts, wait_until
+from pages import Command, HostsReader
+from stores import BUILD, ROOT
+from test_hosts_docs_laptop import HOME, as_keyholder, keyholder, needs_ssh, prepare_ssh
+
+sys.path.insert(0, str(ROOT / "tools"))
+
+import demo_images  # pylint: disable=wrong-import-position,wrong-import-order
+
+pytestmark = [*needs_ssh, pytest.mark.in_order]
+# The hosts have no way out, so these stand in for Docker Hub's images. Its Redis accepts other containers, too.
+IMAGES = (demo_images.Image("busybox", (), (), ('CMD ["sh"]',)),
+          demo_images.Image("redis:8", ("redis-server", "redis-tools"), ("usr/bin/redis-server", "usr/bin/redis-cli"),
+                            ("WORKDIR /data", 'ENTRYPOINT ["sh", "-c", "exec $0 $* --protected-mode no"]')))
+SHOP = """
+services:
+  db:
+    image: redis:8
+    command: redis-server --appendonly yes --appendfsync always
+    volumes: [data:/data]
+    healthcheck: {test: redis-cli ping, interval: 1s}
+  migrate:
+    image: redis:8
+    entrypoint: redis-cli -h db incr migrations
+    depends_on: {db: {condition: service_healthy}}
+  web:
+    build: {dockerfile_inline: FROM busybox}
+    command: httpd -f -h /www
+    volumes: [./www:/www:ro]
+    ports: ["8080:80"]
+    init: true
+    depends_on: {migrate: {condition: service_completed_successfully}}
+  report:
+    image: busybox
+    command: echo report
+    x-faering: {schedule: yearly}
+volumes:
+  data:
+"""
+RUNNING = {"db": "running", "migrate": "done", "web": "running", "report": "waiting"}
+
+
+class ReaderWithImages(HostsReader):
+    """Only m2 gets the images, so the build on m1 has to fetch its base from there."""
+
+    def type(self, command: Command) -> None:
+        super().type(command)
+        for image in IMAGES if command.machine == "m2" and "cluster join" in command.text else ():
+            with demo_images.archive_of(image, BUILD).open("rb") as archive:
+                self.hosts[1].run(*image.import_command(), stdin=archive, check=True)
+
+
+@pytest.fixture(scope="module", name="reader")
+def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsReader]:
+    demo_images.make(IMAGES, BUILD)
+    with Hosts(tmp_path_factory.mktemp("application"), 3) as hosts:
+        made = ReaderWithImages(hosts)
+        for host in hosts:
+            host.write("/usr/local/sbin/apt", "#!/bin/sh\n", 0o755)  # the hosts have the files of the packages already
+        hosts.power_on()
+        yield made
+
+
+def test_the_first_application(reader: HostsReader) -> None:
+    reader.follow("first-application")
+    assert [host.failed_units() + host.ok("docker", "ps", "-aq") + host.ok("docker", "volume", "ls", "-q") for host in reader.hosts] == ["", "", ""]
+
+
+@pytest.fixture(scope="module", name="laptop")
+def laptop_fixture(reader: HostsReader) -> Host:
+    """An ordinary user has deployed the shop from there."""
+    laptop = reader.hosts.add()
+    laptop.power_on()
+    prepare_ssh(reader.hosts.hosts[:3], laptop)
+    keyholder(laptop, "context", "add", "prod", f"root@{reader.hosts[0].address}")
+    laptop.write(f"{HOME}/shop/compose.yaml", SHOP)
+    laptop.write(f"{HOME}/shop/www/index.html", "open\n")
+    keyholder(laptop, "deploy", "shop/compose.yaml", "--yes")
+    return laptop
+
+
+def states(laptop: Host) -> dict[str, str]:
+    done = laptop.run(*as_keyholder("faering", "app", "ps", "shop", "--json"))
+    return {row["service"]: row["state"] for row in json.loads(done.stdout or "[]")}
+
+
+def assert_is_well(reader: HostsReader, laptop: Host) -> None:
+    assert states(laptop) == RUNNING
+    assert laptop.ok("curl", "-s", f"http://{reader.hosts[0].address}:8080/") == "open\n"
+    assert keyholder(laptop, "app", "exec", "shop", "db", "--", "redis-cli", "get", "migrations") == "1\n"
+    keyholder(laptop, "status", "--check")
+    assert [host.failed_units() for host in reader.hosts.hosts[:3]] == ["", "", ""]
+
+
+@pytest.mark.full
+def test_deploy_from_a_laptop(reader: HostsReader, laptop: Host) -> None:
+    assert_is_well(reader, laptop)
+    assert "Ready to accept connections" in keyholder(laptop, "app", "logs", "shop", "db")
+    assert keyholder(laptop, "app", "run", "shop", "web", "--", "cat", "/www/index.html") == "open\n"
+
+
+@pytest.mark.full
+def test_stopped_services_are_not_a_problem(reader: HostsReader, laptop: Host) -> None:
+    keyholder(laptop, "app", "stop", "shop")
+    assert {states(laptop)[service] for service in ("db", "web", "report")} == {"stopped"}
+    keyholder(laptop, "status", "--check")
+    assert reader.hosts[0].failed_units() + reader.hosts[0].ok("docker", "ps", "-q") == ""
+    keyholder(laptop, "app", "start", "shop")
+    assert_is_well(reader, laptop)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("end", [Host.power_off, Host.pull_plug], ids=["shutdown", "power-cut"])
+def test_it_returns_after_all_machines_were_off(reader: HostsReader, laptop: Host, end) -> None:
+    for host in reader.hosts.hosts[:3]:
+        end(host)
+    reader.hosts.power_on()
+    wait_until("the page is served", lambda: laptop.run("curl", "-s", f"http://{reader.hosts[0].address}:8080/").returncode == 0)
+    wait_until("all is well", lambda: states(laptop) == RUNNING and laptop.run(*as_keyholder("faering", "status", "--check")).returncode == 0)
+    assert_is_well(reader, laptop)
+    # Redis says this once for each clean stop: that of "app stop", and that of the shutdown.
+    assert reader.hosts[0].sh("docker logs shop.db.1").count("ready to exit") == 2
