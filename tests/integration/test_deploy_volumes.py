@@ -192,7 +192,8 @@ def test_a_user_brings_the_data_of_dockerd_from_a_laptop(tmp_path_factory: pytes
         keyholder(laptop, "context", "add", "prod", f"core@{one.address}")
         output = laptop.ok(*as_keyholder("DOCKER_HOST=unix:///srv/trip/engine.sock", "faering", "deploy", "--yes", "/srv/trip/compose.yaml"))
         assert "has data on Docker. It is copied to h1" in output
-        assert keyholder(laptop, "app", "exec", "trip", "db", "--", "sh", "-c", "busybox cat /rows/note /shut/note; busybox stat -c %a /shut") == "rows\nshut\n700\n"
+        script = "busybox cat /rows/note /shut/note; busybox stat -c %a /shut"
+        assert keyholder(laptop, "app", "exec", "trip", "db", "--", "sh", "-c", script) == "rows\nshut\n700\n"
         keyholder(laptop, "app", "remove", "trip", "--yes")
         assert "trip.folder is removed" in keyholder(laptop, "volume", "remove", "--yes", "trip.volume.rows", "trip.folder")
 
