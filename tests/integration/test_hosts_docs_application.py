@@ -14,15 +14,14 @@ sys.path.insert(0, str(ROOT / "tools"))
 import demo_images  # pylint: disable=wrong-import-position,wrong-import-order
 
 pytestmark = [*needs_ssh, pytest.mark.in_order]
-# The hosts have no way out, so these stand in for Docker Hub's images. Its Redis accepts other containers, too.
+# The hosts have no way out, so these stand in for Docker Hub's images.
 IMAGES = (demo_images.Image("busybox", (), (), ('CMD ["sh"]',)),
-          demo_images.Image("redis:8", ("redis-server", "redis-tools"), ("usr/bin/redis-server", "usr/bin/redis-cli"),
-                            ("WORKDIR /data", 'ENTRYPOINT ["sh", "-c", "exec $0 $* --protected-mode no"]')))
+          demo_images.Image("redis:8", ("redis-server", "redis-tools"), ("usr/bin/redis-server", "usr/bin/redis-cli"), ("WORKDIR /data",)))
 SHOP = """
 services:
   db:
     image: redis:8
-    command: redis-server --appendonly yes --appendfsync always
+    command: redis-server --appendonly yes --appendfsync always --protected-mode no
     volumes: [data:/data]
     healthcheck: {test: redis-cli ping, interval: 1s}
   migrate:
