@@ -50,7 +50,7 @@ static int look(void *userdata, const char *path, AppSource *ret, Error *error) 
         struct stat status;
 
         (void)userdata;
-        *ret = (AppSource){APP_SOURCE_MISSING};
+        *ret = (AppSource){.kind = APP_SOURCE_MISSING};
         if (stat(path, &status) < 0)
                 return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot read %s", path);
         ret->kind = S_ISDIR(status.st_mode)   ? APP_SOURCE_FOLDER

@@ -134,7 +134,8 @@ static int reach(const char *host, bool mirrored, const RegistryOptions *options
         _cleanup_registry_config_ RegistryConfig config = {0};
         Place place = {
                 .host = host, .url = is_hub(host) ? DOCKER_HUB_URL : NULL, .config = &config, .options = *options};
-        json_auto_t *logins = options->only_reads ? cluster_login_apply(host, &place.options) : NULL;
+        __attribute__((unused)) json_auto_t *logins = /* owns the texts of place.options */
+                options->only_reads ? cluster_login_apply(host, &place.options) : NULL;
         Error of_mirror = ERROR_NONE, own = ERROR_NONE;
         int r = registry_config_read(&config, error);
 
