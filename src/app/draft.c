@@ -70,7 +70,7 @@ static int read_needs(Drafting *service, const json_t *records, Error *error) {
                 const json_t *record = json_object_get(records, other);
                 const char *kind = app_text(record, "kind");
 
-                if (!record)
+                if (!record || app_number(record, "replicas") == 0) /* as in Compose */
                         continue;
                 if (str_equals(kind, "scheduled"))
                         return compose_refuse(service->project, all, other, error,

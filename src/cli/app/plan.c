@@ -261,13 +261,37 @@ static int add_rows(App *app, Rows *rows, const json_t *version, const json_t *b
         return code;
 }
 
+static int check_needs(App *app, const json_t *version) {
+        const json_t *record, *condition;
+        const char *service, *other;
+
+        json_object_foreach (json_object_get(version, "services"), service, record)
+                json_object_foreach (json_object_get(record, "needs"), other, condition) {
+                        if (app_replicas(app, version, other) == 0 && app_replicas(app, version, service) > 0)
+                                fleet_complain(app->group,
+                                               "%s would wait for %s, which would have no instance. Nothing was "
+                                               "changed: scale both to 0, or take it out of depends_on",
+                                               service, other);
+                        else if (str_equals(json_string_value(condition) ?: "", "healthy") &&
+                                 app_number(app_service(version, other), "healthMsec") == 0)
+                                fleet_complain(app->group,
+                                               "%s waits for %s to be healthy, but that has no health check. Nothing "
+                                               "was changed: give it a healthcheck, or wait for service_started",
+                                               service, other);
+                        else
+                                continue;
+                        return CLI_FAILED;
+                }
+        return 0;
+}
+
 int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *ret_changes) {
         const size_t count = json_array_size(json_object_get(version, "order"));
         _cleanup_free_ char *machine = NULL;
         MachineLabel label;
         Rows rows = {.machine = label.text};
         bool differs = false;
-        int code = forecast(app, version, &machine, &differs);
+        int code = check_needs(app, version) ?: forecast(app, version, &machine, &differs);
 
         if (code != 0)
                 return code;
