@@ -446,6 +446,10 @@ static int advance(Applying *run, Step *steps, size_t count) {
                 if (code != 0)
                         return code;
                 state = instance_judge(entry_of(run, step), step->kind).state;
+                if (step->phase == PHASE_GOOD && step->is_touched && state == INSTANCE_FAILED &&
+                    str_equals(step->kind, "service")) /* it ran at first, and others have taken longer */
+                        fail(run, step, instance_judge(entry_of(run, step), step->kind).why,
+                             cli_text(entry_of(run, step), "machine"));
                 is_busy |= step->phase < PHASE_GOOD;
                 is_good &= step->phase == PHASE_GOOD;
                 is_started &= step->phase == PHASE_GOOD ||
