@@ -74,6 +74,27 @@ int app_verb_start(void *group, int argc, char **argv) {
         return max_of(code, 0);
 }
 
+/* Adds those with "restart: true" in depends_on, which a shared network_mode implies. */
+static int add_followers(Control *control, StringList *restarts) {
+        const json_t *version = app_latest(&control->app), *order = json_object_get(version, "order");
+
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const char *service = app_item(order, i);
+                const json_t *record = app_service(version, service);
+
+                for (size_t k = 0; k < restarts->length && !string_list_contains(&control->services, service); k++) {
+                        _cleanup_free_ char *line = str_printf("\nFollows=%s ", restarts->items[k]);
+
+                        if (!line || (str_equals(app_text(record, "kind"), "service") &&
+                                      strstr(app_text(record, "unit"), line) &&
+                                      (string_list_add(restarts, service) < 0 ||
+                                       string_list_add(&control->services, service) < 0)))
+                                return app_out_of_memory(&control->app);
+                }
+        }
+        return 0;
+}
+
 /* A job runs again only if it is named. */
 int app_verb_restart(void *group, int argc, char **argv) {
         _cleanup_(control_deinit) Control control = {0};
@@ -90,7 +111,7 @@ int app_verb_restart(void *group, int argc, char **argv) {
                     string_list_add(&restarts, service) < 0)
                         return app_out_of_memory(&control.app);
         }
-        return start(&control, &restarts);
+        return add_followers(&control, &restarts) ?: start(&control, &restarts);
 }
 
 int app_verb_scale(void *group, int argc, char **argv) {
