@@ -32,6 +32,13 @@ static bool is_relative_bind(const ComposeProject *project, const json_t *mount)
 
 /* ---- the sources beside the Compose file ---- */
 
+static bool looks_like_data(const char *path) {
+        const char *dot = strrchr(path, '.');
+
+        return str_ends_with(path, "/acme.json") ||
+               (dot && slice_find_word(slice_from(".db .sqlite .sqlite3 .rdb"), ' ', slice_from(dot)) >= 0);
+}
+
 static int survey_source(const AppInput *input, const json_t *mount, json_t *sources, Error *error) {
         const char *path = app_text(mount, "source");
         json_t *known = json_object_get(sources, path);
@@ -57,6 +64,8 @@ static int survey_source(const AppInput *input, const json_t *mount, json_t *sou
                 return compose_refuse(input->project, mount, NULL, error,
                                       "you may not read all of %s. Change its modes, or deploy with \"sudo -E\"", path);
         if (source.kind == APP_SOURCE_MISSING || source.kind == APP_SOURCE_CLOSED ||
+            (source.kind == APP_SOURCE_FILE && !is_read_only(mount) &&
+             (app_number(known, "bytes") == 0 || looks_like_data(path))) ||
             (source.kind == APP_SOURCE_FOLDER && (!is_read_only(mount) || app_number(known, "entries") == 0)))
                 return json_object_set_new(known, "data", json_true()) < 0 ? -ENOMEM : 0;
         return 0;
