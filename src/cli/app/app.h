@@ -102,6 +102,10 @@ bool app_is_instance(const App *app, const char *unit);
 
 /* Says that services may still run on the application's machine, if that is away. */
 void app_warn_if_away(const App *app);
+/* Whether a service of the version has a volume. */
+bool app_is_tied(const json_t *version);
+/* Complains if the version needs data, and the application's machine is away. */
+int app_check_present(const App *app, const json_t *version);
 
 /* The ID of the machine where the application is placed, or NULL. Borrowed until the next look. */
 const char *app_machine(const App *app);

@@ -384,7 +384,7 @@ static void follow_start(Applying *run, Step *step, Instance instance) {
                 succeed(run, step);
         else if (verdict == VERDICT_BAD ||
                  (*cli_text(entry, "machine") && !cli_flag(entry, "present") && *instance.why &&
-                  json_array_size(json_object_get(step->record, "volumes")) > 0))
+                  app_is_tied(run->change->version)))
                 fail(run, step, instance.why, cli_flag(entry, "present") ? cli_text(entry, "machine") : "");
 }
 

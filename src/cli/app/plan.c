@@ -291,7 +291,7 @@ int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *
         MachineLabel label;
         Rows rows = {.machine = label.text};
         bool differs = false;
-        int code = check_needs(app, version) ?: forecast(app, version, &machine, &differs);
+        int code = app_check_present(app, version) ?: check_needs(app, version) ?: forecast(app, version, &machine, &differs);
 
         if (code != 0)
                 return code;

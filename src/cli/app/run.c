@@ -253,5 +253,5 @@ int app_verb_run(void *group, int argc, char **argv) {
         run.number = APP_REPLICAS_MAX + 1 + run.number % (NUMBER_MAX - APP_REPLICAS_MAX - 1);
         run.unit = app_unit_name(app->name, run.service, run.number, "service");
         run.container = app_container_name(app->name, run.service, run.number);
-        return run_one_off(&run);
+        return app_check_present(app, run.version) ?: run_one_off(&run);
 }

@@ -102,6 +102,29 @@ void app_warn_if_away(const App *app) {
                 }
 }
 
+bool app_is_tied(const json_t *version) {
+        const json_t *record;
+        const char *name;
+
+        json_object_foreach (json_object_get(version, "services"), name, record)
+                if (json_array_size(json_object_get(record, "volumes")) > 0)
+                        return true;
+        return false;
+}
+
+int app_check_present(const App *app, const json_t *version) {
+        const json_t *entry;
+        const char *name;
+
+        json_object_foreach (app->units, name, entry)
+                if (*cli_text(entry, "machine") && !cli_flag(entry, "present") && *cli_text(entry, "waiting") &&
+                    app_is_tied(version)) {
+                        fleet_complain(app->group, "nothing was changed: %s", cli_text(entry, "waiting"));
+                        return CLI_FAILED;
+                }
+        return 0;
+}
+
 const char *app_machine(const App *app) {
         const json_t *entry;
         const char *name;
