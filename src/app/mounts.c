@@ -184,7 +184,8 @@ static int set_source(json_t *mount, const char *prefix, const char *place) {
 static bool looks_like_file(const char *path) {
         const char *name = strrchr(path, '/') + 1;
 
-        return (*name && strchr(name + 1, '.') && !str_ends_with(name, ".d")) || str_ends_with(name, "file");
+        return (*name && strchr(name + 1, '.') && !str_ends_with(name, ".d")) ||
+               (*name >= 'A' && *name <= 'Z' && str_ends_with(name, "file"));
 }
 
 static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
@@ -208,7 +209,7 @@ static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
         if (r < 0)
                 return r;
         /* An editor replaces a file, and fleet's mark would go with it. So the directory stands for the file. */
-        if (looks_like_file(path) && strrchr(path, '/') > path) {
+        if (looks_like_file(path) && looks_like_file(app_text(mount, "target")) && strrchr(path, '/') > path) {
                 *strrchr(path, '/') = '\0';
                 if (volume_is_system_path(path))
                         return compose_warn(service->project, mount, NULL,
