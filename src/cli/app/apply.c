@@ -36,6 +36,7 @@ typedef struct Step {
         unsigned number;
         char hash[UNIT_HASH_HEX_SIZE];
         Phase phase;
+        bool was_running;          /* when its trial began */
         bool is_touched, is_alone; /* alone: no other instance of the service may change meanwhile */
         InstanceWatch watch;
         Usec began;
@@ -241,6 +242,7 @@ static int begin_trial(Applying *run, Step *step) {
         if (code != 0)
                 return code;
         step->phase = PHASE_TRIAL;
+        step->was_running = instance_judge(entry_of(run, step), step->kind).state == INSTANCE_RUNNING;
         body = json_pack("{s:O, s:i, s:I}", "options", options, "steadyMsec", TRIAL_STEADY_MSEC, "timeoutMsec",
                          timeout);
         return body ? app_request(run->app->group, "PUT", body, &answer, "/faering/v1/trials/%s", step->unit.text)
@@ -350,7 +352,11 @@ static void follow_trial(Applying *run, Step *step) {
         const json_t *trial = json_object_get(entry_of(run, step), "trial");
         const bool is_ours = str_equals(cli_text(trial, "to"), step->hash);
 
-        if (is_ours && str_equals(cli_text(trial, "state"), "passed"))
+        if (is_ours && str_equals(cli_text(trial, "state"), "passed") && step->was_running &&
+            str_equals(step->kind, "service") && instance_judge(entry_of(run, step), step->kind).state == INSTANCE_DONE)
+                fail(run, step, "it has ended at once, with status 0. If it is meant to, give it \"x-faering: {once: true}\"",
+                     cli_text(trial, "machine"));
+        else if (is_ours && str_equals(cli_text(trial, "state"), "passed"))
                 succeed(run, step);
         else if (is_ours && str_equals(cli_text(trial, "state"), "undone"))
                 fail(run, step, cli_text(trial, "why"), cli_text(trial, "machine"));
