@@ -83,6 +83,12 @@ static int fill_in(const Making *making, json_t *value) {
         return buffer_failed(&filled) || json_string_set(value, buffer_string(&filled)) < 0 ? -ENOMEM : 0;
 }
 
+static bool has_options(const json_t *volume, const json_t *wanted) {
+        const json_t *options = json_object_get(volume, "Options");
+
+        return json_object_size(options) + json_object_size(wanted) == 0 || json_equal(options, wanted);
+}
+
 static int provide_volumes(Making *making) {
         const char *folder = app_text(making->plan, "folder");
         json_auto_t *own = json_pack("{s:s, s:{s:s}}", "Name", folder, "Labels", APPLICATION_LABEL, making->app);
@@ -97,6 +103,13 @@ static int provide_volumes(Making *making) {
                                : containers_ask_about(making->group, "POST", "volumes", "create", "", volume, &answer);
                 if (code != 0)
                         return code;
+                if (answer.status < 400 && !has_options(answer.json, json_object_get(volume, "DriverOpts"))) {
+                        cli_complain(making->group->program,
+                                     "the volume %s exists with other driver_opts, which cannot be changed. Give it "
+                                     "another name in the Compose file",
+                                     app_text(volume, "Name"));
+                        return CLI_FAILED;
+                }
         }
         if (!*folder)
                 return 0;
