@@ -181,11 +181,15 @@ static int set_source(json_t *mount, const char *prefix, const char *place) {
 
 /* ---- binds ---- */
 
+/* Many folders have a dot in their name, so only these endings count. */
 static bool looks_like_file(const char *path) {
-        const char *name = strrchr(path, '/') + 1;
+        static const char endings[] =
+                ".cfg .cnf .conf .crt .db .env .ini .json .key .log .pem .php .properties .sh .sqlite "
+                ".toml .txt .xml .yaml .yml";
+        const char *name = strrchr(path, '/') + 1, *dot = strrchr(name, '.');
 
-        return (*name && strchr(name + 1, '.') && !str_ends_with(name, ".d")) ||
-               (*name >= 'A' && *name <= 'Z' && str_ends_with(name, "file"));
+        return str_equals(name, "Caddyfile") ||
+               (dot && dot > name && slice_find_word(slice_from(endings), ' ', slice_from(dot)) >= 0);
 }
 
 static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
@@ -209,7 +213,7 @@ static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
         if (r < 0)
                 return r;
         /* An editor replaces a file, and fleet's mark would go with it. So the directory stands for the file. */
-        if (looks_like_file(path) && looks_like_file(app_text(mount, "target")) && strrchr(path, '/') > path) {
+        if (looks_like_file(path) && strrchr(path, '/') > path) {
                 *strrchr(path, '/') = '\0';
                 if (volume_is_system_path(path))
                         return compose_warn(service->project, mount, NULL,

@@ -10,7 +10,7 @@ static inline int look_by_name(void *userdata, const char *path, AppSource *ret,
                : str_ends_with(path, "empty") ? (AppSource){APP_SOURCE_FOLDER, 0, 0}
                : str_ends_with(path, "large") ? (AppSource){APP_SOURCE_FOLDER, APP_BUNDLE_BYTES + 1, 1}
                : str_ends_with(path, ".sock") ? (AppSource){APP_SOURCE_SPECIAL, 0, 0}
-               : str_ends_with(path, ".conf") ? (AppSource){APP_SOURCE_FILE, 10, 0}
+               : strchr(path, '.')            ? (AppSource){APP_SOURCE_FILE, 10, 0}
                                               : (AppSource){APP_SOURCE_FOLDER, 10, 1};
         return 0;
 }
