@@ -354,7 +354,8 @@ static void follow_trial(Applying *run, Step *step) {
 
         if (is_ours && str_equals(cli_text(trial, "state"), "passed") && step->was_running &&
             str_equals(step->kind, "service") && instance_judge(entry_of(run, step), step->kind).state == INSTANCE_DONE)
-                fail(run, step, "it has ended at once, with status 0. If it is meant to, give it \"x-faering: {once: true}\"",
+                fail(run, step,
+                     "it has ended at once, with status 0. If it is meant to, give it \"x-faering: {once: true}\"",
                      cli_text(trial, "machine"));
         else if (is_ours && str_equals(cli_text(trial, "state"), "passed"))
                 succeed(run, step);
@@ -388,9 +389,8 @@ static void follow_start(Applying *run, Step *step, Instance instance) {
         look_again_at(run, verdict == VERDICT_OPEN ? step->watch.look_again : 0);
         if (verdict == VERDICT_GOOD)
                 succeed(run, step);
-        else if (verdict == VERDICT_BAD ||
-                 (*cli_text(entry, "machine") && !cli_flag(entry, "present") && *instance.why &&
-                  app_is_tied(run->change->version)))
+        else if (verdict == VERDICT_BAD || (*cli_text(entry, "machine") && !cli_flag(entry, "present") &&
+                                            *instance.why && app_is_tied(run->change->version)))
                 fail(run, step, instance.why, cli_flag(entry, "present") ? cli_text(entry, "machine") : "");
 }
 
