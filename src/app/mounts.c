@@ -264,8 +264,9 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
                             ?: compose_warn(
                                        service->project, mount, NULL,
                                        "%s is too large for the store (%zu MiB or %d files for each service). It is "
-                                       "copied to the application's machine, and a rollback leaves it as it is",
-                                       path, APP_BUNDLE_BYTES >> 20, APP_BUNDLE_ENTRIES);
+                                       "copied to the application's machine, and %s",
+                                       path, APP_BUNDLE_BYTES >> 20, APP_BUNDLE_ENTRIES,
+                                       is_data ? "a rollback leaves it as it is" : "ties the application to that");
         }
         if (r < 0)
                 return r;

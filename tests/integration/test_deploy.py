@@ -181,7 +181,20 @@ def test_files_travel_and_what_the_service_wrote_stays(three: Machines) -> None:
         assert "pages/both has changed both here and on m2" in output and "pages/link has changed" in output
         assert app.sh("web", "cd /pages; for name in both here there gone; do cat $name; echo; done; ls /large").split() == [
             "service", "source", "service", "first", "new", "noise"]
-        assert three.sh("m2", "ls /root/escaped 2>/dev/null || true; docker volume ls -q -f name=incoming") == ""
+        assert three.run("m2", "test", "-e", "/root/escaped").returncode == 1
+        app.app("rollback", "--yes")
+        assert app.sh("web", "cat /pages/here; echo; ls /large").split() == ["first", "noise", "old"]
+    assert three.sh("m2", "docker volume ls -q -f name=incoming") == ""
+
+
+def test_a_database_at_the_source_is_not_mixed_into_that_of_the_cluster(three: Machines) -> None:
+    database = service("echo ours | tee /data/control /data/log1; touch /tmp/well", volumes=["./data:/data"], healthcheck=CHECK)
+    with Application(three, "mixed", {"db": database}) as app:
+        app.deploy()
+        for name in ("control", "log2"):
+            app.write(f"data/{name}", "theirs")
+        assert "warning: data has changed both here and on" in app.deploy()
+        assert app.sh("db", "ls /data").split() == ["control", "log1"]
 
 
 def test_the_verbs_for_services_that_run(three: Machines) -> None:

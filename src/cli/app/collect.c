@@ -4,7 +4,7 @@
 
 enum { VERSIONS_KEPT = 10 };
 
-/* Sets the tags of the version's images and the names of its bundles as keys of `needed`. */
+/* Sets the tags of the version's images and the names of its bundles and uploads as keys of `needed`. */
 static int note_needs(App *app, const json_t *version, json_t *needed) {
         const json_t *record;
         const char *name;
@@ -12,6 +12,9 @@ static int note_needs(App *app, const json_t *version, json_t *needed) {
         json_object_foreach (json_object_get(version, "services"), name, record)
                 if (json_object_set_new(needed, app_text(record, "bundle"), json_true()) < 0 ||
                     json_object_set_new(needed, app_text(json_object_get(record, "image"), "tag"), json_true()) < 0)
+                        return app_out_of_memory(app);
+        for (size_t i = 0; i < json_array_size(json_object_get(version, "uploads")); i++)
+                if (json_object_set_new(needed, app_item(json_object_get(version, "uploads"), i), json_true()) < 0)
                         return app_out_of_memory(app);
         return 0;
 }
@@ -116,7 +119,7 @@ static bool belongs_here(const App *app, const json_t *container, const char *ma
 }
 
 /* A network without running containers can go at any time, but a service that is about to start would then fail. */
-static void collect_containers(const App *app, ContainersGroup *engine, const char *machine) {
+static void collect_containers(const App *app, ContainersGroup *engine, const char *machine, const json_t *needed) {
         _cleanup_cli_answer_ CliAnswer containers = {0}, networks = {0}, volumes = {0};
         _cleanup_free_ char *incoming = str_printf("%s.incoming.", app->name);
         json_auto_t *used = json_array();
@@ -138,7 +141,7 @@ static void collect_containers(const App *app, ContainersGroup *engine, const ch
         list_own(app, engine, "/volumes", &volumes);
         json_array_foreach (json_object_get(volumes.json, "Volumes"), i, item)
                 if (incoming && str_starts_with(cli_text(item, "Name"), incoming) &&
-                    !app_list_has(json_object_get(app->current, "uploads"), cli_text(item, "Name")))
+                    !json_object_get(needed, cli_text(item, "Name")))
                         remove_quietly(engine, "volumes", cli_text(item, "Name"), "");
 }
 
@@ -176,7 +179,7 @@ int app_collect(App *app) {
                 code = app_check_lock(app);
                 if (code != 0 || !engine)
                         continue;
-                collect_containers(app, engine, machines.items[i]);
+                collect_containers(app, engine, machines.items[i], needed);
                 collect_images(app, engine, needed);
         }
         return code;

@@ -125,7 +125,7 @@ static int merge_seed(Making *making, const json_t *entry) {
         const char *incoming = app_text(entry, "incoming");
         Seed seed = {.volume = making->folder, .to = app_text(entry, "to"), .mirror = cli_flag(entry, "mirror")};
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        _cleanup_free_ char *from = NULL, *mark = NULL;
+        _cleanup_free_ char *from = NULL, *mark = NULL, *key = NULL;
         Error error = {.text = "out of memory"};
         int r = *incoming ? containers_ask_about(making->group, "GET", "volumes", incoming, "", NULL, &answer) : 0;
 
@@ -134,9 +134,12 @@ static int merge_seed(Making *making, const json_t *entry) {
         from = *incoming ? str_printf("%s/files", cli_text(answer.json, "Mountpoint"))
                          : str_printf("%s/%s", making->bundle, app_text(entry, "from"));
         mark = str_printf("%s/complete", cli_text(answer.json, "Mountpoint"));
-        seed.version = *incoming ? incoming : NULL;
+        /* Each service merges a bundle once. Otherwise a restart of one with older files would bring those back. */
+        seed.key = key = str_printf("%s:%s", *incoming ? "" : app_text(making->plan, "service"), seed.to);
+        seed.version = *incoming ? incoming : app_text(making->plan, "files");
+        seed.is_upload = *incoming;
         seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
-        r = from && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
+        r = from && key && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
         if (r < 0) {
                 cli_complain(making->group->program, "%s", error.text);
                 return CLI_FAILED;
@@ -144,7 +147,8 @@ static int merge_seed(Making *making, const json_t *entry) {
         if (r == SEED_NOT_AT_HAND)
                 cli_complain(making->group->program,
                              "%s keeps the files of a later version, as it is too large for a rollback", seed.to);
-        return *incoming && seed.from
+        /* Files that nobody writes to stay for a rollback. The folder has links to them, so they take no more room. */
+        return *incoming && seed.from && !seed.mirror
                        ? containers_ask_about(making->group, "DELETE", "volumes", incoming, "", NULL, &answer)
                        : 0;
 }

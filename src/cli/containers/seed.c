@@ -27,7 +27,7 @@ typedef struct Merge {
         json_t *seen;  /* its keys that the source still has */
         Buffer path;   /* of the current entry, from the root */
         StringList *conflicts;
-        bool changed;
+        bool only_looks; /* for conflicts */
 } Merge;
 
 typedef struct Print {
@@ -97,7 +97,7 @@ static int replace(Merge *merge, int from, const char *name, const struct stat *
                                     symlinkat(target, merge->root, TEMPORARY) < 0
                             ? -errno
                             : 0;
-        else if (!merge->seed->version || linkat(from, name, merge->root, TEMPORARY, 0) < 0)
+        else if (!merge->seed->is_upload || linkat(from, name, merge->root, TEMPORARY, 0) < 0)
                 r = copy_content(from, name, merge->root);
         if (r < 0)
                 return r;
@@ -130,11 +130,12 @@ static int merge_file(Merge *merge, int from, const char *name, const struct sta
         if (str_equals(source.text, last))
                 return 0;
         r = take_print(to, to_name, &there);
+        if (r == 0 && merge->only_looks)
+                return *there.text && !str_equals(there.text, source.text) ? -EEXIST : 0;
         if (r == 0 && (str_equals(there.text, last) || merge->seed->mirror))
                 r = replace(merge, from, name, status, to, to_name);
         else if (r == 0 && !str_equals(there.text, source.text))
                 r = string_list_add(merge->conflicts, key);
-        merge->changed = true;
         if (r < 0)
                 return r;
         return json_object_set_new(merge->files, key, json_string(source.text)) < 0 ? -ENOMEM : 0;
@@ -168,9 +169,11 @@ static int merge_entry(Merge *merge, int from, const char *name, int to, const c
                 return -errno;
         if (!S_ISDIR(status.st_mode))
                 return merge_file(merge, from, name, &status, to, to_name);
+        if (merge->only_looks && faccessat(to, to_name, F_OK, AT_SYMLINK_NOFOLLOW) < 0)
+                return 0;
         there = depth < DEPTH_MAX ? open_directory(to, to_name, &status) : -ENAMETOOLONG;
         if (there == -ENOTDIR || there == -ELOOP)
-                return string_list_take(merge->conflicts, key_of(merge));
+                return merge->only_looks ? -EEXIST : string_list_take(merge->conflicts, key_of(merge));
         if (there < 0)
                 return there;
         fd = openat(from, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
@@ -234,6 +237,32 @@ static void remove_lost(Merge *merge) {
         }
 }
 
+static bool was_filled(const Merge *merge) {
+        const size_t length = strlen(merge->seed->to);
+        const json_t *print;
+        const char *key;
+
+        json_object_foreach (merge->files, key, print)
+                if (strncmp(key, merge->seed->to, length) == 0 && strchr("/", key[length]))
+                        return true;
+        return false;
+}
+
+/* Two databases must never be mixed, such as the cluster's and one that "docker compose up" has made at the source. */
+static int merge_top(Merge *merge, int parent, const char *name) {
+        const Seed *seed = merge->seed;
+        int r;
+
+        merge->only_looks = !seed->mirror && !was_filled(merge);
+        r = merge_entry(merge, AT_FDCWD, seed->from, parent, name, 0);
+        if (r == -EEXIST && merge->only_looks)
+                return string_list_add(merge->conflicts, seed->to);
+        if (r < 0 || !merge->only_looks)
+                return r;
+        merge->only_looks = false;
+        return merge_entry(merge, AT_FDCWD, seed->from, parent, name, 0);
+}
+
 static int merge_all(Merge *merge, json_t *list, const char *list_path, Error *error) {
         const Seed *seed = merge->seed;
         const char *name = NULL;
@@ -241,16 +270,13 @@ static int merge_all(Merge *merge, json_t *list, const char *list_path, Error *e
         _cleanup_free_ char *text = NULL;
         int r = parent < 0 ? parent : buffer_append_string(&merge->path, seed->to);
 
-        r = r ?: merge_entry(merge, AT_FDCWD, seed->from, parent, name, 0);
+        r = r ?: merge_top(merge, parent, name);
         if (r < 0)
                 return error_set_errno(error, r, "cannot copy %s into the volume",
                                        buffer_string(&merge->path) ?: seed->to);
         if (seed->mirror)
                 remove_lost(merge);
-        if (!merge->changed && !seed->version)
-                return 0;
-        if (seed->version &&
-            json_object_set_new(json_object_get(list, "uploads"), seed->to, json_string(seed->version)) < 0)
+        if (json_object_set_new(json_object_get(list, "merged"), seed->key, json_string(seed->version)) < 0)
                 return -ENOMEM;
         if (syncfs(merge->root) < 0) /* the list must not be ahead of the files after a power cut */
                 return error_set_errno(error, -errno, "cannot write %s to the disk", seed->volume);
@@ -271,13 +297,13 @@ int seed_merge(const Seed *seed, StringList *conflicts, Error *error) {
         if (!list_path || !seen)
                 return -ENOMEM;
         list = access(list_path, F_OK) == 0 ? json_load_file(list_path, 0, NULL)
-                                            : json_pack("{s:i, s:{}, s:{}}", "format", APP_FORMAT, "files", "uploads");
+                                            : json_pack("{s:i, s:{}, s:{}}", "format", APP_FORMAT, "files", "merged");
         if (app_number(list, "format") != APP_FORMAT)
                 return error_set(error, -EPROTONOSUPPORT,
                                  "%s is damaged, or has a later format than %d. Nothing was changed", list_path,
                                  APP_FORMAT);
-        merged = app_text(json_object_get(list, "uploads"), seed->to);
-        if (seed->version && str_equals(merged, seed->version))
+        merged = app_text(json_object_get(list, "merged"), seed->key);
+        if (str_equals(merged, seed->version))
                 return 0;
         if (!seed->from)
                 return *merged ? SEED_NOT_AT_HAND

@@ -12,15 +12,18 @@ typedef struct Seed {
         const char *volume; /* the directory of the application's folder volume */
         const char *to;     /* relative to it */
         const char *from;   /* a file or directory; NULL: these files are not at hand */
-        const char
-                *version; /* of files that were uploaded, which are merged once; NULL: they are merged at each start */
-        bool mirror;      /* containers only read the files, so those that the source has lost are removed */
+        const char *key;    /* the list remembers `version` under it, and that is not merged again */
+        const char *version;
+        bool is_upload; /* `from` lies on the volume's disk, so its files may be linked */
+        bool mirror;    /* containers only read the files, so those that the source has lost are removed */
 } Seed;
 
 enum { SEED_NOT_AT_HAND = 1 /* `from` is NULL, and the volume has another version */ };
 
 /*
  * Appends to `conflicts` the paths of the files that have changed on both sides. Those stay as they are in the volume.
+ * If the folder has never been filled and holds another file of the same name, it is the service's own: `to` is the
+ * only conflict then, and nothing is merged.
  * No symbolic link in the volume is followed. -ENOENT: `from` is NULL, and the volume never got these files.
  */
 int seed_merge(const Seed *seed, StringList *conflicts, Error *error);
