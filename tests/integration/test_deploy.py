@@ -101,6 +101,9 @@ def test_a_first_deploy_bears_with_a_service_that_ends_or_crashes_once(three: Ma
         app.services["broken"] = {"image": "bb", "command": ["sh", "-c", "echo last words; exit 3"]}
         done = app.try_deploy()
         assert done.returncode == 1 and "broken of rough has failed" in done.stderr and "last words" in done.stderr
+        app.services["broken"]["depends_on"] = {"setup": {"condition": "service_healthy"}}
+        assert "has no health check" in app.try_deploy().stderr
+        assert "would have no instance" in three.run("m1", "faering", "app", "scale", "rough", "setup=0").stderr
         assert app.states() == {"late.1": "running", "setup.1": "done"}
 
 
@@ -290,6 +293,19 @@ def test_all_come_back_in_order_after_a_power_cut_of_all_machines(three: Machine
         three.up(*three.names)
         wait_for("it runs", lambda: three.run("m1", "faering", "app", "list").stdout, lambda text: " 4/4 " in text)
         assert app.sh("db", "cat /rows/log").split() == ["db", "migrate", "web", "web", "db", "web", "web"]
+
+
+def test_no_command_waits_for_the_machine_with_the_data(three: Machines) -> None:
+    keys = {"healthcheck": {**CHECK, "test": "true"}, "x-faering": {"machines": "m3"}}
+    with Application(three, "away", {"db": service(volumes=["/own"], **keys), "web": service(**keys)}) as app:
+        app.deploy()
+        three.ok("down", "m3")
+        wait_for("it waits", app.states, lambda states: set(states.values()) == {"waiting"})
+        refusals = [app.try_deploy(), three.run("m1", "faering", "app", "run", "away", "web")]
+        listed = three.sh("m1", "faering app list")
+        three.up("m3")
+        assert [(one.returncode, "m3" in one.stderr) for one in refusals] == [(1, True)] * 2 and " away" in listed.partition(" m3 ")[2]
+        wait_for("it runs", app.states, lambda states: set(states.values()) == {"running"})
 
 
 def test_a_container_differs_from_that_of_compose_only_as_the_manual_says(three: Machines) -> None:

@@ -277,6 +277,11 @@ static int begin(Applying *run, Step *step, bool is_busy) {
                 (state == INSTANCE_FAILED || (state != INSTANCE_STOPPED && run->change->restarts &&
                                               string_list_contains(run->change->restarts, step->service)));
 
+        if (run->change->work && !json_object_get(run->change->work, step->service) && is_same &&
+            state == INSTANCE_STOPPED) {
+                step->phase = PHASE_GOOD; /* its profile is not selected */
+                return 0;
+        }
         step->is_alone = state != INSTANCE_STOPPED && (restarts || !is_same);
         if (is_busy && (step->is_alone || str_equals(step->kind, "timer")))
                 return 0;
@@ -303,6 +308,7 @@ static int begin(Applying *run, Step *step, bool is_busy) {
 }
 
 static void fail(Applying *run, Step *step, const char *why, const char *machine) {
+        why += str_starts_with(why, "it failed: ") ? strlen("it failed: ") : 0;
         step->phase = PHASE_BAD;
         run->has_failed |= step->is_touched;
         fleet_complain(run->app->group, "%s of %s %s: %s", label_of(run, step).text, run->app->name,
@@ -336,7 +342,8 @@ static void look_again_at(Applying *run, Usec time) {
 static void tell_wait(Applying *run, Step *step, Instance instance) {
         const Usec due = step->began + TELL_SEC * USEC_PER_SEC;
 
-        if (!*instance.why || str_equals(step->told ?: "", instance.why))
+        if (!*instance.why || str_equals(step->told ?: "", instance.why) ||
+            (instance.state != INSTANCE_RESTARTING && step->watch.troubled_since > 0))
                 return;
         if (instance.state != INSTANCE_RESTARTING && clock_monotonic() < due) {
                 look_again_at(run, due + USEC_PER_SEC);

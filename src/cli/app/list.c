@@ -146,7 +146,8 @@ static json_t *describe_app(const App *app) {
         const json_t *version = app->current ?: app->pending, *value;
         json_auto_t *ports = json_array();
         _cleanup_free_ char *ready = NULL;
-        const char *name, *state;
+        const char *name, *state, *why = "";
+        _cleanup_free_ char *named = NULL;
 
         json_object_foreach (app->units, name, value) {
                 unsigned number;
@@ -160,6 +161,10 @@ static json_t *describe_app(const App *app) {
                                        cli_flag(value, "present")
                                ? INSTANCE_RUNNING
                                : one]++;
+                why = *why                                                ? why
+                      : *cli_text(value, "waiting")                       ? cli_text(value, "waiting")
+                      : one >= INSTANCE_UNHEALTHY && one != INSTANCE_DONE ? judge(app, service.text, number).why
+                                                                          : "";
                 total++;
         }
         json_object_foreach (json_object_get(version, "services"), name, value)
@@ -170,12 +175,13 @@ static json_t *describe_app(const App *app) {
                 : counts[INSTANCE_RUNNING] > 0                                                         ? "running"
                 : counts[INSTANCE_STOPPED] > 0 || total == 0                                           ? "stopped"
                                                                                                        : "done";
+        named = machine_names_apply(fleet_names(), why);
         ready = str_printf("%zu/%zu", well, total);
         return json_pack("{s:s, s:I, s:s, s:s, s:s, s:I, s:O, s:s}", "name", app->name, "version",
                          app_number(version, "number"), "state", state, "ready", ready, "machine",
                          app_machine(app) ? fleet_machine_label(app_machine(app)).text : "", "since",
                          app_number(version, "time"), "ports", ports, "why",
-                         app->pending ? "a deploy is under way, or has not ended well" : "");
+                         app->pending ? "a deploy is under way, or has not ended well" : named ?: "");
 }
 
 int app_verb_list(void *group, int argc, char **argv) {

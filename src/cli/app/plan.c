@@ -228,6 +228,18 @@ static int add_service(App *app, Rows *rows, const json_t *version, const char *
         return add_row(app, rows, service, record, &notes);
 }
 
+/* fleet asks the machines for a path or an external volume only when a unit wants it. */
+static bool may_find_data(const App *app, const json_t *version) {
+        const json_t *record;
+        const char *name;
+
+        json_object_foreach (json_object_get(version, "services"), name, record)
+                for (size_t i = 0; i < json_array_size(json_object_get(record, "volumes")); i++)
+                        if (!str_starts_with(app_item(json_object_get(record, "volumes"), i), app->name))
+                                return true;
+        return false;
+}
+
 static bool has_data(const json_t *version) {
         const json_t *record;
         const char *name;
@@ -311,6 +323,8 @@ int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *
         table_deinit(&rows.table);
         if (code == 0 && machine && app_machine(app) && !str_equals(machine, app_machine(app)))
                 printf("All services stop, and move to %s.\n", label.text);
+        if (code == 0 && !app_machine(app) && may_find_data(app, version))
+                printf("If another machine has this data already, the application goes there.\n");
         if (code == 0 && app->current && app->pending)
                 printf("This continues a change that was interrupted.\n");
         if (code == 0 && app->current && rows.changed > 0 && has_data(version))
