@@ -144,7 +144,7 @@ def test_attempts_outlive_the_daemon_and_bring_back_what_requires_the_unit(host,
 
 
 def test_program_that_fails_is_reported_and_left_alone(host, image):
-    service = f"ExecStartPre=-docker pull {image}\nExecStart=docker run --rm --net none bb sh -c 'echo no database; exit 3'"
+    service = f"Type=oneshot\nExecStartPre=-docker pull {image}\nExecStart=docker run --rm --net none bb sh -c 'echo no database; exit 3'"
     done = host.run(*FLEET, "start", unit(host, "app", service))
     assert done.returncode == 1 and "status 3" in done.stderr and "no database" in done.stderr, done.stderr
     assert state(host, "app")["active"] == "failed" and "retries" not in state(host, "app")
@@ -299,8 +299,9 @@ def test_start_shows_what_it_waits_for_until_the_container_runs(host):
         host.sh("systemctl kill --signal CONT registry")
         assert start.wait() == 0, start.stderr.read()
     assert name in host.ok("docker", "ps")
-    # a pull that has succeeded does not excuse the program
-    done = host.run(*FLEET, "start", unit(host, "crash", f"ExecStartPre=docker pull {name}\nExecStart=docker run --rm --net none {name}-2 busybox false"))
+    # A pull that has succeeded does not excuse the program. As a oneshot it cannot count as started, however slowly it fails.
+    crash = f"Type=oneshot\nExecStartPre=docker pull {name}\nExecStart=docker run --rm --net none {name}-2 busybox false"
+    done = host.run(*FLEET, "start", unit(host, "crash", crash))
     assert done.returncode == 1 and "status 1" in done.stderr and "retries" not in state(host, "crash"), done.stderr
     host.ok("systemctl", "stop", "registry")
 
