@@ -76,7 +76,7 @@ def test_tokens_of_docker_login(place: tuple[Engine, Path]):
 
 
 def test_registries_without_tls_and_with_own_authorities_by_configuration(place: tuple[Engine, Path]):
-    assert "Downloaded" in pull(place[0], f"10.1.0.1:{PRIVATE}/private")
+    assert "Downloaded" in pull(place[0], f"10.1.0.1:{PRIVATE}/own-authority")
     assert "Downloaded" in pull(place[0], f"10.2.0.1:{PLAIN}/insecure")
     assert "does not speak TLS" in pull(place[0], f"10.1.0.1:{PLAIN}/insecure")
 
