@@ -286,18 +286,12 @@ static const KeySpellings spellings_needs = {{"Needs"}};
 static const KeySpellings spellings_once = {{"Once"}};
 
 static const KeySpellings *const spellings_all[] = {
-        &spellings_machine,        &spellings_peers,
-        &spellings_conflicts,      &spellings_replaces,
-        &spellings_metadata,       &spellings_global,
-        &spellings_avoids,         &spellings_spread,
-        &spellings_memory,         &spellings_cpu,
-        &spellings_move,           &spellings_within,
-        &spellings_partition,      &spellings_overlap,
-        &spellings_health,         &spellings_health_interval,
-        &spellings_health_timeout, &spellings_volume,
-        &spellings_together, &spellings_port,
-        &spellings_name, &spellings_files,
-        &spellings_needs, &spellings_once,
+        &spellings_machine,        &spellings_peers,   &spellings_conflicts, &spellings_replaces,
+        &spellings_metadata,       &spellings_global,  &spellings_avoids,    &spellings_spread,
+        &spellings_memory,         &spellings_cpu,     &spellings_move,      &spellings_within,
+        &spellings_partition,      &spellings_overlap, &spellings_health,    &spellings_health_interval,
+        &spellings_health_timeout, &spellings_volume,  &spellings_together,  &spellings_port,
+        &spellings_name,           &spellings_files,   &spellings_needs,     &spellings_once,
 };
 
 bool unit_requirement_is_known(const char *key) {
