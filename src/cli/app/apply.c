@@ -357,19 +357,19 @@ static void tell_wait(Applying *run, Step *step, Instance instance) {
 
 static void follow_trial(Applying *run, Step *step) {
         const json_t *trial = json_object_get(entry_of(run, step), "trial");
-        const bool is_ours = str_equals(cli_text(trial, "to"), step->hash);
+        const bool has_passed = str_equals(cli_text(trial, "state"), "passed");
 
-        if (is_ours && str_equals(cli_text(trial, "state"), "passed") && step->was_running &&
-            str_equals(step->kind, "service") && instance_judge(entry_of(run, step), step->kind).state == INSTANCE_DONE)
+        if (!str_equals(cli_text(trial, "to"), step->hash))
+                fail(run, step, "somebody else has changed its unit meanwhile", "");
+        else if (has_passed && step->was_running && str_equals(step->kind, "service") &&
+                 instance_judge(entry_of(run, step), step->kind).state == INSTANCE_DONE)
                 fail(run, step,
                      "it has ended at once, with status 0. If it is meant to, give it \"x-faering: {once: true}\"",
                      cli_text(trial, "machine"));
-        else if (is_ours && str_equals(cli_text(trial, "state"), "passed"))
+        else if (has_passed)
                 succeed(run, step);
-        else if (is_ours && str_equals(cli_text(trial, "state"), "undone"))
+        else if (str_equals(cli_text(trial, "state"), "undone"))
                 fail(run, step, cli_text(trial, "why"), cli_text(trial, "machine"));
-        else if (!is_ours)
-                fail(run, step, "somebody else has changed its unit meanwhile", "");
 }
 
 static void follow_start(Applying *run, Step *step, Instance instance) {
@@ -448,27 +448,26 @@ static int advance(Applying *run, Step *steps, size_t count) {
 
         for (size_t i = 0; i < count; i++) {
                 Step *step = &steps[i];
-                InstanceState state;
+                Instance instance;
                 int code = step->phase == PHASE_PENDING && may_begin(run, step) ? begin(run, step, is_busy) : 0;
+                /* What was just changed is judged after the next look. */
                 const bool is_new = step->phase != PHASE_PENDING && step->is_touched && run->has_acted;
 
-                /* What was just changed is judged after the next look. */
                 if (code != 0)
                         return code;
                 code = is_under_way(step) && !is_new ? follow(run, step) : 0;
                 if (code != 0)
                         return code;
-                state = instance_judge(entry_of(run, step), step->kind).state;
-                if (step->phase == PHASE_GOOD && step->is_touched && state == INSTANCE_FAILED &&
+                instance = instance_judge(entry_of(run, step), step->kind);
+                if (step->phase == PHASE_GOOD && step->is_touched && instance.state == INSTANCE_FAILED &&
                     str_equals(step->kind, "service")) /* it ran at first, and others have taken longer */
-                        fail(run, step, instance_judge(entry_of(run, step), step->kind).why,
-                             cli_text(entry_of(run, step), "machine"));
+                        fail(run, step, instance.why, cli_text(entry_of(run, step), "machine"));
                 is_busy |= step->phase < PHASE_GOOD;
                 is_good &= step->phase == PHASE_GOOD;
                 is_started &= step->phase == PHASE_GOOD ||
-                              (step->phase == PHASE_WATCHED && !is_new && state >= INSTANCE_STARTING &&
-                               state <= INSTANCE_RESTARTING) ||
-                              (step->phase == PHASE_BAD && state == INSTANCE_UNHEALTHY);
+                              (step->phase == PHASE_WATCHED && !is_new && instance.state >= INSTANCE_STARTING &&
+                               instance.state <= INSTANCE_RESTARTING) ||
+                              (step->phase == PHASE_BAD && instance.state == INSTANCE_UNHEALTHY);
         }
         return json_object_set_new(run->ready, steps->service,
                                    json_string(is_good      ? "good"
