@@ -7,6 +7,11 @@ enum { STATE_RETRY_SEC = 1 };
 
 /* ---- telling ---- */
 
+/* The store may not have what was told last, so the next state is written even if it is the same. */
+static void forget_told(AgentUnit *unit) {
+        free(take_ptr(unit->told));
+}
+
 static void on_state_written(void *userdata, const StoreReply *reply) {
         AgentUnit *unit = userdata;
 
@@ -17,8 +22,7 @@ static void on_state_written(void *userdata, const StoreReply *reply) {
                 unit->state_index = reply->node->modified;
         if (!taken) { /* nobody else knows: it is written again, see agent_retry_states() */
                 unit->state_dirty = unit->agent->retrying = true;
-                free(unit->told);
-                unit->told = NULL;
+                forget_told(unit);
                 unit->agent->events->wake(unit->agent->userdata);
         } else if (!unit->loaded && !unit->state_dirty) {
                 unit->state_written = false;
@@ -73,6 +77,7 @@ void agent_write_state(AgentUnit *unit) {
                 return;
         unit->state_dirty = false;
         if (!unit->loaded) {
+                forget_told(unit);
                 if (unit->state_written &&
                     registry_drop_state(agent->registry, agent->machine, unit->name, on_state_written, unit) >= 0)
                         unit->state_writing = true;
@@ -97,8 +102,7 @@ void agent_touch_state(AgentUnit *unit) {
 }
 
 void agent_tell_anew(AgentUnit *unit) {
-        free(unit->told);
-        unit->told = NULL;
+        forget_told(unit);
         agent_touch_state(unit);
 }
 
@@ -169,10 +173,12 @@ static bool state_is_outdated(const AgentUnit *unit) {
 }
 
 static void agent_correct_state(Agent *agent, AgentUnit *unit, const RegistryState *told) {
-        if (!unit->loaded || unit->state_dirty || unit->state_writing ||
-            !registry_has_reached(agent->registry, unit->state_index) || (state_is_told(unit, told) && !state_is_outdated(unit)))
+        if (!unit->loaded || unit->state_writing || !registry_has_reached(agent->registry, unit->state_index) ||
+            (state_is_told(unit, told) && !state_is_outdated(unit)))
                 return;
-        agent_tell_anew(unit);
+        forget_told(unit);
+        if (!unit->state_dirty) /* a dirty one is written when its time has come */
+                agent_touch_state(unit);
 }
 
 static void agent_correct_unit(Agent *agent, const char *name) {

@@ -1,5 +1,7 @@
 #include <errno.h>
+#include <inttypes.h>
 
+#include "base/random.h"
 #include "fleet/agent/agent.h"
 #include "fleet/registry/roll.h"
 #include "fleet/test/bench.h"
@@ -246,6 +248,102 @@ static void test_states_that_somebody_removed_are_written_again(void **state) {
         seat_deinit(&seat);
 }
 
+/* As seat_run(), but no time passes. */
+static void seat_run_at_once(Seat *seat) {
+        do
+                agent_run(seat->agent, seat->now);
+        while (fake_supervisor_run(seat->supervisor, seat->now) || fake_store_run(seat->bench.store));
+}
+
+/* After a write has failed, the agent puts off the states that may have changed. This one has not, but the store has lost it. */
+static void test_state_that_is_removed_while_writes_are_put_off_is_written_again(void **state) {
+        static const char hash[] = "1111111111111111111111111111111111111111";
+        Registry *registry;
+        Seat seat;
+
+        (void)state;
+        seat_init(&seat);
+        registry = seat.bench.registry;
+        bench_put_machine(&seat.bench, "m1", 1000 * USEC_PER_SEC);
+        place(&seat, "a.service", BENCH_HASH, UNIT_LAUNCHED);
+        assert_int_equal(registry_put_text(registry, hash, "[Service]\nExecStart=/bin/true\n[X-Fleet]\nNeeds=a.service\n", NULL, NULL), 0);
+        assert_int_equal(registry_create_unit(registry, "b.service", hash, NULL, NULL), 0);
+        assert_int_equal(registry_set_desired(registry, "b.service", UNIT_LAUNCHED, NULL, NULL), 0);
+        assert_int_equal(registry_place(registry, "b.service", "m1", "test", NULL, NULL), 0);
+        seat_run(&seat);
+        assert_string_equal(active(&seat, "b.service"), "active");
+
+        fake_store_set_reachable(seat.bench.store, false);
+        fake_supervisor_unit_exits(seat.supervisor, "a.service", 1);
+        seat_run_at_once(&seat);
+        fake_store_set_reachable(seat.bench.store, true);
+        bench_fire_timer(&seat.bench);
+        agent_touch_all(seat.agent);
+        seat_run_at_once(&seat);
+        assert_int_equal(registry_drop_states(registry, "m1", NULL, NULL), 0);
+        seat_run_at_once(&seat);
+
+        seat.now = agent_next(seat.agent);
+        seat.awake = true;
+        seat_run(&seat);
+        assert_string_equal(active(&seat, "a.service"), "failed");
+        assert_string_equal(active(&seat, "b.service"), "active");
+        seat_deinit(&seat);
+}
+
+/* One thing that people, the engine, the store, the supervisor or the agent do next. */
+static void take_random_step(Seat *seat, Random *random) {
+        Registry *registry = seat->bench.registry;
+        UnitState desired = random_chance(random, 1, 2) ? UNIT_LOADED : UNIT_LAUNCHED;
+
+        switch (random_below(random, 16)) {
+        case 0:
+                assert_int_equal(registry_unplace(registry, "a.service", "m1", NULL, NULL), 0);
+                break;
+        case 1:
+                assert_int_equal(registry_place(registry, "a.service", "m1", "test", NULL, NULL), 0);
+                break;
+        case 2:
+                assert_int_equal(registry_drop_states(registry, "m1", NULL, NULL), 0);
+                break;
+        case 3:
+                assert_int_equal(registry_set_desired(registry, "a.service", desired, NULL, NULL), 0);
+                break;
+        case 4 ... 5:
+                (void)fake_supervisor_run(seat->supervisor, seat->now);
+                break;
+        case 6 ... 7:
+                agent_run(seat->agent, seat->now);
+                break;
+        default:
+                (void)fake_store_run(seat->bench.store);
+        }
+}
+
+/* A machine that was taken for dead loses its units and states, and gets the units back, while its own writes are under
+ * way. A unit that is only loaded then has the same state as before, and must report it all the same. */
+static void test_store_has_the_true_state_after_any_order_of_events(void **state) {
+        (void)state;
+        for (uint64_t seed = 1; seed <= 2000; seed++) {
+                SupervisorState truth = {.active = "none"};
+                Random random;
+                Seat seat;
+
+                random_seed(&random, seed);
+                seat_init(&seat);
+                bench_put_machine(&seat.bench, "m1", 1000 * USEC_PER_SEC);
+                place(&seat, "a.service", BENCH_HASH, UNIT_LOADED);
+                for (int i = 0; i < 60; i++)
+                        take_random_step(&seat, &random);
+                seat_run(&seat);
+                (void)supervisor_state(fake_supervisor_base(seat.supervisor), "a.service", &truth);
+                if (!str_equals(active(&seat, "a.service"), truth.active))
+                        fail_msg("seed %" PRIu64 ": the unit is %s, and the store has %s", seed, truth.active,
+                                 active(&seat, "a.service"));
+                seat_deinit(&seat);
+        }
+}
+
 /* Its last words come late: the unit is not here any more. */
 static void test_state_that_an_earlier_daemon_left_is_removed(void **state) {
         char load[] = "loaded", word[] = "active", sub[] = "running", hash[] = BENCH_HASH, text[] = "";
@@ -475,6 +573,8 @@ int main(void) {
                 cmocka_unit_test(test_start_that_is_cut_short_ends_nothing_else),
                 cmocka_unit_test(test_state_that_was_not_taken_is_written_again),
                 cmocka_unit_test(test_states_that_somebody_removed_are_written_again),
+                cmocka_unit_test(test_state_that_is_removed_while_writes_are_put_off_is_written_again),
+                cmocka_unit_test(test_store_has_the_true_state_after_any_order_of_events),
                 cmocka_unit_test(test_state_that_an_earlier_daemon_left_is_removed),
                 cmocka_unit_test(test_updated_global_runs_the_new_text_on_the_machines_that_have_it),
                 cmocka_unit_test(test_roll_says_nothing_of_a_third_text),
