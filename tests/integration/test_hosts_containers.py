@@ -87,6 +87,54 @@ def test_units_with_docker_run_bear_an_engine_that_is_stopped_for_ten_seconds(tm
         assert "early" not in host.ok("docker", "ps")
 
 
+def test_the_engine_starts_again_the_units_that_its_stop_took_along_and_no_others(tmp_path):
+    """None of them is enabled and all end well, so systemd forgets each as soon as it has stopped."""
+    needs = "Requires=docker.service\nAfter=docker.service"
+    taken_along = {"direct": needs, "unordered": "Requires=docker.service", "further": "BindsTo=direct.service", "slow": needs}
+    others = {"earlier": needs, "unrelated": ""}
+    with Hosts(tmp_path, 1) as hosts:
+        host = hosts[0]
+        host.enable("faering-containers.service")
+        for name, unit in (taken_along | others).items():
+            stop = "ExecStop=cat /run/go-on\n" if name == "slow" else ""
+            host.write(f"/etc/systemd/system/{name}.service", f"[Unit]\n{unit}\n[Service]\nExecStart=sleep 1000\n{stop}")
+        hosts.power_on()
+
+        def running() -> set[str]:
+            wait_until("systemd has no jobs left", lambda: not host.ok("systemctl", "list-jobs", "--no-legend"))
+            return {name for name in taken_along | others if host.is_active(name)}
+
+        host.ok("systemctl", "start", *taken_along, *others)
+        host.sh("mkfifo /run/go-on; systemctl stop earlier; systemctl stop --no-block faering-containers")
+        host.sh("systemctl stop unrelated; echo >/run/go-on")  # while the engine's stop waits for `slow`
+        assert running() == set()
+        host.ok("systemctl", "start", "faering-containers")
+        assert running() == set(taken_along)
+
+        # That stop is dealt with: neither an upgrade nor a crash starts a unit that a person has stopped since.
+        host.sh("rm /run/go-on; systemctl stop further")
+
+        def replace_engine(command: str) -> None:
+            lives = host.journal("faering-containers", 1000).count("serving at")
+            host.sh(command)
+            wait_until("the engine has begun again", lambda: host.journal("faering-containers", 1000).count("serving at") > lives)
+
+        replace_engine("systemctl reload faering-containers")
+        assert "further" not in running()
+        replace_engine("systemctl kill --signal KILL --kill-whom main faering-containers")
+        assert running() == set(taken_along) - {"further"}
+
+
+def test_the_engine_says_when_the_journal_cannot_name_the_units_that_its_stop_took_along(tmp_path):
+    with Hosts(tmp_path, 1) as hosts:
+        host = hosts[0]
+        host.enable("faering-containers.service")
+        host.write("/etc/systemd/system.conf.d/quiet.conf", "[Manager]\nLogLevel=err\n")
+        hosts.power_on()
+        host.sh("systemctl stop faering-containers; systemctl start faering-containers")
+        wait_until("it says so", lambda: "start them by hand: the journal does not keep systemd's messages" in host.journal("faering-containers"))
+
+
 @pytest.mark.parametrize("socket_unit", [False, True], ids=["own-socket", "docker.socket"])
 def test_a_container_follows_events_through_the_mounted_socket_while_the_engine_is_replaced(tmp_path, socket_unit):
     with Hosts(tmp_path, 1) as hosts:

@@ -1,101 +1,16 @@
+/* Asks systemd and the journal which units the engine's last stop took along, and has them started. */
 #include "containers/engine/dependents.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/array.h"
-#include "base/clock.h"
+#include "containers/engine/stop-jobs.h"
 #include "os/file.h"
 #include "os/run-program.h"
 
-#define PROPERTIES                                                                                                     \
-        "--property=Id,LoadState,ActiveState,RequiredBy,ActiveExitTimestampMonotonic,InactiveEnterTimestampMonotonic"
-#define GAP (USEC_PER_SEC / 2) /* systemd goes on to the next stop in milliseconds; people take longer */
-
-enum { ANSWER_MAX = 1 << 20 };
-
-typedef struct Dependent {
-        char *name;
-        uint64_t began, ended; /* its stop */
-} Dependent;
-
-typedef struct Dependents {
-        Dependent *items;
-        size_t length, capacity;
-} Dependents;
-
-static void dependents_deinit(Dependents *list) {
-        for (size_t i = 0; i < list->length; i++)
-                free(list->items[i].name);
-        free(list->items);
-}
-
-/* The value of "KEY=" in the lines of one unit; NULL data: none. */
-static Slice property(Slice lines, const char *key) {
-        Slice line, name;
-
-        while (lines.length > 0 && slice_split(&lines, '\n', &line))
-                if (slice_split(&line, '=', &name) && line.data && slice_equals(name, slice_from(key)))
-                        return line;
-        return (Slice){NULL, 0};
-}
-
-static uint64_t number(Slice lines, const char *key) {
-        uint64_t value = 0;
-        Slice text = property(lines, key);
-
-        return text.data && str_parse_u64(text, UINT64_MAX, &value) >= 0 ? value : 0;
-}
-
-/* One whose `docker run` ended by a signal counts as failed. */
-static int add_stopped(Slice lines, Dependents *list) {
-        Dependent *one;
-
-        if (!slice_equals(property(lines, "LoadState"), slice_from("loaded")) ||
-            slice_equals(property(lines, "ActiveState"), slice_from("active")) ||
-            number(lines, "InactiveEnterTimestampMonotonic") == 0)
-                return 0;
-        if (array_reserve(&list->items, &list->capacity, list->length + 1) < 0)
-                return -ENOMEM;
-        one = &list->items[list->length++];
-        *one = (Dependent){.name = slice_dup(property(lines, "Id")),
-                           .began = number(lines, "ActiveExitTimestampMonotonic"),
-                           .ended = number(lines, "InactiveEnterTimestampMonotonic")};
-        return one->name ? 0 : -ENOMEM;
-}
-
-static int compare(const void *a, const void *b) {
-        const Dependent *left = a, *right = b;
-
-        return (left->ended < right->ended) - (left->ended > right->ended);
-}
-
-int dependents_choose(Slice units, uint64_t stopped, StringList *ret) {
-        _cleanup_(dependents_deinit) Dependents list = {0};
-        uint64_t earliest = stopped;
-        int r = 0;
-
-        while (r >= 0 && units.data && units.length > 0) {
-                const char *end = memmem(units.data, units.length, "\n\n", 2);
-                size_t length = end ? (size_t)(end - units.data) : units.length;
-
-                r = add_stopped((Slice){units.data, length}, &list);
-                length = min_of(length + 2, units.length);
-                units = (Slice){units.data + length, units.length - length};
-        }
-        if (list.length > 0)
-                qsort(list.items, list.length, sizeof(*list.items), compare);
-        for (size_t i = 0; r >= 0 && i < list.length; i++) {
-                if (list.items[i].ended > stopped + GAP)
-                        continue; /* later than we: for another reason */
-                if (list.items[i].ended + GAP < earliest)
-                        break;
-                earliest = min_of(earliest, list.items[i].began);
-                r = string_list_add(ret, list.items[i].name);
-        }
-        return r;
-}
+enum { ANSWER_MAX = 16 << 20 };
 
 /* The service of systemd that we are, by the control group: "0::/system.slice/docker.service". NULL: none. */
 static char *own_unit(void) {
@@ -116,19 +31,62 @@ static char *own_unit(void) {
         return NULL;
 }
 
-/* `systemctl WORDS… UNITS…` */
+/* `systemctl WORDS… -- UNITS…` */
 static int ask(const char *const *words, const StringList *units, Buffer *to, Error *error) {
-        _cleanup_free_ const char **argv = calloc(units->length + 5, sizeof(*argv));
+        enum { WORDS_MAX = 2 };
+        _cleanup_free_ const char **argv = calloc(units->length + WORDS_MAX + 3, sizeof(*argv));
         size_t n = 0;
 
         if (!argv)
-                return -ENOMEM;
+                return error_set_errno(error, -ENOMEM, "cannot run systemctl");
         argv[n++] = "systemctl";
-        while (*words)
+        while (*words) {
+                assert(n <= WORDS_MAX);
                 argv[n++] = *words++;
+        }
+        argv[n++] = "--";
         for (size_t i = 0; i < units->length; i++)
                 argv[n++] = units->items[i];
         return run_program_output(argv, (Slice){NULL, 0}, ANSWER_MAX, to, error);
+}
+
+/* systemd's messages of this boot, newest first. `match` and `option` narrow them; `option` may be NULL. */
+static int read_journal(const char *match, const char *option, Buffer *to, Error *error) {
+        static const char fields[] = "--output-fields=" STOP_JOBS_FIELDS;
+        const char *const argv[] = {"journalctl", "--boot", "--reverse", "--lines=20000", "--output=export",
+                                    fields,       "_PID=1", match,       option,          NULL};
+
+        return run_program_output(argv, (Slice){NULL, 0}, ANSWER_MAX, to, error);
+}
+
+/* Adds the units that got a stop job after the one that made `unit` leave the active state at `left`. */
+static int find_stopped(const char *unit, uint64_t left, StringList *ret, Error *error) {
+        static const char *const sync[] = {"journalctl", "--sync", NULL};
+        _cleanup_buffer_ Buffer about_us = BUFFER_INIT, stops = BUFFER_INIT;
+        _cleanup_free_ char *match = str_printf("UNIT=%s", unit), *from = NULL;
+        StopJob job;
+        int r;
+
+        if (!match)
+                return error_set_errno(error, -ENOMEM, "cannot read the journal");
+        r = run_program(sync, (Slice){NULL, 0}, error);
+        if (r < 0)
+                return r;
+        r = read_journal(match, NULL, &about_us, error);
+        if (r < 0)
+                return r;
+        if (buffer_slice(&about_us).length == 0)
+                return error_set(error, -ENODATA, "the journal does not keep systemd's messages about %s", unit);
+        if (!stop_jobs_find(buffer_slice(&about_us), left, &job))
+                return 0; /* It ended by itself, and systemd has restarted the units with it. */
+        from = str_printf("--cursor=%.*s", (int)job.cursor.length, job.cursor.data);
+        if (!from)
+                return error_set_errno(error, -ENOMEM, "cannot read the journal");
+        r = read_journal("JOB_TYPE=stop", from, &stops, error);
+        if (r < 0)
+                return r;
+        r = stop_jobs_after(buffer_slice(&stops), job.id, ret);
+        return r < 0 ? error_set_errno(error, r, "cannot read the journal") : 0;
 }
 
 bool own_unit_comes_back(void) {
@@ -143,30 +101,41 @@ bool own_unit_comes_back(void) {
         return !strstr(buffer_string(&said) ?: "", " stop ");
 }
 
-int dependents_start(Error *error) {
-        static const char *const show[] = {"show", PROPERTIES, NULL}, *const start[] = {"start", "--no-block", NULL};
-        _cleanup_string_list_ StringList own = {0}, needing = {0}, chosen = {0};
+static int start_again(const StringList *own, Error *error) {
+        static const char *const show_us[] = {"show", "--property=" STOP_JOBS_OWN_PROPERTIES, NULL};
+        static const char *const show_them[] = {"show", "--property=" STOP_JOBS_PROPERTIES, NULL};
+        static const char *const start[] = {"start", "--no-block", NULL};
+        _cleanup_string_list_ StringList stopped = {0}, chosen = {0};
         _cleanup_buffer_ Buffer about_us = BUFFER_INIT, about_them = BUFFER_INIT, said = BUFFER_INIT;
-        char *unit = own_unit();
-        uint64_t stopped;
-        Slice rest, name;
+        uint64_t left;
         int r;
 
-        if (!unit)
+        r = ask(show_us, own, &about_us, error);
+        if (r < 0)
+                return r;
+        left = stop_jobs_left_at(buffer_slice(&about_us));
+        if (left == 0)
                 return 0;
-        r = string_list_take(&own, unit);
-        if (r >= 0)
-                r = ask(show, &own, &about_us, error);
-        stopped = r >= 0 ? number(buffer_slice(&about_us), "ActiveExitTimestampMonotonic") : 0;
-        if (r < 0 || stopped == 0)
+        r = find_stopped(own->items[0], left, &stopped, error);
+        if (r < 0 || stopped.length == 0)
                 return r;
-        rest = property(buffer_slice(&about_us), "RequiredBy");
-        while (r >= 0 && rest.length > 0 && slice_split(&rest, ' ', &name))
-                r = string_list_add_slice(&needing, name);
-        if (r < 0 || needing.length == 0)
+        r = ask(show_them, &stopped, &about_them, error);
+        if (r < 0)
                 return r;
-        r = ask(show, &needing, &about_them, error);
-        if (r >= 0)
-                r = dependents_choose(buffer_slice(&about_them), stopped, &chosen);
-        return r < 0 || chosen.length == 0 ? r : ask(start, &chosen, &said, error);
+        r = stop_jobs_caused_by(buffer_slice(&about_them), own->items[0], &chosen);
+        if (r < 0)
+                return error_set_errno(error, r, "cannot read systemctl's answer");
+        return chosen.length == 0 ? 0 : ask(start, &chosen, &said, error);
+}
+
+int dependents_start(Error *error) {
+        _cleanup_string_list_ StringList own = {0};
+        int r;
+
+        if (string_list_take(&own, own_unit()) < 0)
+                return 0;
+        r = start_again(&own, error);
+        if (r < 0)
+                return error_prefix(error, r, "if systemd stopped units together with the engine, start them by hand");
+        return 0;
 }

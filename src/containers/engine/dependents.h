@@ -4,14 +4,9 @@
  * stopped, and does not start them with it again. So the engine does, for those that its own stop took along.
  */
 #include "base/error.h"
-#include "base/str.h"
 
 /* Asks systemd, and has it start them once this service is ready. Does nothing where systemd does not run us. */
 int dependents_start(Error *error);
 
 /* Whether a service manager may start this process again once it has ended. False: there is none, or systemd stops the service. */
 bool own_unit_comes_back(void);
-
-/* Pure. `units`: what `systemctl show` says of them; `stopped`: when our own stop began (microseconds, monotonic). Those that
- * ended right before, one after the other or together, are added. */
-int dependents_choose(Slice units, uint64_t stopped, StringList *ret);

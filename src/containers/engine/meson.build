@@ -28,6 +28,7 @@ container_engine_sources = files(
   'remove.c',
   'runtime-command.c',
   'runtime-reason.c',
+  'stop-jobs.c',
   'usage.c',
   'volume-fill.c',
   'volume-mount.c',
@@ -39,6 +40,7 @@ libcontainer_engine = static_library('container-engine', container_engine_source
                                      dependencies: container_engine_dependencies)
 container_engine_dep = declare_dependency(link_with: libcontainer_engine, dependencies: container_engine_dependencies)
 
-unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['dependents', 'exec', 'runtime-reason']}]
+unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['exec', 'runtime-reason', 'stop-jobs']}]
 unit_tests += [{'folder': 'containers/engine', 'dependencies': [container_engine_dep], 'names': ['endpoint-names']}]
 fuzzers += [{'name': 'runtime-reason', 'dependencies': [container_engine_dep]}]
+fuzzers += [{'name': 'stop-jobs', 'dependencies': [container_engine_dep]}]
