@@ -56,7 +56,7 @@ static int check_networks(App *app, const json_t *version, const char *other_nam
 }
 
 static const char *range_of(const json_t *network) {
-        return app_text(json_object_get(network, "Labels"), APPLICATION_RANGE_LABEL);
+        return containers_label(network, APPLICATION_RANGE_LABEL);
 }
 
 /* A network keeps the number of its range, and a new one gets the lowest that is free. The containers' plans share the bodies. */

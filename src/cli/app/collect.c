@@ -107,7 +107,7 @@ static void list_own(const App *app, ContainersGroup *engine, const char *path, 
 
 static bool belongs_here(const App *app, const json_t *container, const char *machine) {
         const char *name = app_item(json_object_get(container, "Names"), 0), *number = strrchr(name, '.');
-        const char *service = cli_text(json_object_get(container, "Labels"), "com.docker.compose.service");
+        const char *service = containers_label(container, "com.docker.compose.service");
 
         return number && strlen(service) <= APP_SERVICE_MAX &&
                str_equals(cli_text(json_object_get(app->units,

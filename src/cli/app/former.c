@@ -13,7 +13,8 @@
 
 /* The containers of applications have some of Compose's labels, too. */
 static const char *project_of(const json_t *container) {
-        return *former_label(container, APPLICATION_LABEL) ? "" : former_label(container, FORMER_LABEL "project");
+        return *containers_label(container, APPLICATION_LABEL) ? ""
+                                                               : containers_label(container, FORMER_LABEL "project");
 }
 
 bool former_owns(const json_t *site, const json_t *container) {
@@ -39,7 +40,7 @@ static int add_site(App *app, const char *directory, json_t *site, json_t *sites
         json_array_foreach (json_object_get(site, "containers"), i, container)
                 if (str_equals(project_of(container), app->name) ||
                     (!project && *project_of(container) &&
-                     str_equals(former_label(container, FORMER_LABEL "project.working_dir"), directory)))
+                     str_equals(containers_label(container, FORMER_LABEL "project.working_dir"), directory)))
                         project = project_of(container);
         return json_object_set_new(site, "project", json_string(project ?: app->name)) < 0 ||
                                json_array_append(sites, site) < 0

@@ -31,7 +31,3 @@ bool former_owns(const json_t *site, const json_t *container);
 
 /* The entry of the volume, or NULL. Borrowed. */
 const json_t *former_volume(const json_t *site, const char *name);
-
-static inline const char *former_label(const json_t *thing, const char *label) {
-        return cli_text(json_object_get(thing, "Labels"), label);
-}

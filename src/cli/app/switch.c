@@ -100,8 +100,7 @@ static void name_conflicts(App *app, const json_t *version, const json_t *before
                     containers_ask_about(engine, "GET", "containers", app_container_name(app->name, service, 1).text,
                                          "/json", NULL, &answer) != 0)
                         return;
-                rest = slice_from(cli_text(json_object_get(json_object_get(answer.json, "Config"), "Labels"),
-                                           APP_CONFLICTS_LABEL));
+                rest = slice_from(containers_label(answer.json, APP_CONFLICTS_LABEL));
                 while (slice_split(&rest, '\n', &path) && path.length > 0) {
                         const size_t skip = strncmp(path.data, "project/", 8) == 0 ? 8 : 0;
 

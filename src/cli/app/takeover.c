@@ -102,7 +102,7 @@ static const json_t *find_composed(const json_t *site, const char *name) {
         const json_t *volume = former_volume(site, name), *container;
         size_t i;
 
-        if (str_equals(cli_text(site, "name"), FORMER_DOCKER) || *former_label(volume, FORMER_LABEL "version"))
+        if (str_equals(cli_text(site, "name"), FORMER_DOCKER) || *containers_label(volume, FORMER_LABEL "version"))
                 return volume;
         json_array_foreach (json_object_get(site, "containers"), i, container)
                 if (former_owns(site, container) && find_mount(container, "Name", name))
@@ -184,7 +184,8 @@ static json_t *mount_volume(const json_t *site, const json_t *volume) {
 
 /* What the application has where the old container has this mount, or "". */
 static const char *data_at(const Takeover *takeover, const json_t *container, const json_t *mount) {
-        const json_t *record = json_object_get(services_of(takeover), former_label(container, FORMER_LABEL "service"));
+        const json_t *record =
+                json_object_get(services_of(takeover), containers_label(container, FORMER_LABEL "service"));
 
         return app_text(json_object_get(record, "data"), cli_text(mount, "Destination"));
 }
@@ -202,7 +203,7 @@ static const char *folder_place(const Takeover *takeover, const json_t *containe
 
 /* Then the deploy itself reads the container's relative binds, if the user may. */
 static bool is_from_this_folder(const Takeover *takeover, const json_t *site, const json_t *container) {
-        return cli_flag(site, "isHere") && str_equals(former_label(container, FORMER_LABEL "project.working_dir"),
+        return cli_flag(site, "isHere") && str_equals(containers_label(container, FORMER_LABEL "project.working_dir"),
                                                       takeover->project->compose.directory);
 }
 
@@ -214,9 +215,10 @@ static bool is_closed(const Takeover *takeover, const char *service, const char 
 /* Unnamed volumes and relative binds are known only by the containers that have them. */
 static int add_mounted(const Takeover *takeover, const json_t *site, const json_t *container, const json_t *mount,
                        json_t *copies) {
-        const char *service = former_label(container, FORMER_LABEL "service"),
+        const char *service = containers_label(container, FORMER_LABEL "service"),
                    *data = data_at(takeover, container, mount), *place = folder_place(takeover, container, mount);
-        const unsigned number = (unsigned)strtoul(former_label(container, FORMER_LABEL "container-number"), NULL, 10);
+        const unsigned number =
+                (unsigned)strtoul(containers_label(container, FORMER_LABEL "container-number"), NULL, 10);
         const json_t *volume = former_volume(site, cli_text(mount, "Name"));
         _cleanup_free_ char *what = str_printf("%s of %s %u", cli_text(mount, "Destination"), service, number);
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
@@ -254,7 +256,8 @@ static int list_copies(const Takeover *takeover, const json_t *site, const json_
                         code = add_copy(takeover, name, cli_text(old, "Name"), mount_volume(site, old), copies);
         }
         json_array_foreach (json_object_get(site, "containers"), i, container) {
-                if (!former_owns(site, container) || str_equals(former_label(container, FORMER_LABEL "oneoff"), "True"))
+                if (!former_owns(site, container) ||
+                    str_equals(containers_label(container, FORMER_LABEL "oneoff"), "True"))
                         continue;
                 json_array_foreach (json_object_get(container, "Mounts"), k, mount)
                         code = code ?: add_mounted(takeover, site, container, mount, copies);

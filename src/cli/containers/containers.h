@@ -107,6 +107,11 @@ int containers_follow(ContainersGroup *group, const char *name, bool starts, boo
 /* Gets an image; its progress goes to `out`. 0 or the exit code. */
 int containers_pull(ContainersGroup *group, const char *name, const char *platform, bool quiet, FILE *out);
 
+/* A label of a container, network or volume, as listed or as inspected; "" when it has none of that name. Borrowed. */
+static inline const char *containers_label(const json_t *thing, const char *label) {
+        return cli_text(json_object_get(json_object_get(thing, "Config") ?: thing, "Labels"), label);
+}
+
 int containers_verb_attach(void *group, int argc, char **argv);
 int containers_verb_build(void *group, int argc, char **argv);
 int containers_verb_commit(void *group, int argc, char **argv);

@@ -32,10 +32,6 @@ static int out_of_memory(const Making *making) {
         return CLI_FAILED;
 }
 
-static const char *label_of(const json_t *thing, const char *label) {
-        return app_text(json_object_get(json_object_get(thing, "Config") ?: thing, "Labels"), label);
-}
-
 /* The tag keeps the image from being pruned, and lets a later deploy collect it. */
 static int provide_image(Making *making) {
         const json_t *image = json_object_get(making->plan, "image");
@@ -180,9 +176,9 @@ static int provide_network(Making *making, const json_t *entry) {
         int code = containers_ask_about(making->group, "GET", "networks", name, "", NULL, &found);
         bool is_there = found.status == 200 && str_equals(cli_text(found.json, "Name"), name);
 
-        settings = label_of(found.json, APP_SETTINGS_LABEL);
+        settings = containers_label(found.json, APP_SETTINGS_LABEL);
         if (code == 0 && is_there && *settings && !cli_flag(entry, "external") &&
-            !str_equals(settings, label_of(body, APP_SETTINGS_LABEL))) {
+            !str_equals(settings, containers_label(body, APP_SETTINGS_LABEL))) {
                 if (json_object_size(json_object_get(found.json, "Containers")) > 0) {
                         cli_complain(
                                 making->group->program,
@@ -248,7 +244,7 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
 
         if (code != 0 || found.status != 200 || !str_equals(cli_text(found.json, "Name") + 1, making->name))
                 return code;
-        if (!str_equals(label_of(found.json, APPLICATION_LABEL), making->app)) {
+        if (!str_equals(containers_label(found.json, APPLICATION_LABEL), making->app)) {
                 cli_complain(making->group->program,
                              "the container %s on this machine does not belong to %s. Rename it", making->name,
                              making->app);
@@ -256,7 +252,8 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         }
         if (cli_flag(json_object_get(found.json, "State"), "Running"))
                 code = containers_ask_about(making->group, "POST", "containers", id, "/stop", NULL, &answer);
-        if (code != 0 || !str_equals(label_of(found.json, APP_SETTINGS_LABEL), digest) || joins_another(making->body))
+        if (code != 0 || !str_equals(containers_label(found.json, APP_SETTINGS_LABEL), digest) ||
+            joins_another(making->body))
                 return code
                                ?: containers_ask_about(making->group, "DELETE", "containers", id, "?force=1", NULL,
                                                        &answer);
