@@ -2,6 +2,7 @@
 import hashlib
 import io
 import json
+import os
 import tarfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -54,6 +55,14 @@ def engine_fixture(tmp_path: Path) -> Iterator[Engine]:
         yield engine
 
 
+def files_and_links(top: Path) -> list[str]:
+    """Their names. The engine may be removing folders meanwhile, which os.walk() bears and Path.rglob() does not."""
+    found = []
+    for parent, folders, files in os.walk(top):
+        found += files + [name for name in folders if Path(parent, name).is_symlink()]
+    return found
+
+
 def test_an_image_of_192_layers_runs_and_leaves_nothing(engine: Engine) -> None:
     assert not (engine.state / "images/large").exists()
     assert "more than 192 layers" in load(engine, "deep", 193)
@@ -64,8 +73,7 @@ def test_an_image_of_192_layers_runs_and_leaves_nothing(engine: Engine) -> None:
     engine.json("DELETE", "/images/deep")
     assert engine.output("echo", "shared layer", host=ALONE) == "shared layer\n"
     engine.json("DELETE", "/images/bb")
-    wait_until("only the lists are left",
-               lambda: sorted(path.name for path in (engine.state / "images").rglob("*") if path.is_symlink() or path.is_file()) == ["images.json"] * 2)
+    wait_until("only the lists are left", lambda: files_and_links(engine.state / "images") == ["images.json"] * 2)
 
 
 def test_long_labels_many_ports_and_many_tags(engine: Engine) -> None:
