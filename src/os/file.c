@@ -4,8 +4,10 @@
 #include <fcntl.h>
 #include <fts.h>
 #include <limits.h>
+#include <linux/openat2.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 int file_read(const char *path, size_t max, Buffer *to, Error *error) {
@@ -121,6 +123,22 @@ int file_overwrite(const char *path, mode_t mode, Slice text, Error *error) {
         if (fstat(fd, &is) < 0 || (is.st_size > n && ftruncate(fd, n) < 0))
                 return error_set_errno(error, -errno, "cannot truncate %s", path);
         return 0;
+}
+
+int open_beneath(int root, const char *path, int flags) {
+        enum { TRIES = 10000 };
+        const struct open_how how = {.flags = (uint64_t)(flags | O_CLOEXEC), .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
+
+        /* The kernel gives up a path with ".." if anything on the machine is renamed or mounted meanwhile: see openat2(2). */
+        for (int i = 0; i < TRIES; i++) {
+                long fd = syscall(SYS_openat2, root, path, &how, sizeof(how));
+
+                if (fd >= 0)
+                        return (int)fd;
+                if (errno != EAGAIN)
+                        return -errno;
+        }
+        return -EAGAIN;
 }
 
 int file_make_folder(const char *path, mode_t mode, Error *error) {

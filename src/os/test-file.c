@@ -1,11 +1,14 @@
 #include "os/file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <cmocka.h>
 
 static char folder[] = "/tmp/faering-file-XXXXXX";
@@ -67,11 +70,39 @@ static void test_a_link_is_not_followed(void **state) {
         assert_int_equal(access(target, F_OK), -1);
 }
 
+static void test_a_path_with_dots_opens_while_something_else_is_renamed(void **state) {
+        enum { RENAMES = 10000 };
+        _cleanup_close_ int root = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+        unsigned failures = 0;
+        int status = -1;
+        pid_t child;
+
+        (void)state;
+        assert_int_equal(mkdirat(root, "work", 0700), 0);
+        assert_int_equal(mkdirat(root, "a", 0700), 0);
+        child = fork();
+        assert_true(child >= 0);
+        if (child == 0) {
+                for (int i = 0; i < RENAMES; i++)
+                        if (renameat(root, i % 2 ? "b" : "a", root, i % 2 ? "a" : "b") < 0)
+                                _exit(1);
+                _exit(0);
+        }
+        while (waitpid(child, &status, WNOHANG) == 0) {
+                _cleanup_close_ int fd = open_beneath(root, "work/../../work", O_PATH);
+
+                failures += fd < 0;
+        }
+        assert_int_equal(status, 0);
+        assert_int_equal(failures, 0);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_what_is_overwritten_is_the_same_file_with_nothing_of_the_old_text),
                 cmocka_unit_test(test_what_is_too_long_for_one_piece_takes_its_place_as_a_whole),
                 cmocka_unit_test(test_a_link_is_not_followed),
+                cmocka_unit_test(test_a_path_with_dots_opens_while_something_else_is_renamed),
         };
 
         return cmocka_run_group_tests(tests, make, drop);

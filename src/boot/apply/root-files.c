@@ -3,11 +3,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "os/file.h"
@@ -17,20 +15,12 @@
 #define APPEND_TO_MAX ((size_t)64 * 1024 * 1024)
 #define TEMPORARY_NAME ".faering-boot.new~"
 
-static int open_below(int root, const char *path, int flags) {
-        const struct open_how how = {.flags = (uint64_t)flags | O_CLOEXEC,
-                                     .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
-        long fd = syscall(SYS_openat2, root, path, &how, sizeof(how));
-
-        return fd < 0 ? -errno : (int)fd;
-}
-
 int root_files_open_below(const RootFiles *files, const char *path, int flags) {
-        return open_below(files->fd, path, flags);
+        return open_beneath(files->fd, path, flags);
 }
 
 int root_files_read(const RootFiles *files, const char *path, size_t max, Buffer *to, Error *error) {
-        _cleanup_close_ int fd = open_below(files->fd, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+        _cleanup_close_ int fd = open_beneath(files->fd, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
         size_t before = buffer_length(to);
 
         if (fd < 0)
@@ -60,23 +50,23 @@ int root_files_read(const RootFiles *files, const char *path, size_t max, Buffer
 /* Opens the folder `path` for what lies in it; one that is missing is made for `owner` (may be NULL), its parent is there. */
 static int open_or_make(int root, const char *path, int parent, const char *name, const FileOwner *owner) {
         _cleanup_close_ int made = -1;
-        int fd = open_below(root, path, O_PATH | O_DIRECTORY);
+        int fd = open_beneath(root, path, O_PATH | O_DIRECTORY);
 
         if (fd != -ENOENT)
                 return fd;
         if (mkdirat(parent, name, 0755) < 0)
-                return errno == EEXIST ? open_below(root, path, O_PATH | O_DIRECTORY) : -errno;
+                return errno == EEXIST ? open_beneath(root, path, O_PATH | O_DIRECTORY) : -errno;
         /* The parent's owner may have put a link in its place. */
         made = owner ? openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
         if (owner && (made < 0 || fchown(made, owner->user, owner->group) < 0))
                 return -errno;
-        return open_below(root, path, O_PATH | O_DIRECTORY);
+        return open_beneath(root, path, O_PATH | O_DIRECTORY);
 }
 
 /* The folder that `path` lies in, made with all above it, and the last part of the path. */
 static int open_parent(int root, const char *path, const FileOwner *owner, int *ret_fd, const char **ret_name, Error *error) {
         _cleanup_free_ char *folder = strdup(path);
-        _cleanup_close_ int fd = open_below(root, "/", O_PATH | O_DIRECTORY);
+        _cleanup_close_ int fd = open_beneath(root, "/", O_PATH | O_DIRECTORY);
         const char *last = strrchr(path, '/');
 
         if (!folder)
@@ -105,7 +95,7 @@ static int open_parent(int root, const char *path, const FileOwner *owner, int *
 static int find_parent(int root, const char *path, int *ret_fd, const char **ret_name) {
         const char *slash = strrchr(path, '/');
         _cleanup_free_ char *folder = slash == path ? strdup("/") : strndup(path, (size_t)(slash - path));
-        int fd = folder ? open_below(root, folder, O_PATH | O_DIRECTORY) : -ENOMEM;
+        int fd = folder ? open_beneath(root, folder, O_PATH | O_DIRECTORY) : -ENOMEM;
 
         if (fd < 0)
                 return fd;
@@ -219,7 +209,7 @@ bool text_has_lines(Slice all, Slice text) {
 }
 
 static int read_status(const RootFiles *files, const char *path, struct stat *ret) {
-        _cleanup_close_ int fd = open_below(files->fd, path, O_PATH);
+        _cleanup_close_ int fd = open_beneath(files->fd, path, O_PATH);
 
         return fd < 0 ? fd : fstat(fd, ret) < 0 ? -errno : 0;
 }
@@ -255,7 +245,7 @@ static int files_append(BootFiles *base, const char *path, Slice text, mode_t mo
 
 static int files_link(BootFiles *base, const char *path, const char *target, Error *error) {
         const RootFiles *files = container_of(base, RootFiles, base);
-        _cleanup_close_ int fd = open_below(files->fd, target, O_PATH);
+        _cleanup_close_ int fd = open_beneath(files->fd, target, O_PATH);
 
         if (fd < 0)
                 return error_set(error, -ENOENT, "there is no %s on this machine", target);

@@ -13,7 +13,6 @@
 #include "containers/image/download.h"
 #include "containers/image/layer.h"
 #include "containers/runtime/tree-archive.h"
-#include "containers/runtime/user.h"
 #include "os/file.h"
 
 enum { TAR_BLOCK = 512, TAR_SIZE_AT = 124, TAR_MAGIC_AT = 257 };

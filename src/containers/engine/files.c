@@ -13,6 +13,7 @@
 #include "containers/runtime/copy-tree.h"
 #include "containers/runtime/files-view.h"
 #include "containers/runtime/tree-archive.h"
+#include "os/file.h"
 
 /* All that the thread needs; the container may not be looked at there. */
 typedef struct Work {

@@ -2,10 +2,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 
 #include "base/json-count.h"
 #include "containers/image/image-import.h"
@@ -29,18 +27,16 @@ static void load_input_free(void *input) {
 
 /* Opens a file of the archive; its links may point only to what is in it. */
 static int open_file(const Load *load, const char *name) {
-        struct open_how how = {.flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK,
-                               .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
-        long fd = syscall(SYS_openat2, load->folder, name, &how, sizeof(how));
+        int fd = open_beneath(load->folder, name, O_RDONLY | O_NONBLOCK);
         struct stat status;
 
         if (fd < 0)
-                return error_set_errno(load->error, -errno, "the archive's file \"%s\" cannot be read", name);
-        if (fstat((int)fd, &status) < 0 || !S_ISREG(status.st_mode)) {
-                (void)close((int)fd);
+                return error_set_errno(load->error, fd, "the archive's file \"%s\" cannot be read", name);
+        if (fstat(fd, &status) < 0 || !S_ISREG(status.st_mode)) {
+                (void)close(fd);
                 return error_set(load->error, -EBADMSG, "\"%s\" in the archive is not a file", name);
         }
-        return (int)fd;
+        return fd;
 }
 
 /* Puts a file of the archive among the contents. `digest`: what it must have; "": any, written there. */

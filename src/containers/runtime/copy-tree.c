@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "containers/runtime/copy-entry.h"
-#include "containers/runtime/user.h"
+#include "os/file.h"
 
 bool folder_is_empty(const char *path) {
         DIR *directory = opendir(path);

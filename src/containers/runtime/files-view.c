@@ -11,6 +11,7 @@
 
 #include "containers/image/layer.h"
 #include "containers/runtime/place.h"
+#include "os/file.h"
 
 typedef struct Visit {
         const FilesView *view;

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/buffer.h"
-#include "containers/runtime/user.h"
+#include "os/file.h"
 
 enum { LINKS_MAX = 40 }; /* the kernel's; it also ends the walk if a running container keeps changing the links */
 

@@ -2,12 +2,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/buffer.h"
+#include "os/file.h"
 
 enum { FIELDS_MAX = 7 };
 
@@ -109,14 +108,6 @@ int image_user_resolve(const char *user, const StringList *more_groups, Slice pa
                         add_group(ret, gid);
         }
         return r;
-}
-
-int open_beneath(int root, const char *path, int flags) {
-        struct open_how how = {.flags = (uint64_t)(flags | O_CLOEXEC),
-                               .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
-        long fd = syscall(SYS_openat2, root, path, &how, sizeof(how));
-
-        return fd < 0 ? -errno : (int)fd;
 }
 
 /* A FIFO or a device in the image must not keep us waiting. */

@@ -19,8 +19,5 @@ typedef struct ImageUser {
 int image_user_resolve(const char *user, const StringList *more_groups, Slice passwd, Slice group, ImageUser *ret,
                        Error *error);
 
-/* Opens a file of a root directory; no link of it leads out. -errno. */
-int open_beneath(int root, const char *path, int flags);
-
 /* As image_user_resolve(), with the files of `root` (absent ones count as empty). */
 int image_user_find(int root, const char *user, const StringList *more_groups, ImageUser *ret, Error *error);
