@@ -3,11 +3,18 @@ import json
 import time
 
 import pytest
-from hosts import Hosts, import_image, needs_hosts, wait_until
+from hosts import Host, Hosts, import_image, needs_hosts, wait_until
 from stores import ROOT
 
 pytestmark = needs_hosts
 DATABASE = "trap 'echo told >>/data/end; sleep 1; echo closed >>/data/end; exit' TERM; echo up; while :; do sleep 0.1; done"
+
+
+def replace_engine(host: Host, command: str) -> None:
+    """Runs the command, and waits until the next engine serves."""
+    lives = host.journal("faering-containers", 1000).count("serving at")
+    host.sh(command)
+    wait_until("the engine has begun again", lambda: host.journal("faering-containers", 1000).count("serving at") > lives)
 
 
 def test_containers_end_by_their_stop_signal_when_the_machine_is_powered_off(tmp_path):
@@ -54,9 +61,7 @@ def test_units_with_docker_run_bear_an_engine_that_is_stopped_for_ten_seconds(tm
         before = host.ok("docker", "inspect", "early")
         # an upgrade: also what requires the engine goes on
         needy = host.ok("docker", "inspect", "--format", "{{.State.Pid}}", "needy")
-        started = host.journal("faering-containers").count("serving at")
-        host.ok("systemctl", "reload", "faering-containers")
-        wait_until("the engine has begun again", lambda: host.journal("faering-containers").count("serving at") > started)
+        replace_engine(host, "systemctl reload faering-containers")
         wait_until("it answers", lambda: host.run("docker", "ps").returncode == 0)
         assert host.ok("docker", "inspect", "--format", "{{.State.Pid}}", "needy") == needy
         assert host.show("needy", "ActiveState", "NRestarts") == {"ActiveState": "active", "NRestarts": "0"}
@@ -113,15 +118,9 @@ def test_the_engine_starts_again_the_units_that_its_stop_took_along_and_no_other
 
         # That stop is dealt with: neither an upgrade nor a crash starts a unit that a person has stopped since.
         host.sh("rm /run/go-on; systemctl stop further")
-
-        def replace_engine(command: str) -> None:
-            lives = host.journal("faering-containers", 1000).count("serving at")
-            host.sh(command)
-            wait_until("the engine has begun again", lambda: host.journal("faering-containers", 1000).count("serving at") > lives)
-
-        replace_engine("systemctl reload faering-containers")
+        replace_engine(host, "systemctl reload faering-containers")
         assert "further" not in running()
-        replace_engine("systemctl kill --signal KILL --kill-whom main faering-containers")
+        replace_engine(host, "systemctl kill --signal KILL --kill-whom main faering-containers")
         assert running() == set(taken_along) - {"further"}
 
 
@@ -154,9 +153,7 @@ def test_a_container_follows_events_through_the_mounted_socket_while_the_engine_
         wait_until("it follows", lambda: '"start"' in host.ok("docker", "logs", "proxy"))
 
         def replace(command: str) -> None:
-            lives = host.journal("faering-containers", 1000).count("serving at")
-            host.sh(command)
-            wait_until("the engine has begun again", lambda: host.journal("faering-containers", 1000).count("serving at") > lives)
+            replace_engine(host, command)
             assert host.ok("docker", "exec", "proxy", *curl, "http://x/_ping") == "OK"
 
         for number, verb in enumerate(("reload", "restart", "reload", "reload", "restart")):
