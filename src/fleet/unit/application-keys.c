@@ -1,6 +1,7 @@
 /*
- * Reads the values of Together=, Port=, MachineName=, Files=, Needs= and Once=. The API refuses a unit with an invalid
- * one. An older release may have stored it all the same, so the fault is kept, and such a unit is placed nowhere.
+ * Reads the values of Together=, Port=, MachineName=, Files=, Needs=, Once= and the keys that begin with Copy. The API
+ * refuses a unit with an invalid one. An older release may have stored it all the same, so the fault is kept, and such
+ * a unit is placed nowhere.
  */
 
 #include "fleet/unit/application-keys.h"
@@ -9,9 +10,11 @@
 #include <strings.h>
 
 #include "fleet/unit/validate.h"
+#include "unitfile/value.h"
 
 #define BLANKS " \t\n\v\f\r"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
+#define COPY_TIME_MAX (USEC_PER_SEC * 31557600 * 100) /* 100y */
 
 static int add_word(StringList *list, const char *word, Error *error) {
         if (list->length == UNIT_WORDS_MAX)
@@ -23,10 +26,14 @@ static int read_group(const char *word, UnitRequirements *to, Error *error) {
         return add_word(&to->together, word, error);
 }
 
-static int read_machine_name(const char *word, UnitRequirements *to, Error *error) {
-        if (word[strspn(word, NAME_CHARACTERS)])
+int unit_host_name_check(const char *word, Error *error) {
+        if (!*word || word[strspn(word, NAME_CHARACTERS)])
                 return error_set(error, -EINVAL, "expected a host name of letters, digits and \"_.-\"");
-        return add_word(&to->machine_names, word, error);
+        return 0;
+}
+
+static int read_machine_name(const char *word, UnitRequirements *to, Error *error) {
+        return unit_host_name_check(word, error) ?: add_word(&to->machine_names, word, error);
 }
 
 static int read_files(const char *word, UnitRequirements *to, Error *error) {
@@ -88,6 +95,51 @@ static int read_once(const char *line, UnitRequirements *to, Error *error) {
         return error_set(error, -EINVAL, "expected true or false");
 }
 
+int unit_copy_time_parse(UnitCopyTime which, const char *text, Usec *ret, Error *error) {
+        static const struct {
+                Usec min, max;
+                const char *expected;
+        } limits[] = {
+                [UNIT_COPY_EVERY] = {USEC_PER_SEC, COPY_TIME_MAX, "from 1s to 100y, such as 1h or 30min"},
+                [UNIT_COPY_KEEP] = {USEC_PER_SEC, COPY_TIME_MAX, "from 1s to 100y, such as 7d"},
+                [UNIT_COPY_PAUSE] = {100 * USEC_PER_MSEC, 600 * USEC_PER_SEC, "from 100ms to 10min, such as 10s"},
+        };
+        size_t length = strlen(text);
+        Usec time;
+
+        /* systemd reads a bare number as seconds, but CopyKeep=7 means days or copies to whoever writes it */
+        if (length > 0 && strspn(text, "0123456789.") == length)
+                return error_set(error, -EINVAL, "the unit is missing: expected a time %s", limits[which].expected);
+        if (strchr(text, '\n') || value_parse_span((Slice){text, length}, &time) < 0 || time < limits[which].min ||
+            time > limits[which].max)
+                return error_set(error, -EINVAL, "expected a time %s", limits[which].expected);
+        *ret = time;
+        return 0;
+}
+
+static int read_copy_every(const char *line, UnitRequirements *to, Error *error) {
+        return unit_copy_time_parse(UNIT_COPY_EVERY, line, &to->copying.every, error);
+}
+
+static int read_copy_keep(const char *line, UnitRequirements *to, Error *error) {
+        return unit_copy_time_parse(UNIT_COPY_KEEP, line, &to->copying.keep, error);
+}
+
+static int read_copy_pause(const char *line, UnitRequirements *to, Error *error) {
+        return unit_copy_time_parse(UNIT_COPY_PAUSE, line, &to->copying.pause, error);
+}
+
+static int read_copy_to(const char *word, UnitRequirements *to, Error *error) {
+        return unit_host_name_check(word, error) ?: add_word(&to->copying.to, word, error);
+}
+
+static int read_copy_before(const char *line, UnitRequirements *to, Error *error) {
+        if (to->copying.before)
+                return error_set(error, -EINVAL, "a unit has only one such command; join them with &&");
+        to->copying.before = strdup(line);
+        return to->copying.before ? 0 : -ENOMEM;
+}
+
 typedef struct ApplicationKey {
         const char *name;
         int (*read)(const char *value, UnitRequirements *to, Error *error);
@@ -95,8 +147,17 @@ typedef struct ApplicationKey {
 } ApplicationKey;
 
 static const ApplicationKey keys[] = {
-        {"Together", read_group, true}, {"Port", read_port, true},   {"MachineName", read_machine_name, true},
-        {"Files", read_files, true},    {"Needs", read_need, false}, {"Once", read_once, false},
+        {"Together", read_group, true},
+        {"Port", read_port, true},
+        {"MachineName", read_machine_name, true},
+        {"Files", read_files, true},
+        {"Needs", read_need, false},
+        {"Once", read_once, false},
+        {"CopyEvery", read_copy_every, false},
+        {"CopyKeep", read_copy_keep, false},
+        {"CopyPause", read_copy_pause, false},
+        {"CopyTo", read_copy_to, true},
+        {"CopyBefore", read_copy_before, false},
 };
 
 static const ApplicationKey *find_key(const char *name) {
@@ -135,6 +196,18 @@ int application_key_read(const char *name, const char *value, UnitRequirements *
         return 0;
 }
 
+const char *unit_copy_key(const UnitCopying *copying) {
+        if (copying->every > 0)
+                return "CopyEvery=";
+        if (copying->keep > 0)
+                return "CopyKeep=";
+        if (copying->pause > 0)
+                return "CopyPause=";
+        if (copying->to.length > 0)
+                return "CopyTo=";
+        return copying->before ? "CopyBefore=" : NULL;
+}
+
 const char *unit_application_key(const UnitRequirements *requirements) {
         if (requirements->together.length > 0)
                 return "Together=";
@@ -148,6 +221,8 @@ const char *unit_application_key(const UnitRequirements *requirements) {
                 return "Needs=";
         if (requirements->once)
                 return "Once=";
+        if (unit_copy_key(&requirements->copying))
+                return unit_copy_key(&requirements->copying);
         if (requirements->health_check && str_starts_with(requirements->health_check, "container:"))
                 return "HealthCheck=container:";
         return requirements->fault ? "an invalid key" : NULL;

@@ -3,7 +3,7 @@
 
 #include "fleet/unit/fleet-options.h"
 
-#define UNIT_WORDS_MAX 4096 /* values of each of Together=, MachineName=, Files= and Needs= */
+#define UNIT_WORDS_MAX 4096 /* values of each of Together=, MachineName=, Files=, Needs= and CopyTo= */
 #define FILES_NAME_MAX 200
 
 /* Takes one value of one of these keys, whose specifiers are replaced, into `requirements`. An invalid value is noted in
@@ -15,6 +15,20 @@ bool application_key_is_known(const char *key);
 const char *unit_application_key(const UnitRequirements *requirements);
 /* The same for the text of a unit file. Cheap for a text without any. 1: it has one. -ENOMEM. */
 int unit_text_has_application_keys(Slice text);
+
+/* The first key beginning with Copy that is said, such as "CopyEvery="; NULL: none. */
+const char *unit_copy_key(const UnitCopying *copying);
+
+typedef enum UnitCopyTime {
+        UNIT_COPY_EVERY,
+        UNIT_COPY_KEEP,
+        UNIT_COPY_PAUSE,
+} UnitCopyTime;
+
+/* Parses a value of CopyEvery=, CopyKeep= or CopyPause=, and checks its range. -EINVAL. */
+int unit_copy_time_parse(UnitCopyTime which, const char *text, Usec *ret, Error *error);
+/* Checks one value of MachineName= or CopyTo=. -EINVAL. */
+int unit_host_name_check(const char *word, Error *error);
 
 /* Whether MachineName= admits a machine of that host name. */
 bool machine_names_admit(const StringList *names, const char *hostname);

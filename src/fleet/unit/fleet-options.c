@@ -29,6 +29,8 @@ void unit_requirements_deinit(UnitRequirements *requirements) {
         for (size_t i = 0; i < requirements->n_needs; i++)
                 free(requirements->needs[i].unit);
         free(requirements->needs);
+        string_list_deinit(&requirements->copying.to);
+        free(requirements->copying.before);
         free(requirements->fault);
         *requirements = (UnitRequirements){0};
 }
@@ -66,11 +68,16 @@ bool unit_requirements_are_plain(const UnitRequirements *requirements) {
 
 static int copy_application_keys(const UnitRequirements *from, UnitRequirements *to) {
         to->once = from->once;
+        to->copying.every = from->copying.every;
+        to->copying.keep = from->copying.keep;
+        to->copying.pause = from->copying.pause;
         to->ports = from->n_ports ? calloc(from->n_ports, sizeof(*to->ports)) : NULL;
         to->needs = from->n_needs ? calloc(from->n_needs, sizeof(*to->needs)) : NULL;
         if ((from->n_ports && !to->ports) || (from->n_needs && !to->needs) || copy_text(from->fault, &to->fault) < 0 ||
             copy_list(&from->together, &to->together) < 0 || copy_list(&from->files, &to->files) < 0 ||
-            copy_list(&from->machine_names, &to->machine_names) < 0)
+            copy_list(&from->machine_names, &to->machine_names) < 0 ||
+            copy_list(&from->copying.to, &to->copying.to) < 0 ||
+            copy_text(from->copying.before, &to->copying.before) < 0)
                 return -ENOMEM;
         for (; to->n_ports < from->n_ports; to->n_ports++)
                 to->ports[to->n_ports] = from->ports[to->n_ports];
@@ -284,6 +291,11 @@ static const KeySpellings spellings_name = {{"MachineName"}};
 static const KeySpellings spellings_files = {{"Files"}};
 static const KeySpellings spellings_needs = {{"Needs"}};
 static const KeySpellings spellings_once = {{"Once"}};
+static const KeySpellings spellings_copy_every = {{"CopyEvery"}};
+static const KeySpellings spellings_copy_keep = {{"CopyKeep"}};
+static const KeySpellings spellings_copy_pause = {{"CopyPause"}};
+static const KeySpellings spellings_copy_to = {{"CopyTo"}};
+static const KeySpellings spellings_copy_before = {{"CopyBefore"}};
 
 static const KeySpellings *const spellings_all[] = {
         &spellings_machine,        &spellings_peers,   &spellings_conflicts, &spellings_replaces,
@@ -292,6 +304,8 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_partition,      &spellings_overlap, &spellings_health,    &spellings_health_interval,
         &spellings_health_timeout, &spellings_volume,  &spellings_together,  &spellings_port,
         &spellings_name,           &spellings_files,   &spellings_needs,     &spellings_once,
+        &spellings_copy_every,     &spellings_copy_to, &spellings_copy_keep, &spellings_copy_pause,
+        &spellings_copy_before,
 };
 
 bool unit_requirement_is_known(const char *key) {

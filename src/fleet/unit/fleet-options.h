@@ -30,6 +30,16 @@ typedef struct UnitNeed {
         NeedKind kind;
 } UnitNeed;
 
+/* What a unit says about the copies of its volumes (docs/copies.md). */
+typedef struct UnitCopying {
+        Usec every, keep, pause; /* CopyEvery=, CopyKeep=, CopyPause=; 0: not said */
+        StringList to;           /* CopyTo=: host names, as in MachineName= */
+        char *before;            /* CopyBefore=: a command for /bin/sh; NULL: none */
+} UnitCopying;
+
+#define UNIT_COPY_KEEP_DEFAULT (7 * 24 * 3600 * USEC_PER_SEC)
+#define UNIT_COPY_PAUSE_DEFAULT (10 * USEC_PER_SEC)
+
 /* The [X-Fleet] section, and what [Service] says of resources. Owns its strings. */
 typedef struct UnitRequirements {
         bool global;
@@ -62,6 +72,7 @@ typedef struct UnitRequirements {
         UnitNeed *needs;
         size_t n_needs;
         bool once;
+        UnitCopying copying;
         char *fault; /* the first invalid value of these keys, and why: such a unit must not run. NULL: none */
 } UnitRequirements;
 

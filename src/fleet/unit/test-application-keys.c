@@ -1,4 +1,4 @@
-/* Together=, Port=, MachineName=, Files=, Needs= and Once=: what is read, and what is refused. */
+/* Together=, Port=, MachineName=, Files=, Needs=, Once= and the Copy keys: what is read, and what is refused. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -40,6 +40,24 @@ static void test_values_are_read_with_specifiers(void **state) {
                     copy.needs[1].kind == NEED_DONE);
 }
 
+static void test_copy_keys_are_read(void **state) {
+        _cleanup_unit_requirements_ UnitRequirements read = {0}, copy = {0};
+        _cleanup_unitfile_ UnitFile file = {0};
+
+        (void)state;
+        parse("Volume=db\nCopyEvery=1h\nCopyEvery=1h 30m\nCopyKeep=2w\nCopyPause=100ms\nCopyTo=m1 m%i\nCopyTo=m1\n"
+              "CopyBefore=dump \"%p\" >/tmp/x",
+              &file);
+        assert_int_equal(unit_validate_keys(&file, NAME, NULL), 0);
+        assert_int_equal(unit_requirements_read(&file, NAME, &read), 0);
+        assert_int_equal(unit_requirements_copy(&read, &copy), 0);
+        assert_true(copy.copying.every == 5400 * USEC_PER_SEC && copy.copying.keep == 2 * UNIT_COPY_KEEP_DEFAULT &&
+                    copy.copying.pause == 100 * USEC_PER_MSEC && copy.copying.to.length == 2);
+        assert_string_equal(copy.copying.before, "dump \"shop-web\" >/tmp/x");
+        assert_string_equal(unit_application_key(&copy), "CopyEvery=");
+        assert_string_equal(unit_requirement_near("CopyEvry"), "CopyEvery");
+}
+
 static void test_invalid_values_are_refused_by_name(void **state) {
         static const char *const cases[][2] = {
                 {"Port=0", "Port=0: expected a port"},
@@ -60,6 +78,18 @@ static void test_invalid_values_are_refused_by_name(void **state) {
                 {"Needs=%p@.service", "wait for itself"},
                 {"Once=true", "Type=oneshot"},
                 {"Once=maybe", "true or false"},
+                {"CopyEvery=1h", "CopyEvery= needs Volume="},
+                {"CopyBefore=true", "CopyBefore= needs Volume="},
+                {"CopyTo=m1\nGlobal=true", "CopyTo= cannot be used with Global="},
+                {"Volume=db\nCopyEvery=999ms", "CopyEvery=999ms: expected a time from 1s"},
+                {"Volume=db\nCopyEvery=infinity", "expected a time"},
+                {"Volume=db\nCopyEvery=hourly", "expected a time"},
+                {"Volume=db\nCopyKeep=7", "CopyKeep=7: the unit is missing"},
+                {"Volume=db\nCopyPause=99ms", "from 100ms to 10min"},
+                {"Volume=db\nCopyPause=601s", "from 100ms to 10min"},
+                {"Volume=db\nCopyTo=m1,m2", "host name"},
+                {"Volume=db\nCopyBefore=", "the value is missing"},
+                {"Volume=db\nCopyBefore=a\nCopyBefore=b", "only one such command"},
                 {"HealthCheck=container:", "container:NAME"},
         };
 
@@ -131,6 +161,7 @@ static void test_a_unit_of_an_application_is_clean_and_has_its_container(void **
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_values_are_read_with_specifiers),
+                cmocka_unit_test(test_copy_keys_are_read),
                 cmocka_unit_test(test_invalid_values_are_refused_by_name),
                 cmocka_unit_test(test_ports_collide),
                 cmocka_unit_test(test_host_names_match_with_or_without_their_domain),

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "fleet/unit/application-keys.h"
 #include "fleet/unit/glob.h"
 #include "fleet/unit/health-check.h"
 
@@ -153,6 +154,7 @@ static int validate_application_keys(const UnitFile *file, const char *name, con
                                      Error *error) {
         _cleanup_health_check_ HealthCheck check = {0};
         UnitName own = unit_name_split(slice_from(name));
+        const char *copy_key = unit_copy_key(&requirements->copying);
 
         if (requirements->fault)
                 return error_set(error, -EINVAL, "%s", requirements->fault);
@@ -160,6 +162,10 @@ static int validate_application_keys(const UnitFile *file, const char *name, con
                 return error_set(error, -EINVAL, "Together= cannot be used with Global=: a group is on one machine");
         if (requirements->global && requirements->once)
                 return error_set(error, -EINVAL, "Once= cannot be used with Global=: such a unit runs on every machine");
+        if (copy_key && requirements->global)
+                return error_set(error, -EINVAL, "%s cannot be used with Global=: such a unit has no volumes", copy_key);
+        if (copy_key && requirements->volumes.length == 0)
+                return error_set(error, -EINVAL, "%s needs Volume= in the same unit: only volumes are copied", copy_key);
         if (requirements->once && !unit_is_oneshot(file))
                 return error_set(error, -EINVAL, "Once= needs Type=oneshot in [Service]");
         for (size_t i = 0; i < requirements->n_needs; i++) {
