@@ -144,7 +144,7 @@ static int take_all(const Gathering *g, const char *from, const char *prefix, co
 
 /* One folder for each of our subjects, the running program in one of them. */
 static int gather_from_build(const Gathering *g, const char *own, Error *error) {
-        static const char *const subjects[] = {"store", "fleet", "containers", "containers/shim", "supervisor/embedded/shim", "boot", "machine"};
+        static const char *const subjects[] = {"store", "fleet", "copier", "containers", "containers/shim", "supervisor/embedded/shim", "boot", "machine"};
         _cleanup_free_ char *cli = str_printf("%s/../cli/faering", own),
                             *units = str_printf("%s/../../data/systemd", own);
         int r = cli && units ? take(g, cli, "usr/bin", "faering", error) : -ENOMEM;
@@ -159,16 +159,13 @@ static int gather_from_build(const Gathering *g, const char *own, Error *error) 
 
 static int gather_from_installation(const Gathering *g, const char *own, Error *error) {
         _cleanup_free_ char *cli = str_printf("%s/../bin/faering", own),
-                            *shim = str_printf("%s/../libexec/faering/faering-shim", own),
-                            *unit_shim = str_printf("%s/../libexec/faering/faering-unit-shim", own);
-        int r = cli && shim && unit_shim ? take(g, cli, "usr/bin", "faering", error) : -ENOMEM;
+                            *helpers = str_printf("%s/../libexec/faering", own);
+        int r = cli && helpers ? take(g, cli, "usr/bin", "faering", error) : -ENOMEM;
 
         if (r >= 0)
                 r = take_all(g, own, "faering-", "", "usr/sbin", error);
         if (r >= 0)
-                r = take(g, shim, "usr/sbin", "faering-shim", error);
-        if (r >= 0)
-                r = take(g, unit_shim, "usr/sbin", "faering-unit-shim", error);
+                r = take_all(g, helpers, "faering-", "", "usr/sbin", error);
         return r < 0 ? r : take_all(g, FAERING_UNITDIR, "faering-", ".service", UNITS, error);
 }
 
