@@ -33,5 +33,7 @@ unit_tests += [{'folder': 'cli/context', 'dependencies': [cli_dep], 'names': ['c
 fuzzers += [{'name': 'docker-config', 'dependencies': [cli_dep]}]
 fuzzers += [{'name': 'login', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/store', 'dependencies': [cli_dep], 'names': ['flags', 'target']}]
+unit_tests += [{'folder': 'cli/fleet', 'dependencies': [cli_dep], 'names': ['copies']}]
+fuzzers += [{'name': 'moment', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/status', 'dependencies': [cli_dep], 'names': ['report']}]
 unit_tests += [{'folder': 'cli/files', 'dependencies': [cli_dep], 'names': ['gather']}]

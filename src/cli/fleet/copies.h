@@ -1,0 +1,40 @@
+#pragma once
+/* The copies that /faering/v1/volumes lists: their figures for people, and the choice of one by its time. */
+#include <jansson.h>
+
+#include "base/buffer.h"
+#include "base/error.h"
+
+#define COPIES_UNKNOWN "this faering-fleet is of a release that cannot copy or move volumes; upgrade it first"
+
+/* For use within one expression: copies_age(copy).text. */
+typedef struct CopiesText {
+        char text[48];
+} CopiesText;
+
+/* "40 s", "12 min", "3 h", "5 days"; rounded down. */
+CopiesText copies_span(uint64_t seconds);
+
+/* The span of a copy's "ageSec", as in "%s old". */
+CopiesText copies_age(const json_t *copy);
+
+/* The local time that a copy shows: "2026-12-26 14:00:05". */
+CopiesText copies_time(const json_t *copy);
+
+/* "512B", "1.4G". */
+CopiesText copies_size(uint64_t bytes);
+
+/* Appends the strings of an array, or the keys of an object, with commas. */
+void copies_join(const json_t *names, Buffer *to);
+
+/* Whether it holds data that was replaced or set aside, and so is no part of the volume's history. */
+bool copies_is_leftover(const json_t *copy);
+
+/* The entry of `copies` with that ID, or NULL. Borrowed. */
+json_t *copies_find(const json_t *copies, const char *id);
+
+/*
+ * The copy of a volume that `when` means: the one with that ID, or the newest at or before that time (see moment.h) that is
+ * no leftover. Borrowed. -EINVAL with `error`: it is neither an ID nor a time. -ENOENT with `error`: there is none.
+ */
+int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t **ret_copy, Error *error);

@@ -1,0 +1,335 @@
+/* A transfer is polled: often at first, as most end within a second, and then twice a second. */
+#include "cli/fleet/transfers.h"
+
+#include <signal.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "cli/fleet/copies.h"
+#include "cli/fleet/names.h"
+
+#define TRANSFERS "/faering/v1/transfers"
+#define CLEAR_LINE "\r\033[K"
+
+enum {
+        STATUS_TOO_EARLY = 425,
+        LOOK_MIN_MSEC = 50,
+        LOOK_MAX_MSEC = 500,
+        ANSWERS_SEC = 10, /* for the machines' answers to an order */
+        REQUEST_SEC = 5,
+        UNKNOWN_SEC = 10, /* a daemon may not have read a new record yet */
+        AWAY_SEC = 120,   /* for a daemon or a store that restarts */
+        LONG_SEC = 10,    /* a step that lasts so long is explained */
+        COLUMNS = 80,
+};
+
+/* ---- what a transfer says ---- */
+
+static bool is_at(const json_t *transfer, const char *steps) {
+        return slice_find_word(slice_from(steps), ' ', slice_from(cli_text(transfer, "step"))) >= 0;
+}
+
+static bool has_failed(const json_t *transfer) {
+        return is_at(transfer, "sweeping failed");
+}
+
+bool fleet_transfer_is_finished(const json_t *transfer) {
+        return has_failed(transfer) || is_at(transfer, "setting-aside done");
+}
+
+json_t *fleet_transfer_of(const json_t *volume, const char *kind) {
+        json_t *transfer;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
+                if (!fleet_transfer_is_finished(transfer) && (!kind || str_equals(cli_text(transfer, "kind"), kind)))
+                        return transfer;
+        return NULL;
+}
+
+void fleet_transfer_name(const json_t *transfer, Buffer *to) {
+        const char *kind = cli_text(transfer, "kind"), *target = cli_text(transfer, "to");
+
+        if (str_equals(kind, "discard")) {
+                (void)buffer_printf(to, "the deletion of copy %s", cli_text(transfer, "copy"));
+                return;
+        }
+        (void)buffer_printf(to, "the %s of ", str_equals(kind, "recover") ? "recovery" : kind);
+        copies_join(json_object_get(transfer, "volumes"), to);
+        if (*target && !str_equals(kind, "rewind"))
+                (void)buffer_printf(to, " %s %s", str_equals(kind, "recover") ? "on" : "to",
+                                    fleet_machine_label(target).text);
+}
+
+static const char *why_of(const json_t *transfer) {
+        return *cli_text(transfer, "why") ? cli_text(transfer, "why") : cli_text(transfer, "step");
+}
+
+void fleet_transfer_progress(const json_t *transfer, Buffer *to) {
+        json_int_t bytes = json_integer_value(json_object_get(transfer, "bytes")),
+                   total = json_integer_value(json_object_get(transfer, "total"));
+
+        (void)buffer_append_string(to, why_of(transfer));
+        if (bytes <= 0 || !is_at(transfer, "sending finishing"))
+                return;
+        (void)buffer_printf(to, " (%s", copies_size((uint64_t)bytes).text);
+        if (total >= bytes)
+                (void)buffer_printf(to, " of %s", copies_size((uint64_t)total).text);
+        (void)buffer_append_byte(to, ')');
+}
+
+/* ---- orders ---- */
+
+static const char *message_of(const CliAnswer *answer) {
+        return cli_text(json_object_get(answer->json, "error"), "message");
+}
+
+/* 0 with a transfer, or with a refusal that has a reason. */
+static int post(FleetGroup *group, const json_t *order, CliAnswer *ret) {
+        const Usec end = clock_monotonic() + ANSWERS_SEC * USEC_PER_SEC;
+        _cleanup_free_ char *text = json_dumps(order, 0);
+
+        if (!text) {
+                fleet_complain(group, "out of memory");
+                return CLI_FAILED;
+        }
+        for (;;) {
+                int code = fleet_request_any(group, "POST", TRANSFERS, text, ret);
+
+                if (code != 0)
+                        return code;
+                if (ret->status != STATUS_TOO_EARLY || clock_monotonic() >= end)
+                        break;
+                cli_answer_deinit(ret);
+                (void)usleep(2 * LOOK_MIN_MSEC * 1000);
+        }
+        if (ret->status == 404 && !*message_of(ret)) {
+                fleet_complain(group, COPIES_UNKNOWN);
+                return CLI_FAILED;
+        }
+        return ret->status < 300 && !*cli_text(ret->json, "kind") ? fleet_complain_foreign(group, ret) : 0;
+}
+
+int fleet_transfer_order(FleetGroup *group, const json_t *order, json_t **ret_transfer) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = post(group, order, &answer);
+
+        if (code != 0)
+                return code;
+        if (answer.status >= 300)
+                return fleet_complain_answer(group, NULL, &answer);
+        *ret_transfer = json_incref(answer.json);
+        return 0;
+}
+
+int fleet_transfer_check(FleetGroup *group, const json_t *order, json_t **ret_transfer, Error *refusal) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_auto_t *question = json_deep_copy(order);
+        int code = post(group, json_object_set(question, "check", json_true()) == 0 ? question : NULL, &answer);
+
+        if (code != 0)
+                return code;
+        *ret_transfer = answer.status < 300 ? json_incref(answer.json) : NULL;
+        if (answer.status == 404 || answer.status == 409 || answer.status == STATUS_TOO_EARLY)
+                return error_set(refusal, 0, "%s", message_of(&answer));
+        return answer.status < 300 ? 0 : fleet_complain_answer(group, NULL, &answer);
+}
+
+/* ---- Ctrl-C ---- */
+
+static char farewell[1024];
+static struct sigaction earlier;
+
+static void on_interrupt(int number) {
+        _unused_ ssize_t written = write(STDERR_FILENO, farewell, strlen(farewell));
+
+        (void)sigaction(number, &earlier, NULL);
+        (void)raise(number);
+}
+
+static const char *first_volume(const json_t *transfer) {
+        return json_string_value(json_array_get(json_object_get(transfer, "volumes"), 0)) ?: "VOLUME";
+}
+
+static void catch_interrupt(const FleetGroup *group, const json_t *transfer, const char *name) {
+        (void)snprintf(farewell, sizeof(farewell),
+                       "%s%s: %.400s goes on. Repeat the command to follow it, or stop it with \"faering volume cancel "
+                       "%.300s\"\n",
+                       isatty(STDERR_FILENO) ? "\n" : "", group->program, name, first_volume(transfer));
+        (void)sigaction(SIGINT, NULL, &earlier);
+        if (earlier.sa_handler != SIG_IGN)
+                (void)sigaction(SIGINT, &(struct sigaction){.sa_handler = on_interrupt}, NULL);
+}
+
+/* ---- following ---- */
+
+typedef struct Follower {
+        FleetGroup *group;
+        json_t *transfer; /* as last seen */
+        Buffer name;
+        bool terminal;
+        Usec since;     /* when the step began */
+        bool explained; /* why this step takes long */
+} Follower;
+
+static void follower_deinit(Follower *follower) {
+        json_decref(follower->transfer);
+        buffer_deinit(&follower->name);
+}
+
+static void clear_line(const Follower *follower) {
+        if (follower->terminal)
+                (void)fputs(CLEAR_LINE, stderr);
+}
+
+/* On a terminal the next line replaces this one, so it must not wrap. */
+static void print_progress(const Follower *follower, bool stays) {
+        _cleanup_buffer_ Buffer line = BUFFER_INIT;
+        struct winsize size = {0};
+
+        fleet_transfer_progress(follower->transfer, &line);
+        clear_line(follower);
+        if (stays) {
+                (void)fprintf(stderr, "  %s\n", buffer_string(&line) ?: "");
+                return;
+        }
+        (void)ioctl(STDERR_FILENO, TIOCGWINSZ, &size);
+        (void)fprintf(stderr, "  %.*s", (size.ws_col > 3 ? size.ws_col : COLUMNS) - 3, buffer_string(&line) ?: "");
+}
+
+static bool differs(const json_t *a, const json_t *b, const char *key) {
+        return !str_equals(cli_text(a, key), cli_text(b, key));
+}
+
+static void explain_wait(Follower *follower) {
+        const json_t *transfer = follower->transfer;
+
+        follower->explained = true;
+        if (follower->terminal ? !is_at(transfer, "sending finishing") : is_at(transfer, "queued"))
+                print_progress(follower, true);
+        if (is_at(transfer, "proving"))
+                (void)fprintf(stderr,
+                              "  The old data stays on %s until the units are healthy on %s. \"faering volume cancel "
+                              "%s\" ends the wait, and keeps it\n",
+                              fleet_machine_label(cli_text(transfer, "from")).text,
+                              fleet_machine_label(cli_text(transfer, "to")).text, first_volume(transfer));
+}
+
+static void show(Follower *follower, const json_t *before) {
+        const json_t *transfer = follower->transfer;
+        const char *problem = cli_text(transfer, "problem");
+        bool moved = differs(before, transfer, "step") || differs(before, transfer, "why");
+
+        if (*problem && differs(before, transfer, "problem") && !is_at(transfer, "undoing") &&
+            !strstr(why_of(transfer), problem)) {
+                clear_line(follower);
+                (void)fprintf(stderr, "  %s\n", problem);
+        }
+        if (differs(before, transfer, "step")) {
+                follower->since = clock_monotonic();
+                follower->explained = false;
+        }
+        if (!follower->explained && clock_monotonic() - follower->since >= LONG_SEC * USEC_PER_SEC)
+                explain_wait(follower);
+        if (follower->terminal || (moved && !is_at(transfer, "queued"))) /* nearly all are queued for a moment */
+                print_progress(follower, !follower->terminal);
+}
+
+/* Asks until the daemon answers with the transfer. */
+static int look(Follower *follower, const char *id) {
+        FleetGroup *group = follower->group;
+        _cleanup_free_ char *target = fleet_unit_target(TRANSFERS, id);
+        const HttpCallSpec spec = {.url = &group->endpoint,
+                                   .target = target ?: TRANSFERS,
+                                   .connect_timeout = REQUEST_SEC * USEC_PER_SEC,
+                                   .head_timeout = REQUEST_SEC * USEC_PER_SEC};
+        const Usec start = clock_monotonic();
+
+        for (bool told = false;; (void)usleep(4 * LOOK_MIN_MSEC * 1000)) {
+                _cleanup_cli_answer_ CliAnswer answer = {0};
+                Error error = ERROR_NONE;
+                int r = cli_request(&group->loop, group->http, &spec, &answer, &error);
+                const Usec waited = (clock_monotonic() - start) / USEC_PER_SEC;
+                bool passing = r < 0 || answer.status >= 500;
+
+                if (answer.status == 200 && *cli_text(answer.json, "step")) {
+                        fleet_names_apply(answer.json);
+                        follower->transfer = json_incref(answer.json);
+                        return 0;
+                }
+                if (waited >= (passing ? AWAY_SEC : UNKNOWN_SEC)) {
+                        clear_line(follower);
+                        (void)(r < 0 ? fleet_complain_unanswered(group, r, &error)
+                                     : fleet_complain_answer(group, NULL, &answer));
+                        fleet_complain(group, "%s may still go on; \"faering volume list\" shows it",
+                                       buffer_string(&follower->name) ?: "");
+                        return CLI_FAILED;
+                }
+                if (passing && !told && waited >= 1) {
+                        told = true;
+                        clear_line(follower);
+                        (void)fprintf(stderr, "  %s; trying again\n",
+                                      r < 0 ? "faering-fleet does not answer" : "fleet is not in touch with the store");
+                }
+        }
+}
+
+static int wait_finished(Follower *follower, const json_t *transfer) {
+        json_auto_t *before = NULL;
+        unsigned pause_msec = LOOK_MIN_MSEC;
+        int code = 0;
+
+        follower->transfer = json_deep_copy(transfer);
+        follower->terminal = isatty(STDERR_FILENO) && !str_equals(getenv("TERM") ?: "", "dumb");
+        follower->since = clock_monotonic();
+        fleet_transfer_name(transfer, &follower->name);
+        cli_flush();
+        catch_interrupt(follower->group, transfer, buffer_string(&follower->name) ?: "");
+        while (code == 0 && !fleet_transfer_is_finished(follower->transfer)) {
+                show(follower, before);
+                json_decref(before);
+                before = follower->transfer;
+                follower->transfer = NULL;
+                (void)usleep(pause_msec * 1000);
+                pause_msec = min_of(pause_msec + 10, (unsigned)LOOK_MAX_MSEC);
+                code = look(follower, cli_text(transfer, "id"));
+        }
+        (void)sigaction(SIGINT, &earlier, NULL);
+        clear_line(follower);
+        return code;
+}
+
+int fleet_transfer_follow(FleetGroup *group, const json_t *transfer, json_t **ret_transfer) {
+        _cleanup_(follower_deinit) Follower follower = {.group = group};
+        int code = wait_finished(&follower, transfer);
+
+        if (code != 0)
+                return code;
+        if (has_failed(follower.transfer)) {
+                fleet_complain(group, "%s has failed: %s", buffer_string(&follower.name) ?: "",
+                               cli_text(follower.transfer, "problem"));
+                return CLI_FAILED;
+        }
+        if (ret_transfer)
+                *ret_transfer = json_incref(follower.transfer);
+        return 0;
+}
+
+int fleet_transfer_run(FleetGroup *group, const json_t *order, json_t **ret_transfer) {
+        json_auto_t *transfer = NULL;
+
+        return fleet_transfer_order(group, order, &transfer) ?: fleet_transfer_follow(group, transfer, ret_transfer);
+}
+
+int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer) {
+        _cleanup_(follower_deinit) Follower follower = {.group = group};
+        _cleanup_free_ char *target = fleet_unit_target(TRANSFERS, cli_text(transfer, "id"));
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = target ? fleet_request_any(group, "DELETE", target, NULL, &answer) : CLI_FAILED;
+
+        if (code != 0)
+                return code;
+        if (answer.status >= 300)
+                return fleet_complain_answer(group, NULL, &answer);
+        return wait_finished(&follower, transfer);
+}
