@@ -23,6 +23,8 @@ typedef struct HealthUnit {
         char *why; /* as told last; may be NULL */
         Usec begun;
         bool passed; /* once */
+        bool suspended;
+        Usec suspended_at;
 } HealthUnit;
 
 struct Health {
@@ -112,6 +114,24 @@ void health_forget(Health *health, const char *name) {
 
         if (unit)
                 unit_free(unit);
+}
+
+void health_suspend(Health *health, const char *name, bool suspended, Usec now) {
+        HealthUnit *unit = map_get(&health->units, slice_from(name));
+
+        if (!unit || unit->suspended == suspended)
+                return;
+        unit->suspended = suspended;
+        if (!suspended) {
+                /* The time that it could not run is not taken from its time to start. */
+                unit->begun += now - unit->suspended_at;
+                (void)unit_put_off(unit, now);
+                return;
+        }
+        unit->suspended_at = now;
+        if (unit->probe)
+                health->ops->cancel(take_ptr(unit->probe));
+        (void)unit_put_off(unit, USEC_INFINITY);
 }
 
 /* A look at a container runs no check, and so it is cheap. Still, all units together look at most once a millisecond. */

@@ -59,6 +59,10 @@ int health_watch(Health *health, const char *unit, HealthCheck *check, Usec inte
 /* It is not watched any more; no call follows. */
 void health_forget(Health *health, const char *unit);
 
+/* For the time that a unit is paused: cancels its check under way, and starts none. Its state stays. The next check is due as soon
+ * as the suspension ends. A unit that is watched anew is not suspended, and one that is not watched is ignored. */
+void health_suspend(Health *health, const char *unit, bool suspended, Usec now);
+
 /* Starts the checks that are due. */
 void health_run(Health *health, Usec now);
 

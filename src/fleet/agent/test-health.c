@@ -160,12 +160,39 @@ static void test_check_that_cannot_begin_is_a_failure(void **state) {
         health_free(health);
 }
 
+static void test_a_suspended_unit_is_not_checked(void **state) {
+        Health *health = begin(NULL);
+        Usec later = HEALTH_GRACE_SEC * USEC_PER_SEC * 2;
+
+        (void)state;
+        health_suspend(health, "unknown.service", true, 0);
+        watch(health, "a.service", 0);
+        health_run(health, 0);
+        health_suspend(health, "a.service", true, 1);
+        health_suspend(health, "a.service", true, 2);
+        assert_true(probes[0].cancelled);
+        assert_int_equal(health_next(health), USEC_INFINITY);
+        health_run(health, later);
+        assert_int_equal(started, 1);
+        assert_string_equal(told, "");
+
+        health_suspend(health, "a.service", false, later);
+        assert_int_equal(health_next(health), later);
+        health_run(health, later);
+        health_suspend(health, "a.service", false, later);
+        assert_int_equal(health_next(health), USEC_INFINITY); /* no second check beside the first */
+        finish(1, "refused");
+        assert_int_equal(failures, 0); /* it still has its time to start */
+        health_free(health);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_checks_are_repeated_and_only_news_is_told),
                 cmocka_unit_test(test_each_failure_counts_but_for_a_slow_start),
                 cmocka_unit_test(test_forgotten_units_are_heard_of_no_more),
                 cmocka_unit_test(test_check_that_cannot_begin_is_a_failure),
+                cmocka_unit_test(test_a_suspended_unit_is_not_checked),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
