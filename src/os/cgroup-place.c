@@ -14,7 +14,7 @@ static const struct {
         {"cpu", CGROUP_CPU},
 };
 
-static void place_deinit(CgroupPlace *place) {
+void cgroup_place_deinit(CgroupPlace *place) {
         free(place->top);
         free(place->own);
         *place = (CgroupPlace){0};
@@ -22,8 +22,8 @@ static void place_deinit(CgroupPlace *place) {
 
 void cgroup_places_deinit(CgroupPlaces *places) {
         for (size_t i = 0; i < CGROUP_PARTS; i++)
-                place_deinit(&places->legacy[i]);
-        place_deinit(&places->unified);
+                cgroup_place_deinit(&places->legacy[i]);
+        cgroup_place_deinit(&places->unified);
 }
 
 static bool list_has(Slice list, const char *word) {
@@ -93,41 +93,62 @@ static int set_place(CgroupPlace *place, bool unified, Slice root, Slice mount_p
         own_string = buffer_steal_string(&own, NULL);
         if (!top_string || !own_string)
                 return -ENOMEM;
-        place_deinit(place);
+        cgroup_place_deinit(place);
         *place = (CgroupPlace){unified, take_ptr(top_string), take_ptr(own_string)};
         return 0;
 }
 
+typedef struct Mount {
+        Slice root, point, type, options;
+} Mount;
+
 /* "36 35 98:0 /root /mount/point rw,noatime master:1 - cgroup cgroup rw,memory" */
-static int read_mount(CgroupPlaces *places, Slice line, Slice self_cgroup) {
-        Slice fields[5], field, options, type, source;
-        int r;
+static bool split_mount(Slice line, Mount *ret) {
+        Slice fields[5], field, type, source;
 
         for (size_t i = 0; i < ARRAY_SIZE(fields); i++)
                 if (!line.data || !slice_split(&line, ' ', &fields[i]))
-                        return 0;
+                        return false;
         do
                 if (!line.data || !slice_split(&line, ' ', &field))
-                        return 0;
+                        return false;
         while (!slice_equals(field, slice_from("-")));
         if (!line.data || !slice_split(&line, ' ', &type) || !line.data || !slice_split(&line, ' ', &source) ||
             !line.data)
+                return false;
+        *ret = (Mount){fields[3], fields[4], type, line};
+        return true;
+}
+
+/* Sets `place` if the mount is of the hierarchy with that controller, or for NULL of version 2. */
+static int take_mount(CgroupPlace *place, const Mount *mount, const char *controller, Slice self_cgroup) {
+        if (!slice_equals(mount->type, slice_from(controller ? "cgroup" : "cgroup2")) ||
+            (controller && !list_has(mount->options, controller)))
                 return 0;
-        options = line;
-        if (slice_equals(type, slice_from("cgroup2")))
-                return set_place(&places->unified, true, fields[3], fields[4], own_path(self_cgroup, NULL));
-        if (!slice_equals(type, slice_from("cgroup")))
+        return set_place(place, !controller, mount->root, mount->point, own_path(self_cgroup, controller));
+}
+
+static int read_mount(CgroupPlaces *places, Slice line, Slice self_cgroup) {
+        Mount mount;
+
+        if (!split_mount(line, &mount))
                 return 0;
         for (size_t i = 0; i < ARRAY_SIZE(controllers); i++) {
-                const char *controller = controllers[i].controller;
+                int r = take_mount(&places->legacy[controllers[i].part], &mount, controllers[i].controller, self_cgroup);
 
-                if (!list_has(options, controller))
-                        continue;
-                r = set_place(&places->legacy[controllers[i].part], false, fields[3], fields[4],
-                              own_path(self_cgroup, controller));
                 if (r < 0)
                         return r;
         }
+        return take_mount(&places->unified, &mount, NULL, self_cgroup);
+}
+
+int cgroup_place_read(Slice mountinfo, Slice self_cgroup, const char *controller, CgroupPlace *place) {
+        Mount mount;
+        Slice line;
+
+        while (mountinfo.data && slice_split(&mountinfo, '\n', &line))
+                if (split_mount(line, &mount) && take_mount(place, &mount, controller, self_cgroup) < 0)
+                        return -ENOMEM;
         return 0;
 }
 

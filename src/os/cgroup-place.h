@@ -20,6 +20,9 @@ typedef struct CgroupPlace {
         char *own;    /* the group of the process that asks; `top` when that lies outside of what is mounted */
 } CgroupPlace;
 
+void cgroup_place_deinit(CgroupPlace *place);
+#define _cleanup_cgroup_place_ _cleanup_(cgroup_place_deinit)
+
 typedef struct CgroupPlaces {
         CgroupPlace legacy[CGROUP_PARTS]; /* top NULL: not mounted */
         CgroupPlace unified;
@@ -34,3 +37,7 @@ Slice cgroup_below_mount(Slice path, Slice root);
 
 /* Lines that are not understood are passed over. Of several mounts of one hierarchy the last counts. -ENOMEM. */
 int cgroup_places_read(Slice mountinfo, Slice self_cgroup, CgroupPlaces *ret);
+
+/* The same for the one hierarchy of version 1 with this controller, or with NULL for version 2. `place` starts zeroed,
+ * and stays so if there is none. -ENOMEM. */
+int cgroup_place_read(Slice mountinfo, Slice self_cgroup, const char *controller, CgroupPlace *place);

@@ -7,6 +7,7 @@ os_sources = files(
   'cgroup-place.c',
   'cgroup.c',
   'file.c',
+  'freezer.c',
   'libsystemd.c',
   'link.c',
   'machine-state.c',
