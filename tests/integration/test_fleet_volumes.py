@@ -97,8 +97,8 @@ def test_a_unit_waits_for_its_machine_and_says_so(fleet: Fleet, tmp_path: Path) 
     assert other.ok("cat", "db") == Path(path).read_text().replace("\n[X", "\n\n[X")
     assert other.fleet("start", path).stderr == "" and "applications" not in other.ok("list-machines")
     put_data(home, "records", 3 << 20)
-    name, where, size, state, users = volume(other, "list", "--no-legend").stdout.split()
-    assert (name, where[:8], size, state, users) == ("records", home.id[:8], "3.0M", "ready", "db.service")
+    name, where, size, state, users, copy = volume(other, "list", "--no-legend").stdout.strip().split(maxsplit=5)
+    assert (name, where[:8], size, state, users, copy) == ("records", home.id[:8], "3.0M", "ready", "db.service", "no copy")
     lost = other.fleet("whatif", "node-loss", home.id)
     assert lost.returncode == 1 and f"it waits for volume records on machine {home.id}, which is away" in lost.stdout
 

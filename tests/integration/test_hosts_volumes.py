@@ -41,7 +41,7 @@ def test_a_power_cut_does_not_cost_the_data(hosts: Hosts) -> None:
     boss.write("/root/redis.service", COUNTER.format(mount="-v records:/data", volume="records"))
     boss.ok("faering", "fleet", "start", "/root/redis.service")
     wait_until("it runs on the data", lambda: log_of(home, "redis") == ["before", "start"])
-    assert re.fullmatch(r"records +h2 +13B +ready +redis.service\n", spare.ok("faering", "volume", "list", "--no-legend"))
+    assert re.fullmatch(r"records +h2 +13B +ready +redis.service +no copy\n", spare.ok("faering", "volume", "list", "--no-legend"))
 
     home.pull_plug()
     wait_until("it waits", lambda: "waiting-for-volume" in boss.ok("faering", "fleet", "list-units"), step=0.5)

@@ -58,6 +58,15 @@ CopiesText copies_size(uint64_t bytes) {
         return size;
 }
 
+MachineLabel copies_place(const MachineNames *names, const json_t *place) {
+        const char *id = cli_text(place, "machine"), *hostname = cli_text(place, "hostname");
+        MachineLabel label = machine_names_label(names, id);
+
+        if (!machine_names_find(names, id) && *hostname)
+                (void)snprintf(label.text, sizeof(label.text), "%.60s (%.8s)", hostname, id);
+        return label;
+}
+
 void copies_join(const json_t *names, Buffer *to) {
         json_auto_t *copy = json_deep_copy(names); /* jansson cannot walk a const object */
         const char *key;
@@ -72,6 +81,28 @@ void copies_join(const json_t *names, Buffer *to) {
 
 bool copies_is_leftover(const json_t *copy) {
         return str_equals(cli_text(copy, "reason"), "replaced") || str_equals(cli_text(copy, "reason"), "set-aside");
+}
+
+json_t *copies_spare(const json_t *volume, const StringList *lost) {
+        json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "copies"), i, copy)
+                if (!copies_is_leftover(copy) && cli_flag(copy, "present") &&
+                    !str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")) &&
+                    !string_list_contains(lost, cli_text(copy, "machine")))
+                        return copy;
+        return NULL;
+}
+
+bool copies_depend_on(const json_t *volume, const StringList *machines) {
+        const json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "copies"), i, copy)
+                if (!copies_is_leftover(copy) && string_list_contains(machines, cli_text(copy, "machine")))
+                        return !copies_spare(volume, machines);
+        return false;
 }
 
 json_t *copies_find(const json_t *copies, const char *id) {

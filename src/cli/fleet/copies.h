@@ -4,6 +4,7 @@
 
 #include "base/buffer.h"
 #include "base/error.h"
+#include "base/machine-names.h"
 
 #define COPIES_UNKNOWN "this faering-fleet is of a release that cannot copy or move volumes; upgrade it first"
 
@@ -24,11 +25,20 @@ CopiesText copies_time(const json_t *copy);
 /* "512B", "1.4G". */
 CopiesText copies_size(uint64_t bytes);
 
+/* The name of the machine of a volume, a copy or an entry of "dataOn". One that was removed has only its "hostname". */
+MachineLabel copies_place(const MachineNames *names, const json_t *place);
+
 /* Appends the strings of an array, or the keys of an object, with commas. */
 void copies_join(const json_t *names, Buffer *to);
 
 /* Whether it holds data that was replaced or set aside, and so is no part of the volume's history. */
 bool copies_is_leftover(const json_t *copy);
+
+/* The volume's newest copy that could be used if its home and the machines `lost` (IDs) were gone, or NULL. Borrowed. */
+json_t *copies_spare(const json_t *volume, const StringList *lost);
+
+/* Whether those machines hold a copy of the volume, and it has no spare one without them. */
+bool copies_depend_on(const json_t *volume, const StringList *machines);
 
 /* The entry of `copies` with that ID, or NULL. Borrowed. */
 json_t *copies_find(const json_t *copies, const char *id);

@@ -4,6 +4,7 @@
  * belong to the process. fleetctl never asks, so it goes on printing IDs.
  */
 #include "base/machine-names.h"
+#include "cli/fleet/copies.h"
 #include "cli/fleet/fleet.h"
 
 /* Asks unless that was done. `machines` may be NULL; if this list of the API has a machine that is new, it asks again. */
@@ -15,6 +16,10 @@ const MachineNames *fleet_names(void);
 /* "m1", or "2c1f9a40..." for a machine without a name of its own. */
 static inline MachineLabel fleet_machine_label(const char *id) {
         return machine_names_label(fleet_names(), id);
+}
+
+static inline MachineLabel fleet_place_label(const json_t *place) {
+        return copies_place(fleet_names(), place);
 }
 
 /* Puts the names into the sentences of an answer. Its fields with IDs stay as they are. */

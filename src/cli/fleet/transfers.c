@@ -47,7 +47,7 @@ json_t *fleet_transfer_of(const json_t *volume, const char *kind) {
         return NULL;
 }
 
-void fleet_transfer_name(const json_t *transfer, Buffer *to) {
+void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer, Buffer *to) {
         const char *kind = cli_text(transfer, "kind"), *target = cli_text(transfer, "to");
 
         if (str_equals(kind, "discard")) {
@@ -58,7 +58,11 @@ void fleet_transfer_name(const json_t *transfer, Buffer *to) {
         copies_join(json_object_get(transfer, "volumes"), to);
         if (*target && !str_equals(kind, "rewind"))
                 (void)buffer_printf(to, " %s %s", str_equals(kind, "recover") ? "on" : "to",
-                                    fleet_machine_label(target).text);
+                                    machine_names_label(names, target).text);
+}
+
+void fleet_transfer_name(const json_t *transfer, Buffer *to) {
+        fleet_transfer_name_with(fleet_names(), transfer, to);
 }
 
 static const char *why_of(const json_t *transfer) {
@@ -201,18 +205,34 @@ static bool differs(const json_t *a, const json_t *b, const char *key) {
         return !str_equals(cli_text(a, key), cli_text(b, key));
 }
 
+/* The units that keep a move from ending. If the daemon does not answer, look() says so. */
+static void print_troubles(FleetGroup *group, const char *machine) {
+        const HttpCallSpec spec = {
+                .url = &group->endpoint, .target = "/faering/v1/overview", .head_timeout = REQUEST_SEC * USEC_PER_SEC};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const json_t *trouble;
+        size_t i;
+
+        (void)cli_request(&group->loop, group->http, &spec, &answer, NULL);
+        fleet_names_apply(answer.json);
+        json_array_foreach (json_object_get(answer.json, "troubles"), i, trouble)
+                if (str_equals(cli_text(trouble, "machine"), machine))
+                        (void)fprintf(stderr, "  %s is %s%s%s\n", cli_text(trouble, "unit"),
+                                      cli_text(trouble, "condition"), *cli_text(trouble, "why") ? ": " : "",
+                                      cli_text(trouble, "why"));
+}
+
 static void explain_wait(Follower *follower) {
         const json_t *transfer = follower->transfer;
 
         follower->explained = true;
         if (follower->terminal ? !is_at(transfer, "sending finishing") : is_at(transfer, "queued"))
                 print_progress(follower, true);
-        if (is_at(transfer, "proving"))
-                (void)fprintf(stderr,
-                              "  The old data stays on %s until the units are healthy on %s. \"faering volume cancel "
-                              "%s\" ends the wait, and keeps it\n",
-                              fleet_machine_label(cli_text(transfer, "from")).text,
-                              fleet_machine_label(cli_text(transfer, "to")).text, first_volume(transfer));
+        if (!is_at(transfer, "proving"))
+                return;
+        print_troubles(follower->group, cli_text(transfer, "to"));
+        (void)fprintf(stderr, "  \"faering volume cancel %s\" ends the wait, and keeps the old data\n",
+                      first_volume(transfer));
 }
 
 static void show(Follower *follower, const json_t *before) {
@@ -321,7 +341,45 @@ int fleet_transfer_run(FleetGroup *group, const json_t *order, json_t **ret_tran
         return fleet_transfer_order(group, order, &transfer) ?: fleet_transfer_follow(group, transfer, ret_transfer);
 }
 
-int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer) {
+int fleet_transfer_follow_move(FleetGroup *group, const json_t *transfer) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        json_auto_t *end = NULL;
+        int code = fleet_transfer_follow(group, transfer, &end);
+
+        if (code != 0)
+                return code;
+        copies_join(json_object_get(end, "volumes"), &names);
+        printf("Moved %s to %s\n", buffer_string(&names) ?: "", fleet_machine_label(cli_text(end, "to")).text);
+        if (*cli_text(end, "problem"))
+                fleet_complain(group, "warning: %s", cli_text(end, "problem"));
+        return 0;
+}
+
+int fleet_transfer_run_copy(FleetGroup *group, const json_t *order) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        json_auto_t *end = NULL;
+        int code = fleet_transfer_run(group, order, &end);
+
+        if (code != 0)
+                return code;
+        copies_join(json_object_get(end, "volumes"), &names);
+        printf("Copied %s to %s, as %s\n", buffer_string(&names) ?: "", fleet_machine_label(cli_text(end, "to")).text,
+               cli_text(end, "copy"));
+        if (*cli_text(end, "problem"))
+                fleet_complain(group, "warning: %s", cli_text(end, "problem"));
+        return 0;
+}
+
+json_t *fleet_transfer_rejoin(json_t *transfer) {
+        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+        fleet_transfer_name(transfer, &name);
+        cli_flush();
+        (void)fprintf(stderr, "Following %s, which has already begun\n", buffer_string(&name) ?: "");
+        return json_incref(transfer);
+}
+
+int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer, json_t **ret_transfer) {
         _cleanup_(follower_deinit) Follower follower = {.group = group};
         _cleanup_free_ char *target = fleet_unit_target(TRANSFERS, cli_text(transfer, "id"));
         _cleanup_cli_answer_ CliAnswer answer = {0};
@@ -331,5 +389,8 @@ int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer) {
                 return code;
         if (answer.status >= 300)
                 return fleet_complain_answer(group, NULL, &answer);
-        return wait_finished(&follower, transfer);
+        code = wait_finished(&follower, transfer);
+        if (code == 0)
+                *ret_transfer = json_incref(follower.transfer);
+        return code;
 }

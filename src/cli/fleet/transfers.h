@@ -3,6 +3,7 @@
  * Orders transfers (docs/formats/copies.md), and follows them. The daemons do the work, so a command that is killed loses
  * nothing. Functions return 0, or the exit code after saying why. What they put into `ret` is the caller's.
  */
+#include "base/machine-names.h"
 #include "cli/fleet/fleet.h"
 
 /* Sends an order such as {"kind":"copy","name":"records"}, and repeats it while machines have yet to answer. */
@@ -20,8 +21,15 @@ int fleet_transfer_follow(FleetGroup *group, const json_t *transfer, json_t **re
 /* Orders and follows. */
 int fleet_transfer_run(FleetGroup *group, const json_t *order, json_t **ret_transfer);
 
+/* These also print the result, on standard output. */
+int fleet_transfer_follow_move(FleetGroup *group, const json_t *transfer);
+int fleet_transfer_run_copy(FleetGroup *group, const json_t *order);
+
+/* For a repeated command: says that it continues with this transfer, and returns a reference to it. */
+json_t *fleet_transfer_rejoin(json_t *transfer);
+
 /* Cancels it, and waits until its volumes are free again. */
-int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer);
+int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer, json_t **ret_transfer);
 
 /* Whether all that remains is the tidying up, which may wait for a machine that never returns. */
 bool fleet_transfer_is_finished(const json_t *transfer);
@@ -31,6 +39,7 @@ json_t *fleet_transfer_of(const json_t *volume, const char *kind);
 
 /* Appends "the move of records, logs to m2". */
 void fleet_transfer_name(const json_t *transfer, Buffer *to);
+void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer, Buffer *to);
 
 /* Appends what it does or waits for, with the amount that was sent. */
 void fleet_transfer_progress(const json_t *transfer, Buffer *to);

@@ -37,16 +37,24 @@ void volume_add_sizes(FleetGroup *group, json_t *volume, json_t *known) {
 }
 
 void volume_format_size(const json_t *size, Buffer *to) {
-        static const char units[] = "BKMGTP";
-        double amount = (double)json_integer_value(json_object_get(size, "bytes"));
-        size_t unit = 0;
+        if (size)
+                (void)buffer_printf(to, "%s%s", cli_flag(size, "whole") ? "" : ">",
+                                    copies_size((uint64_t)json_integer_value(json_object_get(size, "bytes"))).text);
+}
 
-        if (!size)
-                return;
-        for (; amount >= 1024 && units[unit + 1]; unit++)
-                amount /= 1024;
-        (void)buffer_printf(to, "%s%.*f%c", json_is_true(json_object_get(size, "whole")) ? "" : ">",
-                            unit > 0 && amount < 10, amount, units[unit]);
+static void format_copy(const json_t *volume, Buffer *to) {
+        const json_t *copy = json_object_get(volume, "copy");
+        const char *state = cli_text(volume, "copyState");
+
+        if (!json_is_object(copy))
+                (void)buffer_append_string(to, str_equals(state, "pending") ? "no copy yet" : "no copy");
+        else
+                (void)buffer_printf(to, "copy %son %s%s, %s old",
+                                    str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")) ? "only " : "",
+                                    fleet_place_label(copy).text, cli_flag(copy, "present") ? "" : " (away)",
+                                    copies_age(copy).text);
+        if (str_equals(state, "overdue"))
+                (void)buffer_append_string(to, ", overdue");
 }
 
 static void add_cell(Table *table, Buffer *text) {
@@ -65,6 +73,8 @@ static void add_row(Table *table, const json_t *volume) {
         add_cell(table, &text);
         (void)table_add(table, cli_text(volume, "state"));
         fleet_volume_users(volume, ",", &text);
+        add_cell(table, &text);
+        format_copy(volume, &text);
         add_cell(table, &text);
 }
 
@@ -89,12 +99,36 @@ static void tell_troubles(const json_t *volume) {
         }
 }
 
+/* The volumes of a group have these in common. `told` keeps them from being repeated. */
+static void tell_of_copying(const json_t *volume, json_t *told) {
+        const char *first = json_string_value(json_array_get(json_object_get(volume, "group"), 0)) ?: "";
+        const json_t *transfer;
+        size_t i;
+
+        if (*cli_text(volume, "copyProblem") && !json_object_get(told, first)) {
+                (void)json_object_set(told, first, json_true());
+                (void)fprintf(stderr, "volume %s: the last copy had a problem: %s\n", cli_text(volume, "name"),
+                              cli_text(volume, "copyProblem"));
+        }
+        json_array_foreach (json_object_get(volume, "transfers"), i, transfer) {
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+                if (json_object_get(told, cli_text(transfer, "id")))
+                        continue;
+                (void)json_object_set(told, cli_text(transfer, "id"), json_true());
+                fleet_transfer_name(transfer, &text);
+                (void)buffer_append_string(&text, ": ");
+                fleet_transfer_progress(transfer, &text);
+                (void)fprintf(stderr, "%s\n", buffer_string(&text) ?: "");
+        }
+}
+
 int volume_verb_list(void *userdata, int argc, char **argv) {
-        static const char *const header[] = {"VOLUME", "MACHINE", "SIZE", "STATE", "USERS"};
+        static const char *const header[] = {"VOLUME", "MACHINE", "SIZE", "STATE", "USERS", "COPY"};
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_table_ Table table = {0};
-        json_auto_t *all = NULL, *sizes = json_object();
+        json_auto_t *all = NULL, *sizes = json_object(), *told = json_object();
         bool as_json = false, no_legend = false;
         const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
                                   FLEET_FORM_OPTION(as_json),
@@ -128,7 +162,9 @@ int volume_verb_list(void *userdata, int argc, char **argv) {
                 add_row(&table, volume);
         table_print(&table, TABLE_SPACES, !no_legend);
         cli_flush();
-        json_array_foreach (volumes, i, volume)
+        json_array_foreach (volumes, i, volume) {
                 tell_troubles(volume);
+                tell_of_copying(volume, told);
+        }
         return CLI_OK;
 }

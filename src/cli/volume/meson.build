@@ -1,6 +1,11 @@
 cli_sources += files(
+  'command.c',
+  'copies.c',
   'list.c',
+  'move.c',
   'orders.c',
+  'recover.c',
   'remove.c',
+  'rewind.c',
   'volume.c',
 )

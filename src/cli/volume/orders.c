@@ -1,45 +1,15 @@
 /* abandon, adopt, confirm and forget. Each says what it would do, and asks. None of them deletes a file. */
-#include "cli/confirm.h"
 #include "cli/volume/volume.h"
-
-typedef struct Order {
-        StringList arguments;
-        bool yes;
-        json_t *all;    /* the daemon's answer about volumes */
-        json_t *volume; /* borrowed from it: the one that the first argument names */
-} Order;
-
-static void order_deinit(Order *order) {
-        string_list_deinit(&order->arguments);
-        json_decref(order->all);
-}
 
 /* `count` arguments, of which the first is a volume; 0: any number of others. Returns 0, -1 after --help, or the exit
  * code. */
-static int order_begin(FleetGroup *group, const char *name, size_t count, int argc, char **argv, Order *order) {
-        const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &order->yes, NULL}, {0}};
-        const Verb *verb = verb_find(volume_verbs, name, false);
-        int code;
+static int order_begin(FleetGroup *group, const char *name, size_t count, int argc, char **argv, VolumeCommand *order) {
+        const Option options[] = {VOLUME_YES_OPTION(*order), {0}};
+        int code = volume_command_parse(group, name, options, count, count ?: SIZE_MAX, argc, argv, order);
 
-        if (verb_parse(verb, group->program, options, OPTIONS_GNU, argc, argv, &order->arguments, &code) < 0)
-                return code == CLI_OK ? -1 : code;
-        if (count > 0 && order->arguments.length != count) {
-                fleet_complain(group, "%s needs %s, as in \"%s %s\"", name, verb->arguments, group->program,
-                               verb->example);
-                return CLI_USAGE;
-        }
-        code = fleet_get_volumes(group, &order->all);
-        if (code != 0 || count == 0)
+        if (code != 0)
                 return code;
-        volume_name_normalize(order->arguments.items[0]);
-        order->volume = fleet_find_volume(order->all, order->arguments.items[0]);
-        if (order->volume)
-                return 0;
-        fleet_complain(group,
-                       "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= is "
-                       "started",
-                       order->arguments.items[0], group->program);
-        return CLI_FAILED;
+        return count > 0 ? volume_command_find(group, order) : fleet_get_volumes(group, &order->all);
 }
 
 static void name_home(const json_t *volume, Buffer *to) {
@@ -66,7 +36,7 @@ static void name_users(const json_t *volume, const char *what, Buffer *facts) {
 }
 
 int volume_verb_abandon(void *group, int argc, char **argv) {
-        _cleanup_(order_deinit) Order order = {0};
+        _cleanup_volume_command_ VolumeCommand order = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         int code = order_begin(group, "abandon", 1, argc, argv, &order);
 
@@ -81,6 +51,14 @@ int volume_verb_abandon(void *group, int argc, char **argv) {
         name_users(order.volume, "will start with an empty volume", &facts);
         (void)buffer_append_string(&facts, "\nNo file is deleted. The new home will be a machine that has no old files "
                                            "of the volume.");
+        if (json_is_object(json_object_get(order.volume, "copy")) &&
+            !str_equals(cli_text(order.volume, "state"), "ready")) {
+                (void)buffer_printf(&facts,
+                                    "\nTo keep the data, use \"faering volume recover %s\" instead. It starts from ",
+                                    cli_text(order.volume, "name"));
+                volume_name_copy(json_object_get(order.volume, "copy"), &facts);
+                (void)buffer_append_byte(&facts, '.');
+        }
         warn_of_home(order.volume, &facts);
         code = fleet_ask_user(group, &facts, order.yes) ?: fleet_order_volume(group, "abandon", order.volume, "");
         if (code == 0)
@@ -89,7 +67,7 @@ int volume_verb_abandon(void *group, int argc, char **argv) {
 }
 
 int volume_verb_adopt(void *group, int argc, char **argv) {
-        _cleanup_(order_deinit) Order order = {0};
+        _cleanup_volume_command_ VolumeCommand order = {0};
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         int code = order_begin(group, "adopt", 2, argc, argv, &order);
@@ -119,7 +97,7 @@ int volume_verb_adopt(void *group, int argc, char **argv) {
 }
 
 int volume_verb_confirm(void *group, int argc, char **argv) {
-        _cleanup_(order_deinit) Order order = {0};
+        _cleanup_volume_command_ VolumeCommand order = {0};
         int code = order_begin(group, "confirm", 1, argc, argv, &order);
 
         if (code != 0)
@@ -133,7 +111,7 @@ int volume_verb_confirm(void *group, int argc, char **argv) {
 
 /* ---- forget ---- */
 
-static int choose_away(FleetGroup *group, const Order *order, json_t *chosen) {
+static int choose_away(FleetGroup *group, const VolumeCommand *order, json_t *chosen) {
         json_t *away = json_object_get(order->all, "away"), *machine;
         size_t k;
 
@@ -159,7 +137,7 @@ static int choose_away(FleetGroup *group, const Order *order, json_t *chosen) {
         return 0;
 }
 
-static void describe_forgotten(const Order *order, const json_t *machine, Buffer *facts) {
+static void describe_forgotten(const VolumeCommand *order, const json_t *machine, Buffer *facts) {
         const json_t *volume;
         size_t i;
 
@@ -172,7 +150,7 @@ static void describe_forgotten(const Order *order, const json_t *machine, Buffer
 }
 
 int volume_verb_forget(void *group, int argc, char **argv) {
-        _cleanup_(order_deinit) Order order = {0};
+        _cleanup_volume_command_ VolumeCommand order = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         json_auto_t *chosen = json_array();
         int code = order_begin(group, "forget", 0, argc, argv, &order);

@@ -3,7 +3,6 @@
  * fleet drop the volume. So an interrupted command leaves a volume that is whole or gone, and can be repeated.
  */
 #include "cli/app/engine.h"
-#include "cli/confirm.h"
 #include "cli/volume/volume.h"
 
 static bool has_files_to_delete(const json_t *volume) {
@@ -58,6 +57,7 @@ static int check(FleetGroup *group, const json_t *volume) {
 
 static void describe(const json_t *volume, Buffer *facts) {
         const char *name = cli_text(volume, "name"), *home = cli_text(volume, "machine");
+        const size_t copies = json_array_size(json_object_get(volume, "copies"));
         const json_t *copy;
         size_t i;
 
@@ -71,6 +71,10 @@ static void describe(const json_t *volume, Buffer *facts) {
                 (void)buffer_append_byte(facts, ')');
         }
         (void)buffer_append_string(facts, has_files_to_delete(volume) ? " with all its data." : ". Its files stay.");
+        if (copies == 1)
+                (void)buffer_append_string(facts, " Its copy is deleted, too.");
+        else if (copies > 1)
+                (void)buffer_printf(facts, " Its %zu copies are deleted, too.", copies);
         json_array_foreach (json_object_get(volume, "dataOn"), i, copy)
                 if (!str_equals(cli_text(copy, "machine"), home))
                         (void)buffer_printf(facts, " The old files on %s stay, and a new volume %s would use them.",

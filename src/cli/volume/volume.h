@@ -1,6 +1,9 @@
 #pragma once
 /* `faering volume`: the data that Volume= ties units to. It talks to fleet, and has that group's options. */
+#include "cli/confirm.h"
+#include "cli/fleet/copies.h"
 #include "cli/fleet/names.h"
+#include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
 
 extern const Verb volume_verbs[];
@@ -9,13 +12,64 @@ int volume_group_main(const char *program, int argc, char **argv);
 
 int volume_verb_abandon(void *group, int argc, char **argv);
 int volume_verb_adopt(void *group, int argc, char **argv);
+int volume_verb_cancel(void *group, int argc, char **argv);
 int volume_verb_confirm(void *group, int argc, char **argv);
+int volume_verb_copies(void *group, int argc, char **argv);
+int volume_verb_copy(void *group, int argc, char **argv);
+int volume_verb_discard(void *group, int argc, char **argv);
 int volume_verb_forget(void *group, int argc, char **argv);
 int volume_verb_list(void *group, int argc, char **argv);
+int volume_verb_move(void *group, int argc, char **argv);
+int volume_verb_recover(void *group, int argc, char **argv);
 int volume_verb_remove(void *group, int argc, char **argv);
+int volume_verb_rewind(void *group, int argc, char **argv);
 
 /* Sets "size" of each machine with data, and of the volume if its home is one of them. `known` keeps the machines' answers. */
 void volume_add_sizes(FleetGroup *group, json_t *volume, json_t *known);
 
 /* Appends such a size, which may be NULL. */
 void volume_format_size(const json_t *size, Buffer *to);
+
+/* ---- command.c. Functions that return int give 0, or the exit code after saying why ---- */
+
+typedef struct VolumeCommand {
+        StringList arguments;
+        bool yes;
+        json_t *all;    /* the daemon's answer about volumes */
+        json_t *volume; /* borrowed from it: the one that the first argument names */
+} VolumeCommand;
+
+void volume_command_deinit(VolumeCommand *command);
+#define _cleanup_volume_command_ _cleanup_(volume_command_deinit)
+
+#define VOLUME_YES_OPTION(command) {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &(command).yes, NULL}
+
+/* Takes `least` to `most` arguments. Returns -1 after --help. */
+int volume_command_parse(FleetGroup *group, const char *name, const Option *options, size_t least, size_t most,
+                         int argc, char **argv, VolumeCommand *command);
+
+/* Sets `all` and `volume`. The second fails if the daemon's release does not know copies. */
+int volume_command_find(FleetGroup *group, VolumeCommand *command);
+int volume_command_find_copies(FleetGroup *group, VolumeCommand *command);
+
+/* Puts the ID of the machine with that name into the order of a transfer. NULL changes nothing. */
+int volume_order_machine(FleetGroup *group, char *machine, json_t *order);
+
+/* As fleet_transfer_check(), but a refusal is a failure. */
+int volume_order_check(FleetGroup *group, const json_t *order, json_t **ret_transfer);
+
+/* copies_choose() at the present time. */
+int volume_choose_copy(FleetGroup *group, const json_t *volume, const char *when, json_t **ret_copy);
+
+/* Append "volumes a, b" for an array of names, and "the copy of TIME on m3, which is 12 min old". */
+void volume_name_several(const json_t *names, Buffer *to);
+void volume_name_copy(const json_t *copy, Buffer *to);
+
+/* Each appends a line, if there is something to say: the units of those volumes, the copy's warning, and the volumes of the
+ * group that the copy lacks. `what` says what becomes of them. */
+void volume_name_units(json_t *all, const json_t *names, const char *what, Buffer *to);
+void volume_warn_of_copy(const json_t *copy, Buffer *to);
+void volume_name_lacking(const json_t *volume, const json_t *copy, const char *what, Buffer *to);
+
+/* After a transfer: waits until the home has marked those volumes. */
+int volume_wait_ready(FleetGroup *group, const json_t *names);

@@ -1,0 +1,165 @@
+/* What the verbs about one volume share: their start, the sentences that they have in common, and their end. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "cli/volume/volume.h"
+
+enum { LOOK_MSEC = 100, TELL_SEC = 5, DECISION_SEC = 10 };
+
+void volume_command_deinit(VolumeCommand *command) {
+        string_list_deinit(&command->arguments);
+        json_decref(command->all);
+}
+
+int volume_command_parse(FleetGroup *group, const char *name, const Option *options, size_t least, size_t most,
+                         int argc, char **argv, VolumeCommand *command) {
+        const Verb *verb = verb_find(volume_verbs, name, false);
+        int code;
+
+        if (verb_parse(verb, group->program, options, OPTIONS_GNU, argc, argv, &command->arguments, &code) < 0)
+                return code == CLI_OK ? -1 : code;
+        if (command->arguments.length >= least && command->arguments.length <= most)
+                return 0;
+        fleet_complain(group, "%s needs %s, as in \"%s %s\"", name, verb->arguments, group->program, verb->example);
+        return CLI_USAGE;
+}
+
+int volume_command_find(FleetGroup *group, VolumeCommand *command) {
+        int code = fleet_get_volumes(group, &command->all);
+
+        if (code != 0)
+                return code;
+        volume_name_normalize(command->arguments.items[0]);
+        command->volume = fleet_find_volume(command->all, command->arguments.items[0]);
+        if (command->volume)
+                return 0;
+        fleet_complain(group,
+                       "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= is "
+                       "started",
+                       command->arguments.items[0], group->program);
+        return CLI_FAILED;
+}
+
+int volume_command_find_copies(FleetGroup *group, VolumeCommand *command) {
+        int code = volume_command_find(group, command);
+
+        if (code != 0 || json_object_get(command->volume, "copies"))
+                return code;
+        fleet_complain(group, COPIES_UNKNOWN);
+        return CLI_FAILED;
+}
+
+int volume_order_machine(FleetGroup *group, char *machine, json_t *order) {
+        _cleanup_string_list_ StringList ids = {0};
+        int code = machine ? fleet_find_machines(group, &(StringList){.items = &machine, .length = 1}, &ids) : 0;
+
+        if (code != 0 || !machine)
+                return code;
+        return json_object_set_new(order, "machine", json_string(ids.items[0])) < 0 ? CLI_FAILED : 0;
+}
+
+int volume_order_check(FleetGroup *group, const json_t *order, json_t **ret_transfer) {
+        Error refusal = ERROR_NONE;
+        int code = fleet_transfer_check(group, order, ret_transfer, &refusal);
+
+        if (code != 0 || *ret_transfer)
+                return code;
+        fleet_complain(group, "%s", refusal.text);
+        return CLI_FAILED;
+}
+
+int volume_choose_copy(FleetGroup *group, const json_t *volume, const char *when, json_t **ret_copy) {
+        Error error = ERROR_NONE;
+        int r = copies_choose(volume, when, clock_wall(), ret_copy, &error);
+
+        if (r >= 0)
+                return 0;
+        fleet_complain(group, "%s", error.text);
+        return r == -EINVAL ? CLI_USAGE : CLI_FAILED;
+}
+
+/* ---- sentences ---- */
+
+void volume_name_several(const json_t *names, Buffer *to) {
+        (void)buffer_printf(to, "volume%s ", json_array_size(names) == 1 ? "" : "s");
+        copies_join(names, to);
+}
+
+void volume_name_units(json_t *all, const json_t *names, const char *what, Buffer *to) {
+        json_auto_t *units = json_object();
+        const json_t *name, *unit;
+        size_t i, k;
+
+        json_array_foreach (names, i, name)
+                json_array_foreach (json_object_get(fleet_find_volume(all, json_string_value(name) ?: ""), "users"), k,
+                                    unit)
+                        (void)json_object_set(units, json_string_value(unit), json_true());
+        if (json_object_size(units) == 0)
+                return;
+        (void)buffer_printf(to, "\nThese units %s: ", what);
+        copies_join(units, to);
+        (void)buffer_append_byte(to, '.');
+}
+
+void volume_name_copy(const json_t *copy, Buffer *to) {
+        (void)buffer_printf(to, "the copy of %s on %s, which is %s old", copies_time(copy).text,
+                            fleet_place_label(copy).text, copies_age(copy).text);
+}
+
+void volume_warn_of_copy(const json_t *copy, Buffer *to) {
+        if (*cli_text(copy, "warning"))
+                (void)buffer_printf(to, "\nThat copy was made with a warning: %s.", cli_text(copy, "warning"));
+}
+
+void volume_name_lacking(const json_t *volume, const json_t *copy, const char *what, Buffer *to) {
+        json_auto_t *lacking = json_array();
+        json_t *name;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "group"), i, name)
+                if (!json_object_get(json_object_get(copy, "volumes"), json_string_value(name)))
+                        (void)json_array_append(lacking, name);
+        if (json_array_size(lacking) == 0)
+                return;
+        (void)buffer_append_string(to, "\nThe copy lacks ");
+        volume_name_several(lacking, to);
+        (void)buffer_printf(to, " of the same group. %s", what);
+}
+
+/* ---- the end ---- */
+
+static const json_t *find_unready(json_t *all, const json_t *names) {
+        const json_t *name;
+        size_t i;
+
+        json_array_foreach (names, i, name) {
+                const json_t *volume = fleet_find_volume(all, json_string_value(name) ?: "");
+
+                if (volume && !str_equals(cli_text(volume, "state"), "ready"))
+                        return volume;
+        }
+        return NULL;
+}
+
+int volume_wait_ready(FleetGroup *group, const json_t *names) {
+        const Usec start = clock_monotonic();
+
+        for (bool told = false;; (void)usleep(LOOK_MSEC * 1000)) {
+                const Usec waited = (clock_monotonic() - start) / USEC_PER_SEC;
+                json_auto_t *all = NULL;
+                int code = fleet_get_volumes(group, &all);
+                const json_t *volume = find_unready(all, names);
+                const char *state = cli_text(volume, "state");
+
+                if (code != 0 || !volume)
+                        return code;
+                if (waited >= DECISION_SEC && !str_equals(state, "pending") && !str_equals(state, "held")) {
+                        fleet_complain(group, "the data has arrived, but %s", cli_text(volume, "why"));
+                        return CLI_FAILED;
+                }
+                if (waited >= TELL_SEC && !told) {
+                        told = true;
+                        (void)fprintf(stderr, "  %s\n", cli_text(volume, "why"));
+                }
+        }
+}

@@ -1,0 +1,173 @@
+/* copies, copy and discard: list the kept copies, make one, and delete one. */
+#include "cli/volume/volume.h"
+
+static json_int_t number(const json_t *object, const char *key) {
+        return json_integer_value(json_object_get(object, key));
+}
+
+/* The copies of `only`, or of all volumes if it is NULL: each once, the newest first. */
+static json_t *collect(const json_t *all, const json_t *only) {
+        json_t *copies = json_array(), *volume, *copy;
+        json_auto_t *seen = json_object();
+        size_t i, k;
+
+        json_array_foreach (json_object_get(all, "volumes"), i, volume)
+                json_array_foreach (json_object_get(!only || volume == only ? volume : NULL, "copies"), k, copy) {
+                        size_t at = json_array_size(copies);
+
+                        if (json_object_get(seen, cli_text(copy, "id")))
+                                continue;
+                        while (at > 0 && number(json_array_get(copies, at - 1), "at") < number(copy, "at"))
+                                at--;
+                        (void)json_object_set(seen, cli_text(copy, "id"), json_true());
+                        (void)json_array_insert(copies, at, copy);
+                }
+        return copies;
+}
+
+static void add_row(Table *table, const json_t *copy) {
+        _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
+        char pause[32] = "-";
+
+        if (number(copy, "pauseMsec") > 0)
+                (void)snprintf(pause, sizeof(pause), "%.2f s", (double)number(copy, "pauseMsec") / 1000);
+        copies_join(json_object_get(copy, "volumes"), &volumes);
+        (void)table_add(table, cli_text(copy, "id"));
+        (void)table_add(table, copies_time(copy).text);
+        (void)table_add(table, copies_age(copy).text);
+        (void)table_add(table, fleet_place_label(copy).text);
+        (void)table_add(table, copies_size((uint64_t)number(copy, "bytes")).text);
+        (void)table_add(table, cli_text(copy, "reason"));
+        (void)table_add(table, pause);
+        (void)table_add(table, buffer_string(&volumes) ?: "");
+}
+
+static void print_copies(const json_t *copies, bool legend) {
+        static const char *const header[] = {"ID", "TIME", "AGE", "MACHINE", "SIZE", "REASON", "PAUSE", "VOLUMES"};
+        _cleanup_string_list_ StringList away = {0};
+        _cleanup_table_ Table table = {0};
+        const json_t *copy;
+        size_t i;
+
+        table_init(&table, ARRAY_SIZE(header));
+        for (i = 0; i < ARRAY_SIZE(header); i++)
+                (void)table_add(&table, header[i]);
+        json_array_foreach (copies, i, copy)
+                add_row(&table, copy);
+        table_print(&table, TABLE_SPACES, legend);
+        cli_flush();
+        json_array_foreach (copies, i, copy) {
+                if (*cli_text(copy, "warning"))
+                        (void)fprintf(stderr, "copy %s: %s\n", cli_text(copy, "id"), cli_text(copy, "warning"));
+                if (cli_flag(copy, "present") || string_list_contains(&away, cli_text(copy, "machine")))
+                        continue;
+                (void)string_list_add(&away, cli_text(copy, "machine"));
+                (void)fprintf(stderr, "%s is away, so its copies cannot be used now\n", fleet_place_label(copy).text);
+        }
+}
+
+int volume_verb_copies(void *group, int argc, char **argv) {
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        bool as_json = false, no_legend = false;
+        const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
+                                  FLEET_FORM_OPTION(as_json),
+                                  {0}};
+        json_auto_t *copies = NULL;
+        int code = volume_command_parse(group, "copies", options, 0, 1, argc, argv, &command);
+
+        if (code == 0)
+                code = command.arguments.length > 0 ? volume_command_find(group, &command)
+                                                    : fleet_get_volumes(group, &command.all);
+        if (code != 0)
+                return max_of(code, 0);
+        copies = collect(command.all, command.volume);
+        if (as_json) {
+                (void)json_dumpf(copies, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
+                printf("\n");
+        } else {
+                print_copies(copies, !no_legend);
+        }
+        return CLI_OK;
+}
+
+/* ---- copy ---- */
+
+int volume_verb_copy(void *group, int argc, char **argv) {
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_free_ char *machine = NULL;
+        const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
+                                   "the machine that is to hold it (default: as for scheduled copies)", &machine, NULL},
+                                  {0}};
+        json_auto_t *order = NULL;
+        int code = volume_command_parse(group, "copy", options, 1, 1, argc, argv, &command)
+                           ?: volume_command_find_copies(group, &command);
+
+        if (code != 0)
+                return max_of(code, 0);
+        order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", cli_text(command.volume, "name"), "reason",
+                          "request");
+        return volume_order_machine(group, machine, order) ?: fleet_transfer_run_copy(group, order);
+}
+
+/* ---- discard ---- */
+
+static bool has_other_copy(const json_t *volume, const json_t *doomed) {
+        const json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "copies"), i, copy)
+                if (!str_equals(cli_text(copy, "id"), cli_text(doomed, "id")) && !copies_is_leftover(copy))
+                        return true;
+        return false;
+}
+
+static void describe_discard(json_t *all, const json_t *copy, Buffer *facts) {
+        const json_t *volume;
+        size_t i;
+
+        (void)buffer_append_string(facts, "This deletes ");
+        volume_name_copy(copy, facts);
+        (void)buffer_printf(facts, ". It has %s of ", copies_size((uint64_t)number(copy, "bytes")).text);
+        copies_join(json_object_get(copy, "volumes"), facts);
+        (void)buffer_append_byte(facts, '.');
+        if (copies_is_leftover(copy))
+                (void)buffer_printf(facts, "\nThat data was %s, and may have changes that exist nowhere else.",
+                                    str_equals(cli_text(copy, "reason"), "replaced") ? "replaced" : "set aside");
+        json_array_foreach (json_object_get(all, "volumes"), i, volume) {
+                const json_t *copies = json_object_get(volume, "copies");
+
+                if (!copies_find(copies, cli_text(copy, "id")) || has_other_copy(volume, copy) ||
+                    (copies_is_leftover(copy) && json_array_size(copies) > 1))
+                        continue;
+                (void)buffer_printf(facts, "\nWarning: it is the last copy of volume %s%s.", cli_text(volume, "name"),
+                                    cli_flag(volume, "present") ? "" : ", and may be all that is left of that data");
+        }
+}
+
+int volume_verb_discard(void *userdata, int argc, char **argv) {
+        FleetGroup *group = userdata;
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        const Option options[] = {VOLUME_YES_OPTION(command), {0}};
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        json_auto_t *copies = NULL, *order = NULL, *plan = NULL;
+        const json_t *copy;
+        int code = volume_command_parse(group, "discard", options, 1, 1, argc, argv, &command)
+                           ?: fleet_get_volumes(group, &command.all);
+
+        if (code != 0)
+                return max_of(code, 0);
+        copies = collect(command.all, NULL);
+        copy = copies_find(copies, command.arguments.items[0]);
+        if (!copy) {
+                fleet_complain(group, "there is no copy with the ID %s; see \"%s copies\"", command.arguments.items[0],
+                               group->program);
+                return CLI_FAILED;
+        }
+        order = json_pack("{s:s, s:s}", "kind", "discard", "copy", cli_text(copy, "id"));
+        describe_discard(command.all, copy, &facts);
+        code = volume_order_check(group, order, &plan)
+                       ?: fleet_ask_user(group, &facts, command.yes) ?: fleet_transfer_run(group, order, NULL);
+        if (code == 0)
+                printf("Copy %s is deleted\n", cli_text(copy, "id"));
+        return code;
+}

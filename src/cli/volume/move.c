@@ -1,0 +1,122 @@
+/* move: gives a group of volumes another home. cancel: stops that, or any other transfer. */
+#include "cli/volume/volume.h"
+
+static bool has_data_on(const json_t *volume, const char *machine) {
+        const json_t *place;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "dataOn"), i, place)
+                if (str_equals(cli_text(place, "machine"), machine))
+                        return true;
+        return false;
+}
+
+static void describe_move(const VolumeCommand *command, const json_t *plan, Buffer *facts) {
+        const MachineLabel from = fleet_machine_label(cli_text(plan, "from")),
+                           to = fleet_machine_label(cli_text(plan, "to"));
+        const json_t *names = json_object_get(plan, "volumes"), *name;
+        bool has_paths = false, has_others = false;
+        size_t i;
+
+        (void)buffer_append_string(facts, "This moves ");
+        volume_name_several(names, facts);
+        (void)buffer_printf(facts, " from %s to %s.", from.text, to.text);
+        volume_name_units(command->all, names, "go along, and stop while the last changes are sent", facts);
+        json_array_foreach (names, i, name) {
+                const char *text = json_string_value(name) ?: "";
+
+                has_paths |= volume_is_path(text);
+                has_others |= !volume_is_path(text);
+                if (has_data_on(fleet_find_volume(command->all, text), cli_text(plan, "to")))
+                        (void)buffer_printf(facts, "\n%s already has files of %s. They are kept as a copy.", to.text,
+                                            text);
+        }
+        if (has_others)
+                (void)buffer_printf(facts, "\nThe old data stays on %s until units have run on %s and are healthy.",
+                                    from.text, to.text);
+        if (has_paths)
+                (void)buffer_printf(facts, "\nThe files of paths stay on %s, unused.", from.text);
+}
+
+static int begin_move(FleetGroup *group, const VolumeCommand *command, const json_t *order, json_t **ret_transfer) {
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        json_auto_t *plan = NULL;
+        int code = volume_order_check(group, order, &plan);
+
+        if (code != 0)
+                return code;
+        if (*cli_text(plan, "cannotRun")) {
+                fleet_complain(group, "nothing was changed, as the units could not run on %s: %s",
+                               fleet_machine_label(cli_text(plan, "to")).text, cli_text(plan, "cannotRun"));
+                return CLI_FAILED;
+        }
+        describe_move(command, plan, &facts);
+        return fleet_ask_user(group, &facts, command->yes) ?: fleet_transfer_order(group, order, ret_transfer);
+}
+
+int volume_verb_move(void *group, int argc, char **argv) {
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        const Option options[] = {VOLUME_YES_OPTION(command), {0}};
+        json_auto_t *order = NULL, *transfer = NULL;
+        json_t *earlier;
+        const char *name, *target;
+        int code = volume_command_parse(group, "move", options, 2, 2, argc, argv, &command)
+                           ?: volume_command_find_copies(group, &command);
+
+        if (code != 0)
+                return max_of(code, 0);
+        name = cli_text(command.volume, "name");
+        order = json_pack("{s:s, s:s}", "kind", "move", "name", name);
+        code = volume_order_machine(group, command.arguments.items[1], order);
+        if (code != 0)
+                return code;
+        target = cli_text(order, "machine");
+        earlier = fleet_transfer_of(command.volume, "move");
+        if (!earlier && str_equals(cli_text(command.volume, "machine"), target)) {
+                printf("Volume %s is already on %s\n", name, fleet_machine_label(target).text);
+                return CLI_OK;
+        }
+        if (str_equals(cli_text(earlier, "to"), target))
+                transfer = fleet_transfer_rejoin(earlier);
+        else
+                code = begin_move(group, &command, order, &transfer);
+        return code ?: fleet_transfer_follow_move(group, transfer);
+}
+
+/* ---- cancel ---- */
+
+static int cancel_one(FleetGroup *group, const json_t *transfer) {
+        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+        json_auto_t *end = NULL;
+        int code = fleet_transfer_cancel(group, transfer, &end);
+
+        if (code != 0)
+                return code;
+        fleet_transfer_name(transfer, &name);
+        if (str_equals(cli_text(transfer, "step"), "proving") || str_equals(cli_text(end, "step"), "done"))
+                printf("It is too late to undo %s, which has ended. %s\n", buffer_string(&name) ?: "",
+                       str_equals(cli_text(transfer, "kind"), "move") ? "The old data is kept"
+                                                                      : "Nothing was cancelled");
+        else
+                printf("Cancelled %s\n", buffer_string(&name) ?: "");
+        return 0;
+}
+
+int volume_verb_cancel(void *group, int argc, char **argv) {
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        const Option options[] = {{0}};
+        const json_t *transfers;
+        int code = volume_command_parse(group, "cancel", options, 1, 1, argc, argv, &command)
+                           ?: volume_command_find_copies(group, &command);
+
+        if (code != 0)
+                return max_of(code, 0);
+        if (!fleet_transfer_of(command.volume, NULL))
+                printf("Nothing is under way for volume %s\n", cli_text(command.volume, "name"));
+        /* The last first, or else it would begin when the one before it ends. */
+        transfers = json_object_get(command.volume, "transfers");
+        for (size_t i = json_array_size(transfers); i-- > 0;)
+                if (!fleet_transfer_is_finished(json_array_get(transfers, i)))
+                        code = cancel_one(group, json_array_get(transfers, i)) ?: code;
+        return code;
+}

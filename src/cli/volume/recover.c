@@ -1,0 +1,157 @@
+/* recover: starts from a copy when a volume's home is lost. It names all that this costs before it asks. */
+#include "cli/volume/volume.h"
+
+static bool is_home_away(const json_t *volume) {
+        return *cli_text(volume, "machine") && !cli_flag(volume, "present");
+}
+
+static void name_other_data(const FleetGroup *group, const json_t *volume, const json_t *plan, Buffer *facts) {
+        const char *name = cli_text(volume, "name");
+        const json_t *place;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "dataOn"), i, place) {
+                const MachineLabel machine = fleet_place_label(place);
+
+                if (is_home_away(volume) && str_equals(cli_text(place, "machine"), cli_text(volume, "machine")))
+                        continue;
+                (void)buffer_printf(facts,
+                                    "\n%s still has files of %s. If they are newer than the copy, use them instead: "
+                                    "\"%s adopt %s %s\".%s",
+                                    machine.text, name, group->program, name, machine.text,
+                                    str_equals(cli_text(place, "machine"), cli_text(plan, "to"))
+                                            ? " Otherwise they are kept as another copy."
+                                            : "");
+        }
+}
+
+static void name_newer_copy(const json_t *volume, const json_t *chosen, Buffer *facts) {
+        const json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "copies"), i, copy) {
+                if (copy == chosen)
+                        return;
+                if (copies_is_leftover(copy) || cli_flag(copy, "present") ||
+                    str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")))
+                        continue;
+                (void)buffer_printf(facts, "\n%s has a newer copy, %s old, but is away.", fleet_place_label(copy).text,
+                                    copies_age(copy).text);
+                return;
+        }
+}
+
+static void describe(const FleetGroup *group, const VolumeCommand *command, const json_t *plan, Buffer *facts) {
+        const json_t *volume = command->volume, *names = json_object_get(plan, "volumes"), *name;
+        const json_t *copy = copies_find(json_object_get(volume, "copies"), cli_text(plan, "copy"));
+        const MachineLabel to = fleet_machine_label(cli_text(plan, "to")), home = fleet_place_label(volume);
+        size_t i;
+
+        (void)buffer_append_string(facts, "This recovers ");
+        volume_name_several(names, facts);
+        (void)buffer_printf(facts, " on %s from ", to.text);
+        volume_name_copy(copy, facts);
+        (void)buffer_append_string(facts, ".\nAll that was written after that time is lost.");
+        volume_warn_of_copy(copy, facts);
+        name_newer_copy(volume, copy, facts);
+        volume_name_lacking(volume, copy, "Units that need it go on waiting, until you recover or abandon that, too.",
+                            facts);
+        json_array_foreach (names, i, name)
+                name_other_data(group, fleet_find_volume(command->all, json_string_value(name) ?: ""), plan, facts);
+        if (*cli_text(plan, "cannotRun"))
+                (void)buffer_printf(facts,
+                                    "\nWarning: the units could not run on %s: %s. --to chooses another machine.",
+                                    to.text, cli_text(plan, "cannotRun"));
+        else
+                volume_name_units(command->all, names, "will run there", facts);
+        if (is_home_away(volume))
+                (void)buffer_printf(
+                        facts,
+                        "\n%s is away. If it is only cut off, it still runs the units, and they would run "
+                        "on two machines. When it returns, its data is set aside: neither used nor deleted.",
+                        home.text);
+}
+
+static int ask(FleetGroup *group, const VolumeCommand *command, const json_t *plan) {
+        _cleanup_free_ char *question = str_printf("Is %s really off?", fleet_place_label(command->volume).text);
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        Error error = {"out of memory"};
+
+        describe(group, command, plan, &facts);
+        if (question && buffer_failed(&facts) == 0 && buffer_string(&facts)) {
+                (void)fprintf(stderr, "%s\n", buffer_string(&facts));
+                if (cli_ask(is_home_away(command->volume) ? question : "Go on?", command->yes, &error) >= 0)
+                        return 0;
+        }
+        fleet_complain(group, "%s", error.text);
+        return CLI_FAILED;
+}
+
+static int begin(FleetGroup *group, const VolumeCommand *command, json_t *order, json_t **ret_transfer) {
+        json_auto_t *plan = NULL;
+        int code = volume_order_check(group, order, &plan) ?: ask(group, command, plan);
+
+        if (code != 0)
+                return code;
+        /* The order is for exactly what the user has agreed to. */
+        if (json_object_set(order, "copy", json_object_get(plan, "copy")) < 0 ||
+            json_object_set(order, "machine", json_object_get(plan, "to")) < 0)
+                return CLI_FAILED;
+        return fleet_transfer_order(group, order, ret_transfer);
+}
+
+/* An earlier run of the same command: it is under way, or has made the volume ready and waits for the old home. */
+static json_t *find_earlier(const json_t *volume, const json_t *order) {
+        json_t *transfer;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
+                if (str_equals(cli_text(transfer, "kind"), "recover") &&
+                    (!fleet_transfer_is_finished(transfer) ||
+                     (str_equals(cli_text(transfer, "step"), "setting-aside") && cli_flag(volume, "present") &&
+                      str_equals(cli_text(transfer, "to"), cli_text(volume, "machine")))) &&
+                    (!*cli_text(order, "machine") ||
+                     str_equals(cli_text(order, "machine"), cli_text(transfer, "to"))) &&
+                    (!*cli_text(order, "copy") || str_equals(cli_text(order, "copy"), cli_text(transfer, "copy"))))
+                        return transfer;
+        return NULL;
+}
+
+int volume_verb_recover(void *group, int argc, char **argv) {
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_free_ char *machine = NULL, *when = NULL;
+        const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
+                                   "the new home (default: the machine that has the copy)", &machine, NULL},
+                                  {"from", 0, OPTION_STRING, "TIME", NULL,
+                                   "take the newest copy at or before this time, or the copy with this ID", &when,
+                                   NULL},
+                                  VOLUME_YES_OPTION(command),
+                                  {0}};
+        json_auto_t *order = NULL, *transfer = NULL;
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        json_t *copy = NULL, *earlier, *names;
+        int code = volume_command_parse(group, "recover", options, 1, 1, argc, argv, &command)
+                           ?: volume_command_find_copies(group, &command);
+
+        if (code == 0 && when)
+                code = volume_choose_copy(group, command.volume, when, &copy);
+        if (code != 0)
+                return max_of(code, 0);
+        order = json_pack("{s:s, s:s, s:O*}", "kind", "recover", "name", cli_text(command.volume, "name"), "copy",
+                          json_object_get(copy, "id"));
+        code = volume_order_machine(group, machine, order);
+        if (code != 0)
+                return code;
+        earlier = find_earlier(command.volume, order);
+        if (earlier)
+                transfer = fleet_transfer_rejoin(earlier);
+        else
+                code = begin(group, &command, order, &transfer);
+        names = json_object_get(transfer, "volumes");
+        code = code ?: fleet_transfer_follow(group, transfer, NULL) ?: volume_wait_ready(group, names);
+        if (code != 0)
+                return code;
+        volume_name_several(names, &text);
+        printf("Recovered %s on %s\n", buffer_string(&text) ?: "", fleet_machine_label(cli_text(transfer, "to")).text);
+        return CLI_OK;
+}

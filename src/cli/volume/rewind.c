@@ -1,0 +1,73 @@
+/* rewind: goes back to an earlier copy. What it replaces becomes a copy itself, so the same verb undoes it. */
+#include "cli/volume/volume.h"
+
+static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *copy, const json_t *order,
+                 json_t **ret_transfer) {
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        json_auto_t *plan = NULL;
+        int code = volume_order_check(group, order, &plan);
+        const json_t *names = json_object_get(plan, "volumes");
+
+        if (code != 0)
+                return code;
+        (void)buffer_append_string(&facts, "This takes ");
+        volume_name_several(names, &facts);
+        (void)buffer_append_string(&facts, " back to ");
+        volume_name_copy(copy, &facts);
+        (void)buffer_append_string(&facts, ".\nThe present data is kept as another copy.");
+        volume_warn_of_copy(copy, &facts);
+        if (json_array_size(names) > 1)
+                (void)buffer_printf(&facts, " With --only, just %s goes back.", cli_text(command->volume, "name"));
+        if (!cli_flag(order, "only"))
+                volume_name_lacking(command->volume, copy, "That stays as it is.", &facts);
+        volume_name_units(command->all, names, "stop meanwhile", &facts);
+        return fleet_ask_user(group, &facts, command->yes) ?: fleet_transfer_order(group, order, ret_transfer);
+}
+
+/* A volume that had no files leaves no copy. */
+static int conclude(FleetGroup *group, const char *name, const json_t *copy, const json_t *transfer) {
+        _cleanup_free_ char *replaced = str_printf("%s-replaced", cli_text(transfer, "id"));
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        json_auto_t *all = NULL;
+        int code = fleet_get_volumes(group, &all);
+
+        volume_name_several(json_object_get(transfer, "volumes"), &text);
+        printf("Rewound %s to %s\n", buffer_string(&text) ?: "", copies_time(copy).text);
+        if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
+                printf("To undo this: %s rewind %s --to %s\n", group->program, name, replaced);
+        return code;
+}
+
+int volume_verb_rewind(void *group, int argc, char **argv) {
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_free_ char *when = NULL;
+        bool only = false;
+        const Option options[] = {
+                {"to", 0, OPTION_STRING, "TIME", NULL,
+                 "the ID of a copy, or a time such as \"2026-12-26 14:00\", 14:00, yesterday or 2h", &when, NULL},
+                {"only", 0, OPTION_SWITCH, NULL, NULL, "leave the other volumes of the copy as they are", &only, NULL},
+                VOLUME_YES_OPTION(command),
+                {0}};
+        json_auto_t *order = NULL, *transfer = NULL;
+        json_t *copy = NULL, *earlier;
+        int code = volume_command_parse(group, "rewind", options, 1, 1, argc, argv, &command);
+
+        if (code == 0 && !when) {
+                fleet_complain(group, "rewind needs --to TIME; \"faering volume copies %s\" lists the times",
+                               command.arguments.items[0]);
+                return CLI_USAGE;
+        }
+        code = code ?: volume_command_find_copies(group, &command) ?: volume_choose_copy(group, command.volume, when, &copy);
+        if (code != 0)
+                return max_of(code, 0);
+        order = json_pack("{s:s, s:s, s:s, s:b}", "kind", "rewind", "name", cli_text(command.volume, "name"), "copy",
+                          cli_text(copy, "id"), "only", only);
+        earlier = fleet_transfer_of(command.volume, "rewind");
+        if (str_equals(cli_text(earlier, "copy"), cli_text(copy, "id")))
+                transfer = fleet_transfer_rejoin(earlier);
+        else
+                code = begin(group, &command, copy, order, &transfer);
+        return code ?: fleet_transfer_follow(group, transfer, NULL)
+                       ?: volume_wait_ready(group, json_object_get(transfer, "volumes"))
+                       ?: conclude(group, cli_text(command.volume, "name"), copy, transfer);
+}
