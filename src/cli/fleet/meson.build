@@ -3,6 +3,7 @@ cli_sources += files(
   'change.c',
   'context.c',
   'copies.c',
+  'drain-data.c',
   'fleet.c',
   'forecast.c',
   'foreign.c',

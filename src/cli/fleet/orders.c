@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "cli/fleet/drain-data.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 
@@ -199,23 +200,75 @@ static int begin_drain(FleetGroup *group, const char *id, json_t *units, StringL
         return code ?: fleet_warn_of_listed(group, json_object_get(units, id), told) ?: set_state(group, id, "draining");
 }
 
+static int drain_units(FleetGroup *group, const StringList *ids, bool no_block) {
+        _cleanup_string_list_ StringList told = {0};
+        json_auto_t *units = json_object();
+        int code = 0, result = CLI_OK;
+
+        for (size_t i = 0; code == 0 && i < ids->length; i++)
+                code = begin_drain(group, ids->items[i], units, &told);
+        if (code != 0 || no_block)
+                return code;
+        for (size_t i = 0; i < ids->length; i++)
+                result = wait_drained(group, ids->items[i], json_object_get(units, ids->items[i])) == CLI_OK ? result : CLI_FAILED;
+        return result;
+}
+
+/* A machine that is already draining stays so: as a cordoned one it would start its stopped units again. */
+static int cordon_if_active(FleetGroup *group, const char *id) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = get_machine(group, id, &answer);
+
+        if (code != 0 || !str_equals(cli_text(answer.json, "state"), "active"))
+                return code;
+        return set_state(group, id, "cordoned");
+}
+
+/* The volumes go first, while their units run. If one cannot, the drain is left out, as it would stop those units. */
+static int drain_with_data(FleetGroup *group, const StringList *ids, char *target) {
+        _cleanup_string_list_ StringList targets = {0};
+        int code = target ? fleet_find_machines(group, &(StringList){.items = &target, .length = 1}, &targets) : 0;
+
+        if (code == 0 && target && string_list_contains(ids, targets.items[0])) {
+                fleet_complain(group, "--to %s names a machine that is to be drained", target);
+                return CLI_USAGE;
+        }
+        for (size_t i = 0; code == 0 && i < ids->length; i++)
+                code = cordon_if_active(group, ids->items[i]);
+        if (code != 0)
+                return code;
+        if (drain_move_volumes(group, ids, target ? targets.items[0] : NULL) != 0) {
+                (void)drain_print_left(group, ids);
+                fleet_complain(group, "not all volumes have moved, so the units were not drained. Repeat the command to go on, or "
+                                      "end the cordon with \"faering machine uncordon %s\"", fleet_machine_label(ids->items[0]).text);
+                return CLI_FAILED;
+        }
+        code = drain_copy_volumes(group, ids);
+        code = drain_units(group, ids, false) ?: code;
+        return drain_print_left(group, ids) ?: code;
+}
+
 int fleet_verb_drain(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList ids = {0}, told = {0};
-        json_auto_t *units = json_object();
-        bool no_block = false;
-        int result = CLI_OK;
-        const Option options[] = {{"no-block", 0, OPTION_SWITCH, NULL, NULL, "do not wait for the units to "
-                                                                             "move", &no_block, NULL}, {0}};
+        _cleanup_string_list_ StringList ids = {0};
+        _cleanup_free_ char *target = NULL;
+        bool no_block = false, with_data = false;
+        const Option options[] = {
+                {"no-block", 0, OPTION_SWITCH, NULL, NULL, "do not wait for the units to move", &no_block, NULL},
+                {"with-data", 0, OPTION_SWITCH, NULL, NULL, "move the volumes too, so that the machine can be retired", &with_data, NULL},
+                {"to", 0, OPTION_STRING, "MACHINE", NULL, "where --with-data moves them (default: the voter with the most free space)",
+                 &target, NULL},
+                {0}};
         int code = parse_machines(group, "drain", options, argc, argv, &ids);
 
-        for (size_t i = 0; code == 0 && i < ids.length; i++)
-                code = begin_drain(group, ids.items[i], units, &told);
-        if (code != 0 || no_block)
+        if (code != 0)
                 return code < 0 ? CLI_OK : code;
-        for (size_t i = 0; i < ids.length; i++)
-                result = wait_drained(group, ids.items[i], json_object_get(units, ids.items[i])) == CLI_OK ? result : CLI_FAILED;
-        return result;
+        if (with_data ? no_block : target != NULL) {
+                fleet_complain(group, with_data ? "--with-data moves one volume after the other, and so cannot be used with --no-block"
+                                                : "--to names the machine for the volumes, and needs --with-data");
+                return CLI_USAGE;
+        }
+        return with_data ? drain_with_data(group, &ids, target) : drain_units(group, &ids, no_block);
 }
 
 /* ---- rebalance ---- */

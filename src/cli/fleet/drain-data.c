@@ -1,0 +1,241 @@
+/* Each step begins with a new look at the volumes and keeps nothing of its own, so a repeated command simply continues. */
+#include "cli/fleet/drain-data.h"
+
+#include "cli/fleet/copies.h"
+#include "cli/fleet/names.h"
+#include "cli/fleet/transfers.h"
+#include "cli/fleet/volumes.h"
+
+#define USAGE_TIMEOUT (3 * USEC_PER_SEC)
+
+/* ---- the choice of a machine ---- */
+
+/* On its fullest disk; 0 if it cannot be asked. */
+static json_int_t ask_free_space(FleetGroup *group, const char *id) {
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = USAGE_TIMEOUT};
+        json_int_t least = 0;
+        const json_t *disk;
+        size_t i;
+
+        (void)buffer_append_string(&target, "/faering/v1/usage?machine=");
+        (void)url_encode(&target, URL_SEGMENT, slice_from(id));
+        spec.target = buffer_string(&target);
+        if (!spec.target || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
+                return 0;
+        json_array_foreach (json_object_get(answer.json, "disks"), i, disk) {
+                json_int_t room = json_integer_value(json_object_get(disk, "free"));
+
+                least = i == 0 ? room : min_of(least, room);
+        }
+        return least;
+}
+
+/* The machines that take data without being named, the one with the most free space first. */
+static int list_targets(FleetGroup *group, json_t *targets) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = fleet_request_own(group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
+        json_t *machine;
+        size_t i;
+
+        json_array_foreach (json_object_get(answer.json, "machines"), i, machine) {
+                size_t at = json_array_size(targets);
+                json_int_t room;
+
+                if (!str_equals(cli_text(machine, "state"), "active") || cli_flag(machine, "rebooting") ||
+                    cli_flag(machine, "worker"))
+                        continue;
+                room = ask_free_space(group, cli_text(machine, "id"));
+                while (at > 0 && json_integer_value(json_object_get(json_array_get(targets, at - 1), "free")) < room)
+                        at--;
+                if (json_array_insert_new(targets, at,
+                                          json_pack("{s:s, s:I}", "id", cli_text(machine, "id"), "free", room)) < 0)
+                        return CLI_FAILED;
+        }
+        return code;
+}
+
+static int order_move(FleetGroup *group, const json_t *volume, const char *named, json_t **ret_transfer) {
+        json_auto_t *targets = named ? json_pack("[{s:s}]", "id", named) : json_array();
+        _cleanup_buffer_ Buffer reasons = BUFFER_INIT;
+        int code = named ? 0 : list_targets(group, targets);
+        const json_t *target;
+        size_t i;
+
+        if (code != 0)
+                return code;
+        json_array_foreach (targets, i, target) {
+                json_auto_t *plan = NULL,
+                            *order = json_pack("{s:s, s:s, s:s}", "kind", "move", "name", cli_text(volume, "name"),
+                                               "machine", cli_text(target, "id"));
+                Error refusal = ERROR_NONE;
+
+                code = fleet_transfer_check(group, order, &plan, &refusal);
+                if (code != 0)
+                        return code;
+                if (plan && !*cli_text(plan, "cannotRun"))
+                        return fleet_transfer_order(group, order, ret_transfer);
+                (void)buffer_printf(&reasons, "\n  to %s: %s", fleet_machine_label(cli_text(target, "id")).text,
+                                    plan ? cli_text(plan, "cannotRun") : refusal.text);
+        }
+        fleet_complain(group, "volume %s cannot move:%s", cli_text(volume, "name"),
+                       json_array_size(targets) > 0
+                               ? buffer_string(&reasons) ?: ""
+                               : " all other machines are cordoned, off, or workers. A worker must be named with --to");
+        return CLI_FAILED;
+}
+
+/* ---- one group after the other ---- */
+
+/* Adds the volume's whole group to `tried`. False if it was there already. */
+static bool try_once(const json_t *volume, json_t *tried) {
+        const json_t *name;
+        size_t i;
+
+        if (json_object_get(tried, cli_text(volume, "name")))
+                return false;
+        json_array_foreach (json_object_get(volume, "group"), i, name)
+                (void)json_object_set(tried, json_string_value(name), json_true());
+        return json_object_set(tried, cli_text(volume, "name"), json_true()) == 0;
+}
+
+/* Returns 0 or the exit code, or -1 if there is nothing to do for this volume. */
+typedef int VolumeStep(FleetGroup *group, const json_t *volume, const StringList *machines, const char *target,
+                       json_t *tried);
+
+static int for_each_group(FleetGroup *group, VolumeStep *step, const StringList *machines, const char *target) {
+        json_auto_t *tried = json_object();
+        int result = 0, code = 0;
+
+        while (code >= 0) {
+                json_auto_t *all = NULL;
+                const json_t *volumes;
+
+                if (fleet_get_volumes(group, &all) != 0)
+                        return CLI_FAILED;
+                volumes = json_object_get(all, "volumes");
+                code = -1;
+                for (size_t i = 0; code < 0 && i < json_array_size(volumes); i++)
+                        code = step(group, json_array_get(volumes, i), machines, target, tried);
+                result = max_of(result, code);
+        }
+        return result;
+}
+
+static int move_group(FleetGroup *group, const json_t *volume, const StringList *machines, const char *target,
+                      json_t *tried) {
+        json_t *earlier = fleet_transfer_of(volume, "move");
+        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+        json_auto_t *transfer = NULL;
+        int code;
+
+        if (!string_list_contains(machines, cli_text(volume, "machine")) &&
+            !string_list_contains(machines, cli_text(earlier, "from")) &&
+            !string_list_contains(machines, cli_text(earlier, "to")))
+                return -1;
+        if (json_object_get(tried, cli_text(volume, "name")))
+                return -1;
+        if (earlier) {
+                transfer = fleet_transfer_rejoin(earlier);
+                code = fleet_transfer_follow_move(group, transfer);
+                if (code != 0)
+                        (void)try_once(volume, tried);
+                return code; /* if it has led to one of these machines, the next round moves it on */
+        }
+        if (!try_once(volume, tried))
+                return -1;
+        if (!json_object_get(volume, "copies")) {
+                fleet_complain(group, "volume %s cannot move: " COPIES_UNKNOWN, cli_text(volume, "name"));
+                return CLI_FAILED;
+        }
+        code = order_move(group, volume, target, &transfer);
+        if (code != 0)
+                return code;
+        copies_join(json_object_get(transfer, "volumes"), &name);
+        printf("Moving %s to %s\n", buffer_string(&name) ?: "", fleet_machine_label(cli_text(transfer, "to")).text);
+        return fleet_transfer_follow_move(group, transfer);
+}
+
+int drain_move_volumes(FleetGroup *group, const StringList *machines, const char *target) {
+        return for_each_group(group, move_group, machines, target);
+}
+
+static int copy_group(FleetGroup *group, const json_t *volume, const StringList *machines, const char *target,
+                      json_t *tried) {
+        /* The second case is a volume that has just moved to the machine with its copies. */
+        const bool needs_one = copies_depend_on(volume, machines) ||
+                               (str_equals(cli_text(volume, "copyState"), "local") && !copies_spare(volume, machines));
+        json_auto_t *order = NULL, *targets = json_array();
+        int code;
+
+        (void)target;
+        if (!needs_one || !str_equals(cli_text(volume, "state"), "ready") || !try_once(volume, tried))
+                return -1;
+        code = list_targets(group, targets);
+        if (code != 0)
+                return code;
+        /* With one machine left there is nowhere to put it, which drain_print_left() says. */
+        if (json_array_size(targets) == 1 &&
+            str_equals(cli_text(json_array_get(targets, 0), "id"), cli_text(volume, "machine")))
+                return 0;
+        order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", cli_text(volume, "name"), "reason", "request");
+        return fleet_transfer_run_copy(group, order);
+}
+
+int drain_copy_volumes(FleetGroup *group, const StringList *machines) {
+        return for_each_group(group, copy_group, machines, NULL);
+}
+
+/* ---- what is left ---- */
+
+static void print_list(const char *what, const json_t *names) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        copies_join(names, &text);
+        if (json_object_size(names) > 0)
+                printf("  %s: %s\n", what, buffer_string(&text) ?: "");
+}
+
+static void print_left_on(const json_t *volumes, const StringList *machines, const char *id) {
+        json_auto_t *homes = json_object(), *unused = json_object(), *only = json_object(), *older = json_object(),
+                    *leftovers = json_object();
+        const json_t *volume, *item;
+        size_t i, k;
+
+        json_array_foreach (volumes, i, volume) {
+                const char *name = cli_text(volume, "name");
+                const bool is_home = str_equals(cli_text(volume, "machine"), id);
+
+                if (is_home)
+                        (void)json_object_set(homes, name, json_true());
+                json_array_foreach (json_object_get(volume, "dataOn"), k, item)
+                        if (!is_home && str_equals(cli_text(item, "machine"), id))
+                                (void)json_object_set(unused, name, json_true());
+                json_array_foreach (json_object_get(volume, "copies"), k, item)
+                        if (str_equals(cli_text(item, "machine"), id) && copies_is_leftover(item))
+                                (void)json_object_set(leftovers, cli_text(item, "id"), json_true());
+                        else if (str_equals(cli_text(item, "machine"), id))
+                                (void)json_object_set(copies_spare(volume, machines) ? older : only, name, json_true());
+        }
+        printf(json_object_size(homes) + json_object_size(unused) + json_object_size(only) + json_object_size(older) +
+                                       json_object_size(leftovers) ==
+                               0
+                       ? "No volume and no copy is left on %s\n"
+                       : "Left on %s:\n",
+               fleet_machine_label(id).text);
+        print_list("the volumes", homes);
+        print_list("the only copies, apart from their home, of", only);
+        print_list("copies, of which another machine has one too, of", older);
+        print_list("old files that are not in use, of", unused);
+        print_list("data that was replaced or set aside, in the copies", leftovers);
+}
+
+int drain_print_left(FleetGroup *group, const StringList *machines) {
+        json_auto_t *all = NULL;
+        int code = fleet_get_volumes(group, &all);
+
+        for (size_t i = 0; code == 0 && i < machines->length; i++)
+                print_left_on(json_object_get(all, "volumes"), machines, machines->items[i]);
+        return code;
+}

@@ -1,0 +1,13 @@
+#pragma once
+/* The part of "drain --with-data" that deals with volumes. `machines` are IDs. Functions return 0 or the exit code, told. */
+#include "cli/fleet/fleet.h"
+
+/* Moves all volumes off those machines, which must be cordoned. `target` is an ID, or NULL for a choice for each group. After a
+ * failure it goes on with the other groups. */
+int drain_move_volumes(FleetGroup *group, const StringList *machines, const char *target);
+
+/* Makes a copy elsewhere of each volume that would have none without those machines. */
+int drain_copy_volumes(FleetGroup *group, const StringList *machines);
+
+/* Prints what each of them still has. */
+int drain_print_left(FleetGroup *group, const StringList *machines);
