@@ -49,6 +49,58 @@ static char *loss_target(const StringList *ids) {
         return buffer_steal_string(&target, NULL);
 }
 
+/* The volumes that have their home or their only copy on the lost machines. */
+static json_t *find_lost_data(const json_t *volumes, const json_t *loss) {
+        _cleanup_string_list_ StringList lost = {0};
+        json_t *found = json_array(), *item;
+        size_t i;
+
+        json_array_foreach(json_object_get(loss, "machines"), i, item)
+                (void)string_list_add(&lost, json_string_value(item) ?: "");
+        json_array_foreach(volumes, i, item) {
+                bool is_home = string_list_contains(&lost, cli_text(item, "machine"));
+
+                if (is_home || copies_depend_on(item, &lost))
+                        (void)json_array_append_new(found, json_pack("{s:s, s:s, s:O?}", "name", cli_text(item, "name"), "loses",
+                                                                     is_home ? "home" : "copy", "copy", copies_spare(item, &lost)));
+        }
+        return found;
+}
+
+/* An older daemon has no volumes. *ret_added: some loss has got "volumes". */
+static int add_lost_data(FleetGroup *group, json_t *losses, bool *ret_added) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = fleet_request(group, "GET", "/faering/v1/volumes", NULL, &answer);
+        json_t *loss;
+        size_t i;
+
+        json_array_foreach(losses, i, loss) {
+                json_auto_t *found = find_lost_data(json_object_get(answer.json, "volumes"), loss);
+
+                if (json_array_size(found) > 0)
+                        *ret_added |= json_object_set(loss, "volumes", found) == 0;
+        }
+        return code;
+}
+
+static void print_lost_data(const json_t *volumes) {
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach(volumes, i, volume) {
+                const json_t *copy = json_object_get(volume, "copy");
+
+                printf("Volume %s ", cli_text(volume, "name"));
+                if (str_equals(cli_text(volume, "loses"), "copy"))
+                        printf("would lose its only copy\n");
+                else if (json_is_object(copy))
+                        printf("would lose the last %s: it can be recovered from its copy on %s\n", copies_age(copy).text,
+                               fleet_place_label(copy).text);
+                else
+                        printf("would be lost: no other machine has a copy\n");
+        }
+}
+
 static void print_losses(const FleetGroup *group, json_t *losses) {
         json_t *loss, *id;
         size_t i, j;
@@ -59,6 +111,7 @@ static void print_losses(const FleetGroup *group, json_t *losses) {
                         printf(" %s", fleet_machine_label(json_string_value(id) ?: "").text);
                 printf(":\n");
                 (void)print_units(group, loss, "no unit moves");
+                print_lost_data(json_object_get(loss, "volumes"));
         }
 }
 
@@ -87,7 +140,7 @@ int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, told = {0};
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        bool as_json = false;
+        bool as_json = false, has_data = false;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
         json_t *losses, *loss;
         size_t i;
@@ -99,6 +152,13 @@ int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         if (code != 0)
                 return code;
         losses = json_object_get(answer.json, "losses");
+        code = add_lost_data(group, losses, &has_data);
+        if (code != 0)
+                return code;
+        if (has_data) {
+                free(answer.body);
+                answer.body = json_dumps(answer.json, JSON_COMPACT);
+        }
         if (as_json)
                 fleet_print_answer(&answer);
         else

@@ -137,6 +137,18 @@ static int connect_to_fleet(FleetGroup *group, Error *error) {
         return fleet_group_connect(group, error);
 }
 
+/* An older daemon has no volumes, and one without a majority does not answer. */
+static int add_volumes(FleetGroup *group, json_t *facts, Error *error) {
+        const HttpCallSpec spec = {
+                .url = &group->endpoint, .target = "/faering/v1/volumes", .head_timeout = OVERVIEW_TIMEOUT};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int r = cli_request(&group->loop, group->http, &spec, &answer, error);
+
+        if (r < 0 || answer.status != 200)
+                return r;
+        return json_object_set(facts, "volumes", answer.json) < 0 ? -ENOMEM : 0;
+}
+
 static int add_fleet(json_t *facts, Error *error) {
         _cleanup_(fleet_group_deinit) FleetGroup group = {0};
         const HttpCallSpec spec = {
@@ -157,6 +169,9 @@ static int add_fleet(json_t *facts, Error *error) {
                 return error_set(error, -EBADMSG, "faering-fleet answers with HTTP status %u%s%s", answer.status,
                                  *message ? ": " : "", message);
         (void)json_object_set(facts, "fleet", answer.json);
+        r = add_volumes(&group, facts, error);
+        if (r < 0)
+                return r;
         return json_object_set_new(facts, "usage", ask_usage(&group, json_object_get(answer.json, "machines"))) < 0
                        ? -ENOMEM
                        : 0;

@@ -1,4 +1,5 @@
 cli_sources += files(
+  'data.c',
   'facts.c',
   'machine-group.c',
   'machines.c',

@@ -1,28 +1,18 @@
 /* Finds what needs attention, the worst first, and says for each problem why it is one and what to do next. */
 #include <stdarg.h>
 
-#include "base/machine-names.h"
 #include "cli/backup/record.h"
 #include "cli/request.h"
 #include "cli/status/amounts.h"
+#include "cli/status/judge.h"
 #include "cli/status/report.h"
 #include "cluster/rules/text.h"
-
-typedef struct Judge {
-        const json_t *facts, *cluster, *fleet, *machines;
-        bool has_majority;
-        size_t voters, answering;
-        MachineNames names;
-        json_t *problems, *notes;
-        bool lacks_memory;
-} Judge;
 
 static long long number(const json_t *object, const char *key) {
         return json_integer_value(json_object_get(object, key));
 }
 
-/* Takes `text` and `next`, and puts the machines' names into them. */
-static void add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next) {
+void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next) {
         _cleanup_free_ char *named = text ? machine_names_apply(&judge->names, text) : NULL;
         json_t *problem =
                 json_pack("{s:s, s:s, s:s, s:s}", "kind", kind, "subject", subject, "text", named, "next", next);
@@ -32,7 +22,7 @@ static void add_problem(Judge *judge, const char *kind, const char *subject, cha
         free(next);
 }
 
-_printf_(2, 3) static void add_note(Judge *judge, const char *format, ...) {
+void judge_add_note(Judge *judge, const char *format, ...) {
         va_list args;
 
         va_start(args, format);
@@ -55,25 +45,27 @@ static void judge_majority(Judge *judge) {
         if (json_array_size(notes) == 0)
                 (void)buffer_append_string(&next, "Start the voters that are down. If all of them run, \"journalctl -u "
                                                   "faering-store\" says why they do not reach each other.");
-        add_problem(judge, "no-majority", "",
-                    json_array_size(notes) > 0
-                            ? strdup(json_string_value(json_array_get(notes, 0)))
-                            : str_printf("The cluster has no majority: %zu of its %zu voters answer, and it needs %zu.",
-                                         judge->answering, judge->voters, judge->voters / 2 + 1),
-                    buffer_steal_string(&next, NULL));
-        add_note(judge, "What works without a majority: running units go on, except those with OnPartition=stop. On a "
-                        "machine that runs, you can use docker and journalctl, read keys, and run \"faering backup\".");
-        add_note(judge,
-                 "What does not: writing keys, \"faering fleet\", and moving the units of a machine that fails.");
+        judge_add_problem(
+                judge, "no-majority", "",
+                json_array_size(notes) > 0
+                        ? strdup(json_string_value(json_array_get(notes, 0)))
+                        : str_printf("The cluster has no majority: %zu of its %zu voters answer, and it needs %zu.",
+                                     judge->answering, judge->voters, judge->voters / 2 + 1),
+                buffer_steal_string(&next, NULL));
+        judge_add_note(judge,
+                       "What works without a majority: running units go on, except those with OnPartition=stop. On a "
+                       "machine that runs, you can use docker and journalctl, read keys, and run \"faering backup\".");
+        judge_add_note(judge,
+                       "What does not: writing keys, \"faering fleet\", and moving the units of a machine that fails.");
 }
 
 static void judge_margin(Judge *judge) {
         if (!judge->has_majority || judge->answering != judge->voters / 2 + 1)
                 return;
         if (judge->answering == judge->voters)
-                add_note(judge, "With fewer than three voters, the cluster stops when a voter fails.");
+                judge_add_note(judge, "With fewer than three voters, the cluster stops when a voter fails.");
         else
-                add_problem(
+                judge_add_problem(
                         judge, "no-margin", "",
                         str_printf("The majority is one failure away: %zu of %zu voters answer, and the cluster needs "
                                    "all of those.",
@@ -88,9 +80,9 @@ static void judge_unfinished(Judge *judge) {
 
         if (judge->has_majority)
                 json_array_foreach (json_object_get(judge->cluster, "notes"), i, item)
-                        add_problem(judge, "unfinished", "", strdup(json_string_value(item)), strdup(""));
+                        judge_add_problem(judge, "unfinished", "", strdup(json_string_value(item)), strdup(""));
         json_array_foreach (json_object_get(judge->fleet, "updating"), i, item)
-                add_problem(
+                judge_add_problem(
                         judge, "unfinished", json_string_value(item) ?: "",
                         str_printf("The update of %s has not finished.", json_string_value(item) ?: ""),
                         strdup("Unless that \"faering fleet update\" is still running, run it again to finish it, or "
@@ -105,16 +97,16 @@ static void judge_daemons(Judge *judge) {
 
         json_object_foreach (json_object_get(judge->facts, "host"), name, daemon)
                 if (!cli_flag(daemon, "answers") && cli_flag(daemon, "wanted"))
-                        add_problem(judge, "daemon", name,
-                                    str_printf("faering-%s does not answer on this machine: %s.", name,
-                                               cli_text(daemon, "why")),
-                                    str_printf("\"systemctl status faering-%s\" says why.", name));
+                        judge_add_problem(judge, "daemon", name,
+                                          str_printf("faering-%s does not answer on this machine: %s.", name,
+                                                     cli_text(daemon, "why")),
+                                          str_printf("\"systemctl status faering-%s\" says why.", name));
         if (*cli_text(judge->facts, "fleetTrouble"))
-                add_problem(judge, "daemon", "fleet",
-                            str_printf("The units are not known: %s.", cli_text(judge->facts, "fleetTrouble")),
-                            strdup(""));
+                judge_add_problem(judge, "daemon", "fleet",
+                                  str_printf("The units are not known: %s.", cli_text(judge->facts, "fleetTrouble")),
+                                  strdup(""));
         else if (judge->fleet && (judge->has_majority || !judge->cluster) && !cli_flag(judge->fleet, "current"))
-                add_problem(
+                judge_add_problem(
                         judge, "daemon", "fleet",
                         str_printf("fleet on %s is not in touch with the store, so what it says of units may be old.",
                                    machine_names_label(&judge->names, cli_text(judge->fleet, "machine")).text),
@@ -143,24 +135,26 @@ static void judge_machine(Judge *judge, const json_t *machine) {
         const bool is_explained = !judge->has_majority && !str_equals(cli_text(machine, "role"), "worker");
 
         if (str_equals(state, "down") && !is_explained)
-                add_problem(judge, "machine-down", name,
-                            str_printf("%s%s%s%s is down: %s.", name, *address ? " (" : "", address,
-                                       *address ? ")" : "",
-                                       !*why                                ? "its registration has expired"
-                                       : str_equals(why, "does not answer") ? "it does not answer"
-                                       : str_starts_with(why, "has not")    ? "its store has never started"
-                                                                            : why),
-                            advise_on_absence(judge, machine));
+                judge_add_problem(judge, "machine-down", name,
+                                  str_printf("%s%s%s%s is down: %s.", name, *address ? " (" : "", address,
+                                             *address ? ")" : "",
+                                             !*why                                ? "its registration has expired"
+                                             : str_equals(why, "does not answer") ? "it does not answer"
+                                             : str_starts_with(why, "has not")    ? "its store has never started"
+                                                                                  : why),
+                                  advise_on_absence(judge, machine));
         else if (str_equals(state, "no-store"))
-                add_problem(judge, "daemon", name, str_printf("%s runs, but its store does not answer.", name),
-                            str_printf("\"systemctl status faering-store\" on %s says why.", name));
+                judge_add_problem(judge, "daemon", name, str_printf("%s runs, but its store does not answer.", name),
+                                  str_printf("\"systemctl status faering-store\" on %s says why.", name));
         else if (str_equals(state, "no-fleet"))
-                add_problem(judge, "daemon", name,
-                            str_printf("%s answers, but its fleet is not registered, so it gets no units.", name),
-                            str_printf("Unless it has just booted, \"systemctl status faering-fleet\" on %s says why.",
-                                       name));
+                judge_add_problem(
+                        judge, "daemon", name,
+                        str_printf("%s answers, but its fleet is not registered, so it gets no units.", name),
+                        str_printf("Unless it has just booted, \"systemctl status faering-fleet\" on %s says why.",
+                                   name));
         else if (str_equals(state, "cordoned") || str_equals(state, "draining"))
-                add_note(judge, "%s gets no new units until you run \"faering machine uncordon %s\".", name, name);
+                judge_add_note(judge, "%s gets no new units until you run \"faering machine uncordon %s\".", name,
+                               name);
 }
 
 static void judge_disk(Judge *judge, const json_t *machine) {
@@ -168,11 +162,12 @@ static void judge_disk(Judge *judge, const json_t *machine) {
         const char *name = cli_text(machine, "name");
 
         if (!json_is_object(disk) && *cli_text(machine, "diskFull")) /* it cannot be asked, but has told the store */
-                add_problem(judge, "disk-full", name, str_printf("On %s, %s.", name, cli_text(machine, "diskFull")),
-                            strdup("Make room there."));
+                judge_add_problem(judge, "disk-full", name,
+                                  str_printf("On %s, %s.", name, cli_text(machine, "diskFull")),
+                                  strdup("Make room there."));
         if (!cli_flag(disk, "nearlyFull"))
                 return;
-        add_problem(
+        judge_add_problem(
                 judge, "disk-full", name,
                 str_printf("A disk of %s is nearly full: %s of %s are free for %s. The machine gets no new units.",
                            name, amount_of_bytes((uint64_t)number(disk, "free")).text,
@@ -203,8 +198,9 @@ static void judge_versions(Judge *judge) {
         json_object_foreach (versions, version, names)
                 (void)buffer_printf(&list, "%s%s on %s", buffer_length(&list) > 0 ? "; " : "", version,
                                     json_string_value(names));
-        add_problem(judge, "mixed-versions", "", str_printf("The machines run different versions: %s.", text_of(&list)),
-                    strdup("Finish the upgrade, one machine after the other."));
+        judge_add_problem(judge, "mixed-versions", "",
+                          str_printf("The machines run different versions: %s.", text_of(&list)),
+                          strdup("Finish the upgrade, one machine after the other."));
 }
 
 /* ---- units ---- */
@@ -239,10 +235,10 @@ static void judge_unit(Judge *judge, const json_t *trouble) {
                 (void)buffer_printf(&text, " and %lld more machine%s", others, others == 1 ? "" : "s");
         (void)buffer_printf(&text, "%s%s%s", *why ? ": " : "", why, str_ends_with(why, ".") ? "" : ".");
         mark = strstr(words[i].next, "%s");
-        add_problem(judge, words[i].condition, unit, buffer_steal_string(&text, NULL),
-                    is_current ? str_printf("%.*s%s%s", (int)(mark - words[i].next), words[i].next, unit,
-                                            mark + strlen("%s"))
-                               : strdup(""));
+        judge_add_problem(judge, words[i].condition, unit, buffer_steal_string(&text, NULL),
+                          is_current ? str_printf("%.*s%s%s", (int)(mark - words[i].next), words[i].next, unit,
+                                                  mark + strlen("%s"))
+                                     : strdup(""));
 }
 
 /* ---- backups ---- */
@@ -258,17 +254,17 @@ static void judge_backup(Judge *judge) {
         const char *machine = cli_text(backup, "machine"), *failure = cli_text(backup, "failure");
 
         if (*cli_text(judge->facts, "backupTrouble"))
-                add_note(judge, "The time of the last backup is not known: %s.",
-                         cli_text(judge->facts, "backupTrouble"));
+                judge_add_note(judge, "The time of the last backup is not known: %s.",
+                               cli_text(judge->facts, "backupTrouble"));
         if (!backup)
                 return;
         if (*failure)
-                add_problem(judge, "backup", cli_text(backup, "failedOn"),
-                            str_printf("The last regular backup has failed on %s: %s.", cli_text(backup, "failedOn"),
-                                       failure),
-                            strdup("Correct that, and run \"systemctl start faering-backup\" there."));
+                judge_add_problem(judge, "backup", cli_text(backup, "failedOn"),
+                                  str_printf("The last regular backup has failed on %s: %s.",
+                                             cli_text(backup, "failedOn"), failure),
+                                  strdup("Correct that, and run \"systemctl start faering-backup\" there."));
         else if (is_overdue(age, number(backup, "every")))
-                add_problem(
+                judge_add_problem(
                         judge, "backup", machine,
                         str_printf("The backup is overdue: %s made the last one %s ago, and one is due every %s.",
                                    machine, amount_of_seconds((uint64_t)age).text,
@@ -277,8 +273,8 @@ static void judge_backup(Judge *judge) {
                                    "backups, run \"faering store rm " BACKUP_RECORD_KEY "\".",
                                    machine));
         else
-                add_note(judge, "%s made the last regular backup %s ago.", machine,
-                         amount_of_seconds((uint64_t)age).text);
+                judge_add_note(judge, "%s made the last regular backup %s ago.", machine,
+                               amount_of_seconds((uint64_t)age).text);
 }
 
 /* ---- the report ---- */
@@ -302,6 +298,7 @@ static void judge_all(Judge *judge) {
         judge_margin(judge);
         json_array_foreach (judge->machines, i, item)
                 judge_disk(judge, item);
+        judge_data(judge);
         json_array_foreach (json_object_get(judge->fleet, "troubles"), i, item)
                 judge_unit(judge, item);
         judge_unfinished(judge);
@@ -310,7 +307,8 @@ static void judge_all(Judge *judge) {
 }
 
 json_t *report_make(const json_t *facts) {
-        json_auto_t *machines = report_list_machines(facts), *problems = json_array(), *notes = json_array();
+        json_auto_t *machines = report_list_machines(facts), *problems = json_array(), *notes = json_array(),
+                    *volumes = NULL;
         const json_t *cluster = json_object_get(facts, "cluster"), *fleet = json_object_get(facts, "fleet");
         Judge judge = {
                 .facts = facts,
@@ -323,14 +321,15 @@ json_t *report_make(const json_t *facts) {
         };
 
         judge_all(&judge);
+        volumes = judge_list_volumes(&judge);
         machine_names_deinit(&judge.names);
         if (judge.lacks_memory)
                 return NULL;
-        return json_pack("{s:b, s:{s:s, s:b, s:I, s:I}, s:O, s:O, s:O, s:O?, s:b, s:O?, s:O*}", "ok",
+        return json_pack("{s:b, s:{s:s, s:b, s:I, s:I}, s:O, s:O, s:O, s:O?, s:b, s:O?, s:O, s:O*}", "ok",
                          json_array_size(problems) == 0, "cluster", "name", cli_text(cluster, "name"), "majority",
                          judge.has_majority, "voters", (json_int_t)judge.voters, "votersAnswering",
                          (json_int_t)judge.answering, "problems", problems, "notes", notes, "machines", machines,
                          "units", json_object_get(fleet, "units"), "unitsCurrent",
                          judge.has_majority && cli_flag(fleet, "current"), "backup", json_object_get(facts, "backup"),
-                         "host", json_object_get(facts, "host"));
+                         "volumes", volumes, "host", json_object_get(facts, "host"));
 }

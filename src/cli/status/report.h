@@ -7,6 +7,7 @@
  *     cluster     name, majority, certificates, notes, and machines with name, id, address, role, state, answers and votes
  *     host        the daemons of this machine, as daemons_look() gives them; missing with a context
  *     fleet       the answer of /faering/v1/overview; fleetTrouble says why there is none
+ *     volumes     the answer of /faering/v1/volumes
  *     usage       the answers of /faering/v1/usage, by the machine's ID
  *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
  */

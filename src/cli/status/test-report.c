@@ -242,6 +242,66 @@ static void test_a_later_note_on_backups_is_refused_by_name(void **state) {
         assert_int_equal(backup_record_parse("{\"version\":1,\"every\":60,\"time\":5}", &record, &error), 0);
 }
 
+/* Adds the volume "db" on m2, which has a copy on m3 unless `copy_state` is "none". */
+static json_t *add_volume(json_t *facts, const char *copy_state) {
+        json_t *volume = json_pack("{s:s, s:s, s:b, s:s, s:s, s:i, s:[s], s:[], s:[]}", "name", "db", "machine", ids[1],
+                                   "present", true, "state", "ready", "copyState", copy_state, "copyEverySec", HOUR,
+                                   "users", "db.service", "copies", "transfers");
+
+        if (!str_equals(copy_state, "none")) {
+                set(volume, "copy",
+                    json_pack("{s:s, s:s, s:b, s:i}", "id", "c", "machine", ids[2], "present", true, "ageSec", 720));
+                (void)json_array_append(json_object_get(volume, "copies"), json_object_get(volume, "copy"));
+        }
+        set(facts, "volumes", json_pack("{s:[o]}", "volumes", volume));
+        return volume;
+}
+
+static void expect_note(const json_t *facts, const char *wanted) {
+        json_auto_t *report = expect(facts, "");
+
+        assert_string_equal(json_string_value(item(report, "notes", 0)), wanted);
+}
+
+static void test_only_a_copy_that_was_asked_for_can_need_attention(void **state) {
+        json_auto_t *facts = healthy(3), *report = NULL;
+        json_t *volume;
+
+        (void)state;
+        (void)add_volume(facts, "none");
+        expect_note(facts, "Data without a copy on another machine: db on m2.");
+        volume = add_volume(facts, "fresh");
+        expect_note(facts, "Losing m2 would cost the last 12 min of db, whose copy is on m3.");
+        set(volume, "copyProblem", json_string("the pause was too long"));
+        expect_only(facts, "copy(db)");
+        volume = add_volume(facts, "overdue");
+        expect_only(facts, "copy(db)");
+
+        set(volume, "present", json_false());
+        unplug(facts, 1);
+        report = expect(facts, "machine-down(m2) no-margin() home-away(db)");
+        assert_non_null(strstr(cli_text(item(report, "problems", 2), "next"), "\"faering volume recover db\""));
+}
+
+static void test_a_transfer_is_a_problem_only_while_it_is_stuck(void **state) {
+        json_auto_t *facts = healthy(3);
+        json_t *transfer = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:[s]}", "id", "t", "kind", "move", "step",
+                                     "proving", "from", ids[0], "to", ids[1], "why", "it waits", "volumes", "db");
+
+        (void)state;
+        (void)json_array_append_new(json_object_get(add_volume(facts, "fresh"), "transfers"), transfer);
+        expect_note(facts, "The move of db to m2 is under way: it waits.");
+        (void)json_array_append_new(part(facts, "fleet", "troubles"),
+                                    json_pack("{s:s, s:s}", "unit", "db.service", "condition", "unhealthy"));
+        expect_only(facts, "transfer(db) unhealthy(db.service)");
+        (void)json_array_clear(part(facts, "fleet", "troubles"));
+        unplug(facts, 0);
+        set(transfer, "step", json_string("sending"));
+        expect_only(facts, "machine-down(m1) no-margin() transfer(db)");
+        set(transfer, "step", json_string("setting-aside"));
+        expect_only(facts, "machine-down(m1) no-margin()");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_healthy_cluster_of_any_size_has_no_problem),
@@ -254,6 +314,8 @@ int main(void) {
                 cmocka_unit_test(test_a_fleet_on_a_foreign_store_is_judged_by_its_registration),
                 cmocka_unit_test(test_units_disks_updates_and_versions),
                 cmocka_unit_test(test_a_backup_is_overdue_once_the_timer_cannot_explain_it),
+                cmocka_unit_test(test_only_a_copy_that_was_asked_for_can_need_attention),
+                cmocka_unit_test(test_a_transfer_is_a_problem_only_while_it_is_stuck),
                 cmocka_unit_test(test_a_later_note_on_backups_is_refused_by_name),
         };
 

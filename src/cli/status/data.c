@@ -1,0 +1,206 @@
+/* What the report says of volumes: which copies need attention, and what a lost machine would cost. */
+#include "cli/fleet/copies.h"
+#include "cli/fleet/transfers.h"
+#include "cli/request.h"
+#include "cli/status/judge.h"
+
+enum { NAMED_MAX = 5 };
+
+static const json_t *volumes_of(const json_t *facts) {
+        return json_object_get(json_object_get(facts, "volumes"), "volumes");
+}
+
+/* A group has its copies and transfers in common, so its first volume speaks for it. */
+static bool leads_group(const json_t *volume) {
+        const char *first = json_string_value(json_array_get(json_object_get(volume, "group"), 0));
+
+        return !first || str_equals(first, cli_text(volume, "name"));
+}
+
+static char *name_group(const json_t *volume) {
+        const size_t count = json_array_size(json_object_get(volume, "group"));
+
+        if (count > 1)
+                return str_printf("%s and %zu more volume%s", cli_text(volume, "name"), count - 1,
+                                  count > 2 ? "s" : "");
+        return str_printf("volume %s", cli_text(volume, "name"));
+}
+
+static MachineLabel label_of(const Judge *judge, const json_t *place) {
+        return copies_place(&judge->names, place);
+}
+
+static bool is_down(const Judge *judge, const char *id) {
+        const json_t *machine;
+        size_t i;
+
+        json_array_foreach (judge->machines, i, machine)
+                if (str_equals(cli_text(machine, "id"), id))
+                        return str_equals(cli_text(machine, "state"), "down") ||
+                               str_equals(cli_text(machine, "state"), "no-fleet");
+        return *id;
+}
+
+static void judge_lost_home(Judge *judge, const json_t *volume, const char *group) {
+        const json_t *copy = copies_spare(volume, &(StringList){0});
+        const char *name = cli_text(volume, "name");
+
+        if (!copy) /* its waiting units are reported */
+                return;
+        judge_add_problem(judge, "home-away", name,
+                          str_printf("%s has the data of %s, and is away. The copy on %s is %s old.",
+                                     label_of(judge, volume).text, group, label_of(judge, copy).text,
+                                     copies_age(copy).text),
+                          str_printf("If %s is gone for good, \"faering volume recover %s\" starts from that copy.",
+                                     label_of(judge, volume).text, name));
+}
+
+static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
+        const char *name = cli_text(volume, "name"), *problem = cli_text(volume, "copyProblem");
+        const json_t *copy = json_object_get(volume, "copy");
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (str_equals(cli_text(volume, "copyState"), "overdue")) {
+                (void)buffer_printf(
+                        &text, "The copy of %s is overdue: one is due every %s, and ", group,
+                        copies_span((uint64_t)json_integer_value(json_object_get(volume, "copyEverySec"))).text);
+                if (json_is_object(copy))
+                        (void)buffer_printf(&text, "the last is %s old.", copies_age(copy).text);
+                else
+                        (void)buffer_append_string(&text, "there is none.");
+                if (*problem)
+                        (void)buffer_printf(&text, " The last attempt: %s.", problem);
+        } else if (*problem) {
+                (void)buffer_printf(&text, "The last copy of %s had a problem: %s.", group, problem);
+        } else {
+                return;
+        }
+        judge_add_problem(judge, "copy", name, buffer_steal_string(&text, NULL),
+                          str_printf("\"faering volume copy %s\" tries it now, and shows what happens.", name));
+}
+
+static bool has_troubled_user(const Judge *judge, const json_t *volume) {
+        const json_t *user, *trouble;
+        size_t i, k;
+
+        json_array_foreach (json_object_get(volume, "users"), i, user)
+                json_array_foreach (json_object_get(judge->fleet, "troubles"), k, trouble)
+                        if (str_equals(cli_text(trouble, "unit"), json_string_value(user) ?: "") &&
+                            !str_equals(cli_text(trouble, "condition"), "waiting"))
+                                return true;
+        return false;
+}
+
+static void judge_transfer(Judge *judge, const json_t *volume, const json_t *transfer) {
+        const char *problem = cli_text(transfer, "problem"), *name = cli_text(volume, "name");
+        const bool proves = str_equals(cli_text(transfer, "step"), "proving");
+        _cleanup_buffer_ Buffer what = BUFFER_INIT, progress = BUFFER_INIT;
+
+        fleet_transfer_name_with(&judge->names, transfer, &what);
+        fleet_transfer_progress(transfer, &progress);
+        if (buffer_failed(&what) < 0 || !buffer_string(&what) || !buffer_string(&progress)) {
+                judge->lacks_memory = true;
+                return;
+        }
+        *buffer_data(&what) = 'T';
+        if (*problem && !strstr(buffer_string(&progress), problem))
+                (void)buffer_printf(&progress, "; %s", problem);
+        if (*problem || is_down(judge, cli_text(transfer, "from")) || is_down(judge, cli_text(transfer, "to")) ||
+            (proves && has_troubled_user(judge, volume)))
+                judge_add_problem(judge, "transfer", name,
+                                  str_printf("%s is stuck: %s.", buffer_string(&what), buffer_string(&progress) ?: ""),
+                                  str_printf("It goes on when that is settled. \"faering volume cancel %s\" ends it%s.",
+                                             name, proves ? ", and keeps the old data" : ""));
+        else
+                judge_add_note(judge, "%s is under way: %s.", buffer_string(&what), buffer_string(&progress) ?: "");
+}
+
+static void judge_volume(Judge *judge, const json_t *volume, json_t *told) {
+        _cleanup_free_ char *group = name_group(volume);
+        const json_t *transfer;
+        size_t i;
+
+        judge->lacks_memory |= !group;
+        json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
+                if (!fleet_transfer_is_finished(transfer) && !json_object_get(told, cli_text(transfer, "id"))) {
+                        (void)json_object_set(told, cli_text(transfer, "id"), json_true());
+                        judge_transfer(judge, volume, transfer);
+                }
+        if (!group || !leads_group(volume) || fleet_transfer_of(volume, "recover"))
+                return;
+        if (*cli_text(volume, "machine") && !cli_flag(volume, "present"))
+                judge_lost_home(judge, volume, group);
+        else
+                judge_copy(judge, volume, group);
+}
+
+/* ---- what a lost machine would cost ---- */
+
+static json_int_t age_of(const json_t *row) {
+        return json_integer_value(json_object_get(json_object_get(row, "copy"), "ageSec"));
+}
+
+json_t *judge_list_volumes(const Judge *judge) {
+        json_auto_t *rows = json_array();
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (volumes_of(judge->facts), i, volume) {
+                const json_t *copy = copies_spare(volume, &(StringList){0});
+                json_t *spare = copy ? json_pack("{s:s, s:s, s:O}", "id", cli_text(copy, "id"), "machine",
+                                                 label_of(judge, copy).text, "ageSec", json_object_get(copy, "ageSec"))
+                                     : NULL;
+
+                if (!*cli_text(volume, "machine"))
+                        json_decref(spare);
+                else if (json_array_append_new(
+                                 rows,
+                                 json_pack("{s:s, s:s, s:s, s:s, s:o?}", "name", cli_text(volume, "name"), "machine",
+                                           label_of(judge, volume).text, "state", cli_text(volume, "state"),
+                                           "copyState",
+                                           *cli_text(volume, "copyState") ? cli_text(volume, "copyState") : "none",
+                                           "copy", spare)) < 0)
+                        return NULL;
+        }
+        return take_ptr(rows);
+}
+
+/* For each machine, its volume with the oldest copy. */
+static void note_costs(Judge *judge, const json_t *rows) {
+        _cleanup_buffer_ Buffer bare = BUFFER_INIT;
+        json_auto_t *oldest = json_object();
+        const char *machine;
+        size_t i, count = 0;
+        json_t *row;
+
+        json_array_foreach (rows, i, row) {
+                machine = cli_text(row, "machine");
+                if (!json_is_object(json_object_get(row, "copy"))) {
+                        if (count++ < NAMED_MAX)
+                                (void)buffer_printf(&bare, "%s%s on %s", count > 1 ? ", " : "", cli_text(row, "name"),
+                                                    machine);
+                } else if (!str_equals(cli_text(row, "state"), "away") &&
+                           (!json_object_get(oldest, machine) ||
+                            age_of(row) > age_of(json_object_get(oldest, machine)))) {
+                        (void)json_object_set(oldest, machine, row);
+                }
+        }
+        if (count > NAMED_MAX)
+                (void)buffer_printf(&bare, " and %zu more", count - NAMED_MAX);
+        if (count > 0)
+                judge_add_note(judge, "Data without a copy on another machine: %s.", buffer_string(&bare) ?: "");
+        json_object_foreach (oldest, machine, row)
+                judge_add_note(judge, "Losing %s would cost the last %s of %s, whose copy is on %s.", machine,
+                               copies_span((uint64_t)age_of(row)).text, cli_text(row, "name"),
+                               cli_text(json_object_get(row, "copy"), "machine"));
+}
+
+void judge_data(Judge *judge) {
+        json_auto_t *told = json_object(), *rows = judge_list_volumes(judge);
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (volumes_of(judge->facts), i, volume)
+                judge_volume(judge, volume, told);
+        note_costs(judge, rows);
+}

@@ -1,0 +1,24 @@
+#pragma once
+/* What the files that make the report share. */
+#include <jansson.h>
+
+#include "base/machine-names.h"
+
+typedef struct Judge {
+        const json_t *facts, *cluster, *fleet, *machines;
+        bool has_majority;
+        size_t voters, answering;
+        MachineNames names;
+        json_t *problems, *notes;
+        bool lacks_memory;
+} Judge;
+
+/* Takes `text` and `next`, and puts the machines' names into them. */
+void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next);
+void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
+
+/* Adds the problems and notes about volumes, their copies and their transfers. */
+void judge_data(Judge *judge);
+
+/* The report's "volumes". NULL without memory. */
+json_t *judge_list_volumes(const Judge *judge);
