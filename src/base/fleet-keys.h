@@ -13,6 +13,9 @@
  * "name", and "machine", which is the ID of the home. */
 #define FLEET_VOLUMES_KEY "volume"
 
+/* Below machines/ID of a prefix: a directory with the manifest of each copy that the machine holds. */
+#define FLEET_COPIES_KEY "copies"
+
 /* Below a prefix: "faering restore" and "faering cluster recover" set it to a new random text before any fleet sees the
  * store. The store may then lack changes that machines have acted on. */
 #define FLEET_REWOUND_KEY "rewound"

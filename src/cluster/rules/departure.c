@@ -22,25 +22,73 @@ static int list_volumes(System *system, Freshness freshness, const char *prefix,
         return buffer_failed(names);
 }
 
+static bool is_copy_key(const char *path) {
+        const char *folder = strstr(path, "/" FLEET_COPIES_KEY "/");
+
+        return folder && strrchr(path, '/') == folder + strlen("/" FLEET_COPIES_KEY);
+}
+
+/* Adds the volumes that only this machine has copies of, and the copies with data that was replaced or set aside. */
+static int list_last_copies(System *system, Freshness freshness, const char *prefix, const char *id, Buffer *names,
+                            Error *error) {
+        const Key machines = key_in(prefix, "machines"), own = key_in(key_in(machines.text, id).text, FLEET_COPIES_KEY);
+        json_auto_t *here = json_object(), *elsewhere = json_object();
+        _cleanup_keys_ Keys held = {0}, all = {0};
+        const char *name;
+        json_t *value;
+        int r = system_get(system, STORE_HERE, own.text, freshness, &held, error);
+
+        if (r < 0 || held.values.length == 0)
+                return r;
+        r = system_get(system, STORE_HERE, machines.text, freshness, &all, error);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < all.values.length; i++) {
+                json_auto_t *copy = is_copy_key(all.paths.items[i]) ? json_loads(all.values.items[i], 0, NULL) : NULL;
+                const bool is_here = str_starts_with(all.paths.items[i], own.text);
+
+                if (!str_equals(json_text(copy, "reason"), "replaced") &&
+                    !str_equals(json_text(copy, "reason"), "set-aside"))
+                        (void)json_object_update(is_here ? here : elsewhere, json_object_get(copy, "volumes"));
+                else if (is_here)
+                        text_list(names, json_text(copy, "id"));
+        }
+        json_object_foreach (here, name, value)
+                if (!json_object_get(elsewhere, name))
+                        text_list(names, name);
+        return buffer_failed(names);
+}
+
 int departure_describe_volumes(System *system, Freshness freshness, const Machine *machine, char **ret, Error *error) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT, copies = BUFFER_INIT, text = BUFFER_INIT;
         _cleanup_string_list_ StringList prefixes = {0};
-        _cleanup_buffer_ Buffer names = BUFFER_INIT;
         int r = *machine->id ? keys_fleet_prefixes(system, STORE_HERE, freshness, &prefixes, error) : 0;
 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < prefixes.length; i++) {
-                r = list_volumes(system, freshness, prefixes.items[i], machine->id, &names, error);
+                r = list_volumes(system, freshness, prefixes.items[i], machine->id, &names, error)
+                            ?: list_last_copies(system, freshness, prefixes.items[i], machine->id, &copies, error);
                 if (r < 0)
                         return r;
         }
         *ret = NULL;
-        if (buffer_length(&names) == 0)
-                return 0;
-        *ret = str_printf("The data of these volumes would stay behind on %s: %s. It is not deleted. Their units wait "
-                          "until that machine has joined again, or until \"faering volume abandon\" lets them start "
-                          "without the data.",
-                          machine_label(machine), text_of(&names));
+        if (buffer_length(&names) > 0)
+                (void)buffer_printf(
+                        &text,
+                        "The data of these volumes would stay behind on %s: %s. It is not deleted. Their units wait "
+                        "until that machine has joined again, until \"faering volume recover\" starts them from a "
+                        "copy, "
+                        "or until \"faering volume abandon\" lets them start without the data.",
+                        machine_label(machine), text_of(&names));
+        if (buffer_length(&copies) > 0)
+                (void)buffer_printf(&text,
+                                    "%sThe cluster would lose these copies on %s, which no other machine has: %s. "
+                                    "\"faering volume copies\" lists them.",
+                                    buffer_length(&text) > 0 ? " " : "", machine_label(machine), text_of(&copies));
+        if (buffer_length(&text) == 0)
+                return buffer_failed(&text);
+        *ret = buffer_steal_string(&text, NULL);
         return *ret ? 0 : -ENOMEM;
 }
 

@@ -2,7 +2,8 @@
 /* What fleet keeps about a machine that leaves, or is removed. */
 #include "cluster/rules/census.h"
 
-/* Sentences that name the volumes whose home the machine is, and what becomes of them. *ret is NULL if there are none. */
+/* Sentences that name the volumes whose home the machine is, what becomes of them, and the copies that only it has. *ret is
+ * NULL if there are none. */
 int departure_describe_volumes(System *system, Freshness freshness, const Machine *machine, char **ret, Error *error);
 
 /* Deletes fleet's keys about the machine with that ID. Its volumes keep their home, so that their units wait. */
