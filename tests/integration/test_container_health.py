@@ -1,6 +1,7 @@
 """Health checks: when a container counts as healthy, and what is kept of it."""
 import time
 from collections.abc import Iterator
+from pathlib import Path
 from urllib.parse import quote
 
 import pytest
@@ -58,6 +59,19 @@ def test_a_check_that_takes_too_long_or_cannot_run_has_failed(engine: Engine):
     wait_until("its health changes", lambda: health(engine, missing)["Status"] == "unhealthy")
     for id in (slow, missing):
         engine.request("DELETE", f"/containers/{id}?force=1")
+
+
+def test_a_check_that_a_pause_has_overlapped_does_not_count(engine: Engine):
+    since = time.time()
+    id = start(engine, "CMD-SHELL", "test -e /second && exit; touch /second; exec sleep 100", Retries=1, Timeout=3 * SECOND)
+    pid = engine.inspect(id)["State"]["Pid"]
+    wait_until("the first check runs", Path(f"/proc/{pid}/root/second").exists)
+    assert engine.request("POST", f"/containers/{id}/pause")[0] == 204
+    assert engine.request("POST", f"/containers/{id}/unpause")[0] == 204
+    wait_until("its health changes", lambda: health(engine, id)["Status"] == "healthy")
+    assert {result["ExitCode"] for result in health(engine, id)["Log"]} == {0}
+    assert b"unhealthy" not in engine.request("GET", f"/events?since={since:.6f}&until={time.time():.6f}")[1]
+    engine.request("DELETE", f"/containers/{id}?force=1")
 
 
 def test_failures_while_it_starts_do_not_count(engine: Engine):

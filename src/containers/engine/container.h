@@ -83,6 +83,8 @@ typedef struct Container {
         bool restart_asked;  /* its next start is a restart */
         bool restart_wanted; /* stop, then start */
         bool paused;         /* while it runs */
+        bool pausing;        /* the runtime is at it */
+        uint64_t pauses;     /* how many have begun */
         bool modifying;      /* the runtime pauses, resumes or updates it */
         struct {
                 bool wanted;

@@ -37,6 +37,7 @@ static void on_found(void *owner, pid_t pid) {
         container->pid = pid;
         container->state = CONTAINER_RUNNING;
         container->mounted = true;
+        container_find_paused(container);
         attachable_found(&container->attach);
         health_start(container);
         if (endpoints_claim(container, &error) < 0)

@@ -181,6 +181,9 @@ void container_send_stop(Container *container, int64_t seconds, int signal);
 /* modify.c: after a signal. */
 void container_wake(Container *container);
 
+/* modify.c: takes from the kernel whether a running container is paused. That can change while the engine is down. */
+void container_find_paused(Container *container);
+
 /* life.c: with its event. The container has a shim. */
 int container_signal(Container *container, int signal);
 

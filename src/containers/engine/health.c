@@ -22,6 +22,7 @@ typedef struct HealthMonitor {
         uint64_t retries;
         Exec *exec; /* that is under way */
         WallUsec begin;
+        uint64_t pauses; /* the container's, when it began */
         bool timed_out;
         EngineCall call;
         uv_timer_t timer; /* until the next check, or until this one has taken too long */
@@ -123,7 +124,10 @@ static void on_ended(Exec *exec, char *output) {
         if (text != output)
                 free(output);
         monitor->exec = NULL;
-        add_result(monitor, monitor->timed_out ? -1 : exec->exit_code, text);
+        if (monitor->pauses == monitor->container->pauses)
+                add_result(monitor, monitor->timed_out ? -1 : exec->exit_code, text);
+        else
+                free(text); /* a check that was frozen on its way says nothing of the container's health */
         exec_remove(exec);
         schedule(monitor);
 }
@@ -142,7 +146,8 @@ static void check(HealthMonitor *monitor) {
 
         monitor->begin = clock_wall();
         monitor->timed_out = false;
-        if (!body || exec_create(monitor->container, body, &monitor->exec, &error) < 0) {
+        monitor->pauses = monitor->container->pauses;
+        if (!body || monitor->container->pausing || exec_create(monitor->container, body, &monitor->exec, &error) < 0) {
                 monitor->exec = NULL;
                 schedule(monitor); /* it is paused, or there is no memory: that says nothing of its health */
                 return;

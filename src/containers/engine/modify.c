@@ -6,6 +6,7 @@
 #include "containers/engine/runtime-command.h"
 #include "containers/runtime/json-fields.h"
 #include "os/file.h"
+#include "os/freezer.h"
 
 enum { PIDS_MAX = 4194304 }; /* the kernel's own limit; crun 1.8 fails on -1 */
 
@@ -17,6 +18,17 @@ static void set_paused(Container *container, bool paused) {
         container->paused = paused;
         (void)container_save(container, NULL);
         engine_emit(container, paused ? "pause" : "unpause", NULL, NULL);
+}
+
+void container_find_paused(Container *container) {
+        _cleanup_free_ char *group = container_group(container), *folder = NULL;
+        int state;
+
+        if (group)
+                folder = str_printf("/sys/fs/cgroup%s%s", container->engine->host.cgroup_unified ? "" : "/freezer", group);
+        state = folder ? freezer_state(folder) : -ENOMEM;
+        if (state >= 0)
+                set_paused(container, state != FREEZER_THAWED);
 }
 
 /* One change at a time; who asked may have gone meanwhile. */
@@ -35,8 +47,11 @@ static void end(Container *container, int r, const Error *error) {
 
 static void on_paused(Container *container, void *userdata, int r, const Error *error) {
         (void)userdata;
+        container->pausing = false;
         if (r >= 0)
                 set_paused(container, true);
+        if (container->stop_sent || container->removing) /* that came while the runtime was at it */
+                container_wake(container);
         end(container, r, error);
 }
 
@@ -44,7 +59,9 @@ static void on_resumed(Container *container, void *userdata, int r, const Error 
         (void)userdata;
         if (r >= 0)
                 set_paused(container, false);
-        end(container, r, error);
+        else /* runc refuses a container that was thawed without it, as a copy's pause does at its bound */
+                container_find_paused(container);
+        end(container, container->paused ? r : 0, error);
 }
 
 void engine_pause(Container *container, bool paused, EngineCall *call) {
@@ -55,7 +72,7 @@ void engine_pause(Container *container, bool paused, EngineCall *call) {
         list_init(&call->link);
         if (paused && !container_is_running(container))
                 r = error_set(&error, -ENOTCONN, "container %s is not running", container->id);
-        else if (!container_is_running(container) || container->paused == paused)
+        else if (!container_is_running(container) || (container->paused == paused && !container->pausing))
                 r = error_set(&error, -EBUSY, "Container %s is %s", container->id,
                               paused ? "already paused" : "not paused");
         else
@@ -65,8 +82,12 @@ void engine_pause(Container *container, bool paused, EngineCall *call) {
                 return;
         }
         r = runtime_command(container, argv, paused ? on_paused : on_resumed, NULL, &error);
-        if (r < 0)
+        if (r < 0) {
                 end(container, r, &error);
+                return;
+        }
+        container->pausing = paused;
+        container->pauses += paused;
 }
 
 static void on_woken(Container *container, void *userdata, int r, const Error *error) {
