@@ -113,6 +113,7 @@ static int start_http(HealthProbe *probe, Usec timeout) {
 static void tell_container(HealthProbe *probe, const json_t *state) {
         const json_t *health = json_object_get(state, "Health"), *log = json_object_get(health, "Log");
         const json_t *code = json_object_get(json_array_get(log, json_array_size(log) - 1), "ExitCode");
+        const json_t *streak = json_object_get(health, "FailingStreak");
         const char *status = json_string_value(json_object_get(health, "Status")) ?: "";
         char why[96] = "its container is unhealthy";
 
@@ -120,6 +121,9 @@ static void tell_container(HealthProbe *probe, const json_t *state) {
                 (void)snprintf(why, sizeof(why), "its container's health check ended with exit code %lld", (long long)json_integer_value(code));
         if (!json_is_true(json_object_get(state, "Running")))
                 probe_tell(probe, HEALTH_WHY_ABSENT);
+        else if (json_is_true(json_object_get(state, "Paused")) ||
+                 (str_equals(status, "unhealthy") && json_is_integer(streak) && json_integer_value(streak) == 0))
+                probe_tell(probe, NULL); /* Docker calls it unhealthy from a pause until its next check */
         else
                 probe_tell(probe, str_equals(status, "starting") ? HEALTH_WHY_STARTING : str_equals(status, "unhealthy") ? why : "");
 }
