@@ -41,9 +41,11 @@ int pause_list_pids(const char *folder, PidList *list) {
 }
 
 /* Whether the group has a process that the pause depends on: this one, fleet, or the engine. */
-static bool is_needed(const char *folder, pid_t engine) {
+static bool is_needed(const char *folder) {
         _cleanup_pid_list_ PidList pids = {0};
+        pid_t engine = 0;
 
+        (void)pause_engine_find(&engine);
         (void)pause_list_pids(folder, &pids);
         return pid_list_contains(&pids, getpid()) || pid_list_contains(&pids, getppid()) ||
                pid_list_contains(&pids, engine);
@@ -79,7 +81,7 @@ static int add_unit(PauseSet *set, const char *unit, const char *folder, const c
 
         if (r < 0)
                 return error_set_errno(error, r, "cannot list the processes of %s", unit);
-        if (pids.length == 0 || is_needed(folder, 0))
+        if (pids.length == 0 || is_needed(folder))
                 return 0;
         r = freezer_state(folder);
         if (r < 0)
@@ -199,7 +201,7 @@ static char *container_freezer(const PauseSet *set, pid_t pid, const char *id) {
         return NULL;
 }
 
-static int add_container(PauseSet *set, const char *id, pid_t engine, Usec deadline, Error *error) {
+static int add_container(PauseSet *set, const char *id, Usec deadline, Error *error) {
         _cleanup_free_ char *target = str_printf("/containers/%s/json", id), *freezer = NULL;
         _cleanup_engine_answer_ EngineAnswer answer = {0};
         int r = target ? pause_engine_get(set->engine, target, deadline, &answer) : -ENOMEM;
@@ -221,15 +223,14 @@ static int add_container(PauseSet *set, const char *id, pid_t engine, Usec deadl
         if (!freezer)
                 return error_set(error, -EOPNOTSUPP, "cannot pause the container %s: its control group was not found",
                                  name);
-        if (is_needed(freezer, engine))
+        if (is_needed(freezer))
                 return 0;
         return pause_set_add(set, PAUSE_CONTAINER, name, id, freezer, !json_is_true(json_object_get(state, "Paused")));
 }
 
 int pause_find_containers(const PauseSpec *spec, Usec deadline, PauseSet *set, Error *error) {
         _cleanup_engine_answer_ EngineAnswer answer = {0};
-        pid_t engine = 0;
-        const char *socket = pause_engine_find(&engine);
+        const char *socket = pause_engine_find(&(pid_t){0});
         const json_t *container;
         size_t i;
         int r;
@@ -244,8 +245,7 @@ int pause_find_containers(const PauseSpec *spec, Usec deadline, PauseSet *set, E
                 return error_set(error, -EIO, "cannot list the containers at %s: status %u. %s", socket, answer.status,
                                  engine_answer_message(&answer));
         json_array_foreach (answer.body, i, container) {
-                r = can_write(spec, container) ? add_container(set, text_of(container, "Id"), engine, deadline, error)
-                                               : 0;
+                r = can_write(spec, container) ? add_container(set, text_of(container, "Id"), deadline, error) : 0;
                 if (r < 0)
                         return r;
         }

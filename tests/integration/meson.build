@@ -8,4 +8,5 @@ if with_tests
 endif
 
 executable('buildkit-client', 'buildkit-client.c', include_directories: source_root, dependencies: [buildkit_dep])
+executable('pause-driver', 'pause-driver.c', dependencies: [copier_pause_dep])
 executable('compose-model', 'compose-model.c', dependencies: [compose_dep, os_dep])
