@@ -3,3 +3,12 @@ libcopier_pause = static_library('copier-pause',
   files('pause-engine.c', 'pause-find.c', 'pause-guard.c', 'pause-hold.c', 'pause-set.c', 'pause.c'),
   include_directories: source_root, dependencies: copier_pause_dependencies)
 copier_pause_dep = declare_dependency(link_with: libcopier_pause, dependencies: copier_pause_dependencies)
+
+copier_archive_dependencies = [os_dep, libarchive, dependency('zlib')]
+libcopier_archive = static_library('copier-archive',
+  files('archive-attributes.c', 'archive-input.c', 'archive-pack.c', 'archive-unpack.c'),
+  implicit_include_directories: false, # our archive.h would hide libarchive's
+  include_directories: source_root, dependencies: copier_archive_dependencies)
+copier_archive_dep = declare_dependency(link_with: libcopier_archive, dependencies: copier_archive_dependencies)
+unit_tests += [{'folder': 'copier', 'dependencies': [copier_archive_dep], 'names': ['archive']}]
+fuzzers += [{'name': 'volume-archive', 'dependencies': [copier_archive_dep, image_dep]}]

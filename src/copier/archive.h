@@ -1,0 +1,23 @@
+#pragma once
+/*
+ * One volume as a tar archive, with numeric owners, modes, times, extended attributes, ACLs, hard links and holes.
+ * Blocks. Nothing else may change the files meanwhile. fleet's own marks are left out in both directions.
+ */
+#include "base/error.h"
+
+/* Writes a pax archive of the directory `path`, whose entries begin with "./", or of the file `path`, which is called
+ * `file_name` in it. Sockets are left out. After a failure the archive has no end mark. */
+int archive_pack(const char *path, const char *file_name, int fd, Error *error);
+
+typedef struct ArchiveUnpack {
+        const char *path;      /* does not exist yet */
+        const char *file_name; /* an archive with only a file of this name makes `path` that file; may be NULL */
+        uint64_t reserve;      /* bytes of the file system that must stay free */
+} ArchiveUnpack;
+
+/*
+ * Reads `fd` to its end: a tar archive, plain or compressed with gzip, bzip2, xz or zstd. Writes only at `path`, and
+ * for a moment at `path`~. Does not sync, and leaves what it has written after a failure. `ret_bytes` is the size of
+ * the files without holes. -EBADMSG: the archive is damaged, incomplete, or leads outside. -ENOSPC.
+ */
+int archive_unpack(int fd, const ArchiveUnpack *unpack, uint64_t *ret_bytes, Error *error);
