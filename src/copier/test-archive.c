@@ -1,7 +1,6 @@
 /* Archives against GNU tar, in both directions. Shell scripts make the files and compare them. */
 #include "copier/archive.h"
 
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
@@ -12,6 +11,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
+
+#include <cmocka.h>
 
 #include "os/file.h"
 
