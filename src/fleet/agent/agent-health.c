@@ -81,6 +81,11 @@ int agent_enable_health(Agent *agent, const HealthProbeOps *ops, void *prober) {
         return agent->health ? 0 : -ENOMEM;
 }
 
+void agent_suspend_health(Agent *agent, const char *unit, bool suspended, Usec now) {
+        if (agent->health)
+                health_suspend(agent->health, unit, suspended, now);
+}
+
 void agent_disable_health(Agent *agent) {
         agent->health = health_free(agent->health);
 }

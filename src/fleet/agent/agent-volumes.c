@@ -57,7 +57,9 @@ bool agent_has_volumes_of(Agent *agent, const RegistryUnit *unit) {
         return true;
 }
 
-static bool is_in_use(const Agent *agent, const char *name) {
+bool agent_uses_volume(const Agent *agent, const char *name) {
+        if (!agent->met)
+                return true;
         map_foreach (&agent->units, entry) {
                 const AgentUnit *unit = entry->value;
 
@@ -134,7 +136,7 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
         const VolumeReport *told;
 
         (void)do_duty(agent, volume, &report.found, &error); /* the report has the error */
-        if (home && report.found.mark != volume->record.generation && is_in_use(agent, volume->name))
+        if (home && report.found.mark != volume->record.generation && agent_uses_volume(agent, volume->name))
                 agent_touch_all(agent);
         if (!self)
                 return;
@@ -146,7 +148,7 @@ static void tend_volume(Agent *agent, const RegistryVolume *volume, const Regist
         told = registry_answer(agent->registry, self, volume);
         if (told && report_equals(told, &report))
                 return;
-        if (!home && is_in_use(agent, volume->name)) { /* the answer would let the next home start */
+        if (!home && agent_uses_volume(agent, volume->name)) { /* the answer would let the next home start */
                 agent->volumes.withheld = true;
                 return;
         }

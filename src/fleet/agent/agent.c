@@ -428,6 +428,7 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
                 agent_hold_changed(agent, subject);
                 break;
         case REGISTRY_LEASE:
+        case REGISTRY_COPY:
                 break;
         }
 }

@@ -41,6 +41,9 @@ Agent *agent_free(Agent *agent);
 /* Carries out the checks that units ask for (HealthCheck=) from now on; without it there are none. -ENOMEM. */
 int agent_enable_health(Agent *agent, const HealthProbeOps *ops, void *prober);
 
+/* The unit's check rests while a copy has paused it. */
+void agent_suspend_health(Agent *agent, const char *unit, bool suspended, Usec now);
+
 /* Cancels those under way: no more are begun. */
 void agent_disable_health(Agent *agent);
 
@@ -49,6 +52,9 @@ void agent_disable_health(Agent *agent);
 
 /* Takes part in volumes from now on; without it no unit with Volume= is loaded. `instance` is that of this machine's record. Borrows both. */
 void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance);
+
+/* Whether a unit with that volume is loaded here, or that is not known yet. */
+bool agent_uses_volume(const Agent *agent, const char *name);
 
 /* Unpacks the bundles of units from now on; without it Files= has no effect. Borrows `sealing`. */
 void agent_enable_files(Agent *agent, Sealing *sealing);

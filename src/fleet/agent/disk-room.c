@@ -14,8 +14,8 @@ uint64_t disk_reserve(uint64_t size) {
         return max_of(tenth, least);
 }
 
-static uint64_t files_reserve(const DiskRoom *disk) {
-        return min_of(disk->files / 20, RESERVE_FILES_MAX);
+uint64_t disk_reserve_files(uint64_t files) {
+        return min_of(files / 20, RESERVE_FILES_MAX);
 }
 
 static uint64_t to_recover(uint64_t reserve) {
@@ -32,7 +32,7 @@ static bool was_nearly_full(const Disks *before, uint64_t device) {
 void disks_judge(Disks *disks, const Disks *before) {
         for (size_t i = 0; i < disks->length; i++) {
                 DiskRoom *disk = &disks->items[i];
-                uint64_t bytes = disk_reserve(disk->size), files = files_reserve(disk);
+                uint64_t bytes = disk_reserve(disk->size), files = disk_reserve_files(disk->files);
 
                 if (was_nearly_full(before, disk->device)) {
                         bytes = to_recover(bytes);
@@ -55,7 +55,7 @@ bool disks_describe(const Disks *disks, Buffer *to) {
                         unit_format_memory(bytes, to);
                         (void)buffer_append_string(to, " are free");
                 } else {
-                        (void)buffer_append_u64(to, to_recover(files_reserve(disk)));
+                        (void)buffer_append_u64(to, to_recover(disk_reserve_files(disk->files)));
                         (void)buffer_append_string(to, " inodes are free");
                 }
                 return true;

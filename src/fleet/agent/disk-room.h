@@ -21,6 +21,9 @@ typedef struct Disks {
 /* A file system of this size is nearly full with fewer free bytes than this. */
 uint64_t disk_reserve(uint64_t size);
 
+/* The same for inodes. */
+uint64_t disk_reserve_files(uint64_t files);
+
 /* Sets `nearly_full` of each. A disk that was nearly full `before` needs a quarter more than its reserve to recover. */
 void disks_judge(Disks *disks, const Disks *before);
 

@@ -23,6 +23,8 @@
 #include "os/file.h"
 
 #define WITH_ATTRIBUTE " attribute"
+#define INCOMING_ATTRIBUTE "trusted.faering.incoming"
+#define INCOMING_WHOLE " whole"
 
 enum { MARK_TEXT_MAX = 64, EMPTY_FOLDERS_MAX = 32 };
 
@@ -156,6 +158,16 @@ static int look_beside(const LocalVolumes *volumes, const char *name, VolumeFind
         return 0;
 }
 
+/* An attribute that cannot be read is none: no data is marked or deleted because it is missing. */
+static void read_incoming(const char *path, VolumeFinding *found) {
+        char text[MARK_TEXT_MAX] = "";
+
+        if (found->mark > 0 || getxattr(path, INCOMING_ATTRIBUTE, text, sizeof(text) - 1) < 0)
+                return;
+        found->incoming = parse_generation(text);
+        found->whole = strstr(text, INCOMING_WHOLE);
+}
+
 static int local_look(VolumeDisk *disk, const char *name, VolumeFinding *ret, Error *error) {
         const LocalVolumes *volumes = container_of(disk, LocalVolumes, base);
         _cleanup_free_ char *files = local_volumes_files(volumes, name), *memory = memory_path(volumes, name);
@@ -176,6 +188,7 @@ static int local_look(VolumeDisk *disk, const char *name, VolumeFinding *ret, Er
                 r = volume_is_path(name) ? 0 : look_beside(volumes, name, &found, error);
                 if (r < 0)
                         return r;
+                read_incoming(files, &found);
         }
         *ret = found;
         return 0;
@@ -274,7 +287,37 @@ static int local_mark(VolumeDisk *disk, const char *name, uint64_t generation, E
                 return out_of_memory(error);
         r = volume_is_path(name) ? mark_path(name, generation, error)
                                  : mark_named(volumes, name, files, generation, error);
-        return r < 0 ? r : sync_upwards(files, error);
+        if (r < 0)
+                return r;
+        if (generation > 0)
+                (void)removexattr(files, INCOMING_ATTRIBUTE); /* beside a mark it means nothing */
+        return sync_upwards(files, error);
+}
+
+int local_volumes_expect(const LocalVolumes *volumes, const char *name, uint64_t generation, bool whole, Error *error) {
+        _cleanup_free_ char *files = local_volumes_files(volumes, name);
+        char text[MARK_TEXT_MAX];
+        int r = files ? 0 : out_of_memory(error);
+
+        if (r >= 0 && access(files, F_OK) < 0)
+                r = volume_is_path(name) ? file_make_folder(files, 0755, error)
+                                         : make_named(volumes, name, files, error);
+        if (r < 0)
+                return r;
+        (void)snprintf(text, sizeof(text), "%" PRIu64 "%s", generation, whole ? INCOMING_WHOLE : "");
+        if (setxattr(files, INCOMING_ATTRIBUTE, text, strlen(text), 0) < 0)
+                return error_set_errno(error, -errno, "cannot set an extended attribute on %s", files);
+        return sync_upwards(files, error);
+}
+
+void local_volumes_expect_nothing(const char *files) {
+        (void)removexattr(files, INCOMING_ATTRIBUTE);
+}
+
+bool local_volumes_has_driver(const LocalVolumes *volumes, const char *name) {
+        _cleanup_free_ char *options = volume_is_path(name) ? NULL : beside(volumes, name, "options.json");
+
+        return options && access(options, F_OK) == 0;
 }
 
 static int local_remember(VolumeDisk *disk, const char *name, uint64_t generation, Error *error) {

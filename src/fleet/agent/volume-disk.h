@@ -16,3 +16,10 @@ char *local_volumes_files(const LocalVolumes *volumes, const char *name);
 
 /* The container engine's directory of volumes, which need not exist. Borrowed. */
 const char *local_volumes_folder(const LocalVolumes *volumes);
+
+/* Makes the volume unless it exists, and notes on it which transfer fills it: see VolumeFinding.incoming. */
+int local_volumes_expect(const LocalVolumes *volumes, const char *name, uint64_t generation, bool whole, Error *error);
+void local_volumes_expect_nothing(const char *files);
+
+/* Whether it is a named volume whose files the container engine mounts from elsewhere. */
+bool local_volumes_has_driver(const LocalVolumes *volumes, const char *name);

@@ -5,12 +5,23 @@ enum { MACHINES_NAMED_MAX = 8 };
 
 const char *volume_verdict_word(VolumeVerdictKind kind) {
         static const char *const words[] = {
-                [VERDICT_READY] = "ready",         [VERDICT_WRITE] = "pending",        [VERDICT_CREATE] = "pending",
-                [VERDICT_ASKING] = "pending",      [VERDICT_HOME_AWAY] = "away",       [VERDICT_HOME_OLD] = "away",
-                [VERDICT_UNASKED] = "unconfirmed", [VERDICT_SEVERAL] = "ambiguous",    [VERDICT_LOST] = "missing",
-                [VERDICT_MISSING] = "missing",     [VERDICT_IN_THE_WAY] = "ambiguous", [VERDICT_PROBLEM] = "damaged",
-                [VERDICT_DISPUTED] = "ambiguous",  [VERDICT_UNREADABLE] = "damaged",   [VERDICT_FILLING] = "filling",
+                [VERDICT_READY] = "ready",
+                [VERDICT_WRITE] = "pending",
+                [VERDICT_CREATE] = "pending",
+                [VERDICT_ASKING] = "pending",
+                [VERDICT_HOME_AWAY] = "away",
+                [VERDICT_HOME_OLD] = "away",
+                [VERDICT_UNASKED] = "unconfirmed",
+                [VERDICT_SEVERAL] = "ambiguous",
+                [VERDICT_LOST] = "missing",
+                [VERDICT_MISSING] = "missing",
+                [VERDICT_IN_THE_WAY] = "ambiguous",
+                [VERDICT_PROBLEM] = "damaged",
+                [VERDICT_DISPUTED] = "ambiguous",
+                [VERDICT_UNREADABLE] = "damaged",
+                [VERDICT_FILLING] = "filling",
                 [VERDICT_REMOVING] = "removing",
+                [VERDICT_HELD] = "held",
         };
 
         return words[kind];
@@ -122,6 +133,12 @@ void volume_describe(const VolumeCase *volume, VolumeVerdictKind kind, Buffer *t
         case VERDICT_ASKING:
                 (void)buffer_printf(to, "volume %s is being checked", volume->name);
                 (void)list_machines(volume, is_pending, " by ", to);
+                return;
+        case VERDICT_HELD:
+                (void)buffer_printf(to,
+                                    "volume %s is being moved or filled from a copy. \"faering volume list\" shows how "
+                                    "far that is",
+                                    volume->name);
                 return;
         case VERDICT_HOME_AWAY:
                 describe_away(volume, to);

@@ -30,7 +30,8 @@ static int fake_look(VolumeDisk *base, const char *name, VolumeFinding *ret, Err
 
         if (disk->broken)
                 return error_set(error, -EIO, "cannot read %s", name);
-        *ret = (VolumeFinding){directory->content, directory->mark, fake_volume(disk, name)->seen};
+        *ret = (VolumeFinding){directory->content, directory->mark, fake_volume(disk, name)->seen, directory->incoming,
+                               directory->whole};
         return 0;
 }
 
@@ -43,6 +44,8 @@ static int fake_mark(VolumeDisk *base, const char *name, uint64_t generation, Er
         if (generation > 0 && directory->content == VOLUME_NOTHING)
                 directory->content = VOLUME_EMPTY;
         directory->mark = generation;
+        if (generation > 0)
+                directory->incoming = 0;
         return 0;
 }
 

@@ -8,6 +8,8 @@ typedef struct FakeDirectory {
         VolumeContent content;
         uint64_t mark;
         uint64_t data; /* which data it holds; a directory that is made has 0 */
+        uint64_t incoming;
+        bool whole;
 } FakeDirectory;
 
 typedef struct FakeVolume {

@@ -13,6 +13,9 @@
  * Commands hold a volume in FILLING or REMOVING while they change its files. REMOVED becomes OPEN when a unit wants the
  * name again. Both keep the generation of the removal, and marks and memories below that count for nothing.
  *
+ * A transfer (fleet/copy/steps.c) makes a volume HELD, and then ARRIVING on its new home. That is like ADOPTING, but the
+ * home marks only the very data that the transfer has brought.
+ *
  * In a new epoch the record proves nothing, as the store may have lost later steps. Then the disks decide.
  */
 #include "fleet/volume/judge.h"
@@ -38,7 +41,8 @@ bool volume_witness_is_heard(const VolumeWitness *witness) {
 
 const char *volume_home(const VolumeRecord *record, const char *epoch) {
         bool has_home = record->state == VOLUME_CREATING || record->state == VOLUME_ADOPTING ||
-                        record->state == VOLUME_SETTLED || record->state == VOLUME_FILLING;
+                        record->state == VOLUME_SETTLED || record->state == VOLUME_FILLING ||
+                        record->state == VOLUME_HELD || record->state == VOLUME_ARRIVING;
 
         return has_home && str_equals(record->epoch, epoch) ? record->machine : NULL;
 }
@@ -80,6 +84,10 @@ static Tally tally(const VolumeCase *volume) {
                 }
         }
         return sum;
+}
+
+uint64_t volume_next_generation(const VolumeCase *volume) {
+        return tally(volume).highest + 1;
 }
 
 static VolumeVerdict just(VolumeVerdictKind kind) {
@@ -152,6 +160,8 @@ VolumeVerdict volume_judge(const VolumeCase *volume) {
         if ((record->state == VOLUME_FILLING || record->state == VOLUME_REMOVING) &&
             str_equals(record->epoch, volume->epoch))
                 return just(record->state == VOLUME_FILLING ? VERDICT_FILLING : VERDICT_REMOVING);
+        if (record->state == VOLUME_HELD && str_equals(record->epoch, volume->epoch))
+                return just(VERDICT_HELD);
         if (volume_home(record, volume->epoch))
                 return judge_home(volume, &sum);
         if (sum.pending > 0)
@@ -226,6 +236,9 @@ static int order_remove(const VolumeCase *volume, VolumeRecord *next, Error *err
         const VolumeWitness *home = volume_witness(volume, volume->record->machine);
         const VolumeVerdictKind kind = volume_judge(volume).kind;
 
+        if (kind == VERDICT_HELD)
+                return error_set(error, -EINVAL, "volume %s is being transferred; see \"faering volume list\"",
+                                 volume->name);
         if (!*volume->record->machine) {
                 next->state = VOLUME_REMOVED;
                 return 0;
@@ -289,6 +302,10 @@ VolumeDuty volume_duty(const VolumeRecord *record, const char *epoch, const char
                 return VOLUME_DUTY_NONE;
         if (home && found->seen >= record->generation) /* it has marked a disk, which is not mounted now */
                 return VOLUME_DUTY_NONE;
+        if (found->incoming > 0 && !found->whole) /* a part of some data */
+                return VOLUME_DUTY_NONE;
+        if (home && record->state == VOLUME_ARRIVING && found->incoming == record->generation)
+                return VOLUME_DUTY_MARK;
         if (home && record->state == VOLUME_CREATING && found->content != VOLUME_DATA)
                 return VOLUME_DUTY_MARK;
         if (home && record->state == VOLUME_ADOPTING && volume_finding_has_data(found))

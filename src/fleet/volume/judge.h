@@ -41,6 +41,7 @@ typedef enum VolumeVerdictKind {
         VERDICT_CREATE, /* `next`, with a machine that the scheduler chooses */
         /* Passes by itself, or when a machine comes back. */
         VERDICT_ASKING,
+        VERDICT_HELD,
         VERDICT_HOME_AWAY,
         VERDICT_HOME_OLD,
         /* A person is needed. */
@@ -80,6 +81,9 @@ static inline bool volume_is_absent(const VolumeRecord *record) {
 
 /* The machine that units are placed on; NULL: none. Borrowed from the record. */
 const char *volume_home(const VolumeRecord *record, const char *epoch);
+
+/* A generation above all that are known of the volume. */
+uint64_t volume_next_generation(const VolumeCase *volume);
 
 /* ---- people's orders ---- */
 

@@ -14,6 +14,7 @@ static const char *const state_names[] = {
         [VOLUME_OPEN] = "open",         [VOLUME_RELEASED] = "released", [VOLUME_CREATING] = "creating",
         [VOLUME_ADOPTING] = "adopting", [VOLUME_SETTLED] = "settled",   [VOLUME_DISPUTED] = "disputed",
         [VOLUME_FILLING] = "filling",   [VOLUME_REMOVING] = "removing", [VOLUME_REMOVED] = "removed",
+        [VOLUME_HELD] = "held",         [VOLUME_ARRIVING] = "arriving",
 };
 static const char *const content_names[] = {
         [VOLUME_NOTHING] = "nothing", [VOLUME_EMPTY] = "empty", [VOLUME_DATA] = "data"};
@@ -83,16 +84,23 @@ static VolumeState read_state(const json_t *object, uint64_t *ret_generation) {
         return (VolumeState)state;
 }
 
+VolumeRecord volume_record_from_json(const json_t *object) {
+        VolumeRecord record = {.machine = text_of(object, "machine"), .epoch = text_of(object, "epoch")};
+
+        record.state = read_state(object, &record.generation);
+        return record;
+}
+
 int volume_record_read(const char *text, VolumeRecord *ret) {
         json_auto_t *object = json_loads(text, 0, NULL);
-        VolumeRecord record = {.machine = strdup(text_of(object, "machine")),
-                               .epoch = strdup(text_of(object, "epoch"))};
+        VolumeRecord record = volume_record_from_json(object);
 
+        record.machine = strdup(record.machine);
+        record.epoch = strdup(record.epoch);
         if (!record.machine || !record.epoch) {
                 volume_record_deinit(&record);
                 return -ENOMEM;
         }
-        record.state = read_state(object, &record.generation);
         *ret = record;
         return 0;
 }

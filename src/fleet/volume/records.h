@@ -5,6 +5,8 @@
  *
  * "Epoch" is the value of the key "rewound", or "" without it. It changes whenever the store may have lost changes.
  */
+#include <jansson.h>
+
 #include "base/buffer.h"
 #include "base/error.h"
 
@@ -21,6 +23,8 @@ typedef enum VolumeState {
         VOLUME_FILLING,    /* a command is copying data to the home */
         VOLUME_REMOVING,   /* a command is deleting the data on the home */
         VOLUME_REMOVED,    /* only the generation is left, so that the next volume of this name gets a higher one */
+        VOLUME_HELD,       /* a transfer keeps the units away; see fleet/copy/steps.h */
+        VOLUME_ARRIVING,   /* the home is to mark the data that a transfer has brought */
         VOLUME_UNREADABLE, /* never written: the record is damaged */
         VOLUME_NEWER,      /* never written: the record has a later format */
 } VolumeState;
@@ -44,6 +48,9 @@ typedef struct VolumeFinding {
         VolumeContent content;
         uint64_t mark; /* the generation that is kept with the data; 0: none */
         uint64_t seen; /* the highest generation that this machine has marked, or has seen settled anywhere */
+        /* Not part of a report: */
+        uint64_t incoming; /* the generation of the transfer that has brought the data; 0: none, or it is marked */
+        bool whole;        /* that transfer has brought all of it */
 } VolumeFinding;
 
 /* A machine's answer to one version of a record. It also promises that no unit there uses the volume, unless that
@@ -79,6 +86,9 @@ int census_write(const Census *census, Buffer *to);
 
 /* What cannot be understood is VOLUME_UNREADABLE or VOLUME_NEWER: it must not look like a new volume. -ENOMEM. */
 int volume_record_read(const char *text, VolumeRecord *ret);
+
+/* The same for an object, which may be NULL. The record borrows from it. */
+VolumeRecord volume_record_from_json(const json_t *object);
 
 /* -EBADMSG, -ENOMEM. */
 int volume_report_read(const char *text, VolumeReport *ret);

@@ -10,7 +10,7 @@
 
 #include "fleet/volume/describe.h"
 
-#define HAS(id, content, mark, seen) {(id), "", WITNESS_ANSWERED, {(content), (mark), (seen)}, ""}
+#define HAS(id, content, mark, seen) {(id), "", WITNESS_ANSWERED, {(content), (mark), (seen), 0, false}, ""}
 #define CASE(record_, epoch_, witnesses_) {"db", &(record_), (epoch_), (witnesses_), ARRAY_SIZE(witnesses_), false}
 
 static const VolumeRecord settled = {VOLUME_SETTLED, "a", 1, ""};
@@ -27,7 +27,7 @@ static void test_after_a_rewind_the_highest_mark_wins_and_a_tie_waits(void **sta
         witnesses[0].found.mark = 5;
         assert_int_equal(volume_judge(&volume).kind, VERDICT_SEVERAL);
         witnesses[0].found.mark = 1;
-        witnesses[1].found = (VolumeFinding){VOLUME_NOTHING, 0, 5}; /* its disk is not mounted */
+        witnesses[1].found = (VolumeFinding){.content = VOLUME_NOTHING, .seen = 5}; /* its disk is not mounted */
         assert_int_equal(volume_judge(&volume).kind, VERDICT_LOST);
         volume.incomplete = true;
         assert_int_equal(volume_judge(&volume).kind, VERDICT_UNASKED);
@@ -96,9 +96,11 @@ static void test_a_home_marks_one_disk_only(void **state) {
         const VolumeRecord creating = {VOLUME_CREATING, "a", 3, ""};
 
         (void)state;
-        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){VOLUME_NOTHING, 0, 2}), VOLUME_DUTY_MARK);
-        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){VOLUME_NOTHING, 0, 3}), VOLUME_DUTY_NONE);
-        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){VOLUME_DATA, 0, 0}), VOLUME_DUTY_NONE);
+        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){.content = VOLUME_NOTHING, .seen = 2}),
+                         VOLUME_DUTY_MARK);
+        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){.content = VOLUME_NOTHING, .seen = 3}),
+                         VOLUME_DUTY_NONE);
+        assert_int_equal(volume_duty(&creating, "", "a", &(VolumeFinding){.content = VOLUME_DATA}), VOLUME_DUTY_NONE);
         assert_int_equal(volume_duty(&creating, "x", "a", &(VolumeFinding){0}), VOLUME_DUTY_NONE);
 }
 
