@@ -1,5 +1,6 @@
 subdir('unit')
 subdir('volume')
+subdir('copy')
 subdir('schedule')
 subdir('registry')
 subdir('files')

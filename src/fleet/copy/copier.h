@@ -1,0 +1,45 @@
+#pragma once
+/*
+ * The seam between a daemon's decisions about copies and the work on files. fleet/agent/local-copier.c starts the program
+ * faering-copy for each job; tests/sim-fleet has one in memory.
+ *
+ * A job is a JSON object. "do" says what kind it is, and "volumes" has the generation of each volume.
+ *
+ *   send    to one of "holders" (id, name, url, named, hasCopy): the volumes, or the stored "copy". With "transfer" they
+ *           become the holder's volumes of that "generation", which is whole only after a "final" job; "asked" is
+ *           the version of the transfer's record. Otherwise they become a copy: "hooks" run first, and "units" are paused for "pauseMsec" at most.
+ *   aside   keeps this machine's data of the volumes as the copy "id". "sizes" is what must fit in afterwards.
+ *   drop    deletes named volumes whose mark is below "generation".
+ *   sweep   deletes what the "transfer" of that "generation" has brought.
+ *   delete  deletes the stored "copies".
+ *
+ * It tells of its progress ("doing", "bytes", "total"), of a pause ("paused"), and at last of its result: "copy" and
+ * "holder", or "problem", which may be "temporary".
+ */
+#include "base/error.h"
+#include "fleet/copy/manifest.h"
+
+typedef struct Copier Copier;
+typedef struct CopierJob CopierJob;
+
+typedef struct CopierEvents {
+        /* `news` is borrowed. */
+        void (*told)(void *userdata, json_t *news);
+        /* The last call. Nothing of the job runs any more. */
+        void (*ended)(void *userdata, bool succeeded);
+} CopierEvents;
+
+struct Copier {
+        /* `job` is borrowed. No event comes from within. */
+        int (*start)(Copier *copier, json_t *job, const CopierEvents *events, void *userdata, CopierJob **ret,
+                     Error *error);
+
+        /* `ended` follows, never from within. With `unheard` it does not. */
+        void (*cancel)(CopierJob *job, bool unheard);
+
+        /* The manifests of this machine's copies by ID, borrowed until the next call. Cheap unless they have changed, which
+         * *ret_changed tells. NULL: they cannot be listed. */
+        json_t *(*list)(Copier *copier, bool *ret_changed);
+
+        WallUsec (*wall)(Copier *copier);
+};

@@ -1,0 +1,56 @@
+/*
+ * Thins copies out: the newest three, the last of each hour for a day, and the last of each day for CopyKeep=. Copies
+ * that somebody asked for have a list of their own, so that a schedule does not push them out.
+ */
+#include "fleet/copy/keep.h"
+
+#include <assert.h>
+
+#define HOUR ((WallUsec)(3600 * USEC_PER_SEC))
+#define DAY (24 * HOUR)
+
+enum { NEWEST_KEPT = 3, ASKED_KEPT = 10 };
+
+bool copy_covers(const CopyManifest *a, const CopyManifest *b) {
+        const char *name;
+        json_t *value;
+
+        json_object_foreach (b->volumes, name, value)
+                if (!json_object_get(a->volumes, name))
+                        return false;
+        return true;
+}
+
+static bool is_later(const CopyManifest *a, const CopyManifest *b) {
+        return a->at != b->at ? a->at > b->at : strcmp(a->id, b->id) > 0;
+}
+
+bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUsec now, bool replaced_elsewhere) {
+        const CopyManifest *copy = &copies[index], *newest = copy;
+        bool last_of_hour = true, last_of_day = true;
+        size_t later = 0, later_asked = 0;
+        Usec age;
+
+        assert(index < count);
+        if (copy->reason == COPY_EXPORT || copy->reason == COPY_IMPORT) /* their command was interrupted */
+                return copy_age(copy, now) < (Usec)DAY;
+        if (!copy_is_regular(copy))
+                return true;
+        for (size_t i = 0; i < count; i++) {
+                const CopyManifest *other = &copies[i];
+
+                if (!copy_is_regular(other) || !is_later(other, copy) || !copy_covers(other, copy))
+                        continue;
+                later++;
+                later_asked += other->reason != COPY_SCHEDULE;
+                last_of_hour = last_of_hour && other->at / HOUR != copy->at / HOUR;
+                last_of_day = last_of_day && other->at / DAY != copy->at / DAY;
+                newest = is_later(other, newest) ? other : newest;
+        }
+        age = copy_age(copy, replaced_elsewhere ? now : min_of(now, newest->at));
+        if (age > newest->keep)
+                return later < NEWEST_KEPT && !replaced_elsewhere;
+        if (copy->reason != COPY_SCHEDULE && later_asked < ASKED_KEPT)
+                return true;
+        return later < NEWEST_KEPT || last_of_day || (last_of_hour && age <= (Usec)DAY);
+}

@@ -1,0 +1,484 @@
+/*
+ * The life of a transfer:
+ *
+ *   copy     queued - sending
+ *   move     queued - clearing - sending - stopping - finishing - switching - proving - dropping
+ *                                   ^---------+-----------+  the new home has gone, so the units run again meanwhile
+ *   rewind   queued - stopping - clearing - finishing - switching
+ *   recover  the same - setting-aside
+ *
+ * The store changes one key at a time, and a group has several volumes. So the transfer's own record decides, and the
+ * volumes' records follow it: they are held from "stopping" on, arrive on the new home in "switching", and are put
+ * back in "sending" and "undoing". A new engine goes on wherever the last one has stopped.
+ *
+ * Why there are never two writers: a machine answers a held volume only when its units have stopped, and "finishing"
+ * waits for the answer of every machine that runs. Why there is always a whole set of data: what a step replaces is
+ * first kept as a copy, and old data is deleted only after the units have proved the new.
+ */
+#include "fleet/copy/steps.h"
+
+#include <assert.h>
+#include <errno.h>
+
+#include "fleet/volume/describe.h"
+
+enum { STOPS_MAX = 3 }; /* how often a move stops its units before it gives up */
+
+void transfer_case_deinit(TransferCase *known) {
+        for (size_t i = 0; i < known->n_volumes; i++)
+                volume_case_deinit(&known->volumes[i]);
+        free(known->volumes);
+        *known = (TransferCase){0};
+}
+
+void transfer_action_deinit(TransferAction *action) {
+        json_decref(action->volumes);
+}
+
+/* ---- facts ---- */
+
+static const VolumeWitness *machine_of(const TransferCase *known, const char *id) {
+        assert(known->n_volumes > 0);
+        return volume_witness(&known->volumes[0], id);
+}
+
+const char *transfer_machine_name(const TransferCase *known, const char *id) {
+        const VolumeWitness *machine = machine_of(known, id);
+
+        return machine && *machine->hostname ? machine->hostname : id;
+}
+
+static bool is_there(const TransferCase *known, const char *id) {
+        const VolumeWitness *machine = machine_of(known, id);
+
+        return machine && machine->status != WITNESS_AWAY && machine->status != WITNESS_OLD;
+}
+
+/* A volume without a home is held on the machine that it is going to. */
+static VolumeRecord held_record(const TransferCase *known, const char *name) {
+        const VolumeRecord before = transfer_record_before(known->transfer, name);
+
+        return (VolumeRecord){VOLUME_HELD, *before.machine ? before.machine : known->transfer->to,
+                              max_of(before.generation, (uint64_t)1), known->epoch};
+}
+
+static bool records_equal(const VolumeRecord *a, const VolumeRecord *b) {
+        return a->state == b->state && a->generation == b->generation && str_equals(a->machine, b->machine) &&
+               str_equals(a->epoch, b->epoch);
+}
+
+static bool is_held(const TransferCase *known, const VolumeCase *volume) {
+        const VolumeRecord held = held_record(known, volume->name);
+
+        return records_equal(volume->record, &held);
+}
+
+/* The engine opens and closes records without a home as units come and go. */
+static bool is_as_before(const TransferCase *known, const VolumeCase *volume) {
+        const VolumeRecord before = transfer_record_before(known->transfer, volume->name);
+
+        if (!*before.machine)
+                return !*volume->record->machine && volume->record->generation == before.generation;
+        return records_equal(volume->record, &before);
+}
+
+static const VolumeCase *find_volume(const TransferCase *known,
+                                     bool (*fits)(const TransferCase *known, const VolumeCase *volume)) {
+        for (size_t i = 0; i < known->n_volumes; i++)
+                if (fits(known, &known->volumes[i]))
+                        return &known->volumes[i];
+        return NULL;
+}
+
+static bool is_not_held(const TransferCase *known, const VolumeCase *volume) {
+        return !is_held(known, volume);
+}
+
+/* A person has given another order about it. */
+static bool has_changed(const TransferCase *known, const VolumeCase *volume) {
+        return !is_held(known, volume) && !is_as_before(known, volume);
+}
+
+static bool has_moved_on(const TransferCase *known, const VolumeCase *volume) {
+        return volume->record->generation != known->transfer->generation ||
+               (volume->record->state != VOLUME_ARRIVING && volume->record->state != VOLUME_SETTLED);
+}
+
+static bool is_not_ready(const TransferCase *known, const VolumeCase *volume) {
+        (void)known;
+        return volume_judge(volume).kind != VERDICT_READY;
+}
+
+static bool is_not_settled_on_sender(const TransferCase *known, const VolumeCase *volume) {
+        return !volume_is_settled_on(volume->record, known->epoch, known->transfer->from);
+}
+
+/* Whether the machine with the job may be meant to use its data of the volume again. */
+static bool may_come_back(const TransferCase *known, const VolumeCase *volume) {
+        return str_equals(volume->record->machine, transfer_worker(known->transfer)) ||
+               !str_equals(volume->record->epoch, known->epoch);
+}
+
+static bool has_lost_its_home(const TransferCase *known, const VolumeCase *volume) {
+        return !is_there(known, volume->record->machine);
+}
+
+bool transfer_job_is_safe(const TransferCase *known) {
+        const Transfer *transfer = known->transfer;
+
+        if (!str_equals(transfer->epoch, known->epoch))
+                return false;
+        if (transfer->kind == TRANSFER_DISCARD || transfer->step == STEP_SWEEPING)
+                return true;
+        if (transfer->step == STEP_DROPPING && find_volume(known, has_lost_its_home))
+                return false;
+        if (transfer->step == STEP_DROPPING || transfer->step == STEP_SETTING_ASIDE)
+                return !known->former_home_wanted && !find_volume(known, may_come_back);
+        if (transfer->step == STEP_SENDING || (transfer->step == STEP_CLEARING && transfer->kind == TRANSFER_MOVE))
+                return !find_volume(known, is_not_settled_on_sender);
+        return !find_volume(known, is_not_held);
+}
+
+/* ---- the beginning ---- */
+
+static int refuse_as_judged(const VolumeCase *volume, VolumeVerdictKind kind, Error *error) {
+        _cleanup_buffer_ Buffer why = BUFFER_INIT;
+
+        volume_describe(volume, kind, &why);
+        return error_set(error, kind == VERDICT_ASKING || kind == VERDICT_WRITE ? -EAGAIN : -EINVAL, "%s",
+                         buffer_string(&why) ?: "");
+}
+
+/* For a copy and a move, which read the volumes. */
+static int admit_reading(const TransferCase *known, Error *error) {
+        const Transfer *transfer = known->transfer;
+
+        for (size_t i = 0; i < known->n_volumes; i++) {
+                const VolumeCase *volume = &known->volumes[i];
+                const VolumeWitness *target = volume_witness(volume, transfer->to);
+                const VolumeVerdictKind kind = volume_judge(volume).kind;
+
+                if (kind != VERDICT_READY)
+                        return refuse_as_judged(volume, kind, error);
+                if (!str_equals(volume->record->machine, known->volumes[0].record->machine))
+                        return error_set(error, -EINVAL, "volumes %s and %s belong together, but are on two machines",
+                                         known->volumes[0].name, volume->name);
+                if (transfer->kind == TRANSFER_MOVE && target && !str_equals(target->id, volume->record->machine) &&
+                    target->found.mark == volume->record->generation)
+                        return error_set(error, -EINVAL,
+                                         "%s sees the very same files of volume %s, as on a shared file system. Use "
+                                         "\"faering volume adopt\" instead",
+                                         transfer_machine_name(known, target->id), volume->name);
+        }
+        return 0;
+}
+
+/* For a rewind and a recovery. A home that runs is never passed over. */
+static int admit_writing(const TransferCase *known, Error *error) {
+        const Transfer *transfer = known->transfer;
+
+        for (size_t i = 0; i < known->n_volumes; i++) {
+                const VolumeCase *volume = &known->volumes[i];
+                const VolumeVerdictKind kind = volume_judge(volume).kind;
+
+                if (kind == VERDICT_READY && !str_equals(volume->record->machine, transfer->to))
+                        return error_set(error, -EINVAL,
+                                         "volume %s is on %s, which runs. \"faering volume move\" takes it to another "
+                                         "machine, and \"faering volume rewind\" goes back to a copy",
+                                         volume->name, transfer_machine_name(known, volume->record->machine));
+                if (!*volume->record->machine && kind != VERDICT_UNREADABLE)
+                        continue;
+                if (kind == VERDICT_ASKING || kind == VERDICT_WRITE || kind == VERDICT_HOME_OLD ||
+                    kind == VERDICT_UNREADABLE || kind == VERDICT_FILLING || kind == VERDICT_REMOVING ||
+                    kind == VERDICT_HELD)
+                        return refuse_as_judged(volume, kind, error);
+        }
+        if (transfer->kind == TRANSFER_RECOVER && !find_volume(known, is_not_ready))
+                return error_set(error, -EINVAL,
+                                 "volume %s is ready on %s. \"faering volume rewind\" goes back to a copy",
+                                 known->volumes[0].name, transfer_machine_name(known, transfer->to));
+        return 0;
+}
+
+int transfer_admit(const TransferCase *known, Error *error) {
+        const Transfer *transfer = known->transfer;
+        const bool reads_volumes = transfer->kind == TRANSFER_COPY || transfer->kind == TRANSFER_MOVE;
+        int r;
+
+        if (!reads_volumes && !known->has_copy)
+                return error_set(error, -EINVAL, "copy %s no longer exists", transfer->copy);
+        if (!reads_volumes && !is_there(known, transfer->from))
+                return error_set(error, -EINVAL, "copy %s is on %s, which is away", transfer->copy,
+                                 transfer_machine_name(known, transfer->from));
+        if (transfer->kind == TRANSFER_DISCARD)
+                return 0;
+        r = reads_volumes ? admit_reading(known, error) : 0;
+        if (r < 0)
+                return r;
+        if (*transfer->to && !is_there(known, transfer->to))
+                return error_set(error, -EINVAL, "%s is away, or runs an older release",
+                                 transfer_machine_name(known, transfer->to));
+        return reads_volumes ? 0 : admit_writing(known, error);
+}
+
+/* ---- actions ---- */
+
+static int go_to(TransferAction *action, TransferStep step) {
+        action->kind = ACTION_WRITE;
+        action->next.step = step;
+        return 0;
+}
+
+/* The same, with `action->why` as the problem. */
+static int go_with_problem(TransferAction *action, TransferStep step) {
+        action->next.problem = action->why.text;
+        return go_to(action, step);
+}
+
+/* Nothing has to be undone before a transfer has left the queue. */
+static TransferStep step_after_failure(const Transfer *transfer) {
+        return transfer_replaces_data(transfer) && transfer->step != STEP_QUEUED ? STEP_UNDOING : STEP_FAILED;
+}
+
+static int give_up(TransferAction *action) {
+        return go_with_problem(action, step_after_failure(&action->next));
+}
+
+static int write_volume(TransferAction *action, const VolumeCase *volume, VolumeRecord record) {
+        action->kind = ACTION_WRITE_VOLUME;
+        action->volume = volume->name;
+        action->record = record;
+        return 0;
+}
+
+static int let_go(const TransferCase *known, const VolumeCase *volume, TransferAction *action) {
+        return write_volume(action, volume, transfer_record_before(known->transfer, volume->name));
+}
+
+static int note_records(const TransferCase *known, TransferAction *action) {
+        action->next.volumes = action->volumes = json_object();
+        for (size_t i = 0; i < known->n_volumes; i++) {
+                const VolumeCase *volume = &known->volumes[i];
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+                if (volume_record_write(volume->name, volume->record, &text) < 0 ||
+                    json_object_set_new(action->volumes, volume->name,
+                                        json_loadb(buffer_data(&text), buffer_length(&text), 0, NULL)) < 0)
+                        return -ENOMEM;
+                action->next.generation = max_of(action->next.generation, volume_next_generation(volume));
+        }
+        return 0;
+}
+
+static int judge_queued(const TransferCase *known, TransferAction *action) {
+        static const TransferStep first[] = {[TRANSFER_COPY] = STEP_SENDING,
+                                             [TRANSFER_MOVE] = STEP_CLEARING,
+                                             [TRANSFER_REWIND] = STEP_STOPPING,
+                                             [TRANSFER_RECOVER] = STEP_STOPPING,
+                                             [TRANSFER_DISCARD] = STEP_DROPPING};
+        const Transfer *transfer = known->transfer;
+        int r;
+
+        if (known->earlier)
+                return error_set(&action->why, 0, "it waits for the end of an earlier %s",
+                                 transfer_kind_names[known->earlier->kind]);
+        r = transfer_admit(known, &action->why);
+        if (r < 0)
+                return r == -EAGAIN ? 0 : give_up(action);
+        if (transfer->kind == TRANSFER_COPY || transfer->kind == TRANSFER_MOVE)
+                action->next.from = known->volumes[0].record->machine;
+        if (transfer->kind == TRANSFER_MOVE && str_equals(action->next.from, transfer->to))
+                return go_to(action, STEP_DONE);
+        return note_records(known, action) ?: go_to(action, first[transfer->kind]);
+}
+
+/* The units of a move run again while it tries once more. */
+static int retreat(TransferAction *action) {
+        return ++action->next.attempts >= STOPS_MAX ? give_up(action) : go_with_problem(action, STEP_SENDING);
+}
+
+static int judge_stopping(const TransferCase *known, TransferAction *action) {
+        const Transfer *transfer = known->transfer;
+        const VolumeCase *free_volume = find_volume(known, is_not_held);
+
+        if (free_volume)
+                return write_volume(action, free_volume, held_record(known, free_volume->name));
+        for (size_t i = 0; i < known->n_volumes; i++)
+                for (size_t k = 0; k < known->volumes[i].n_witnesses; k++) {
+                        const VolumeWitness *witness = &known->volumes[i].witnesses[k];
+
+                        if (witness->status == WITNESS_PENDING)
+                                return error_set(&action->why, 0, "it waits until no unit on %s uses volume %s",
+                                                 transfer_machine_name(known, witness->id), known->volumes[i].name);
+                }
+        return go_to(action, transfer->kind == TRANSFER_MOVE ? STEP_FINISHING : STEP_CLEARING);
+}
+
+static TransferStep step_after_job(const Transfer *transfer) {
+        if (transfer->step == STEP_CLEARING)
+                return transfer->kind == TRANSFER_MOVE ? STEP_SENDING : STEP_FINISHING;
+        if (transfer->step == STEP_SENDING && transfer->kind == TRANSFER_MOVE)
+                return STEP_STOPPING;
+        if (transfer->step == STEP_FINISHING)
+                return STEP_SWITCHING;
+        return transfer->step == STEP_SWEEPING ? STEP_FAILED : STEP_DONE;
+}
+
+static int judge_job(const TransferCase *known, TransferAction *action) {
+        const Transfer *transfer = known->transfer;
+        const char *worker = transfer_machine_name(known, transfer_worker(transfer));
+        const char *problem = field_text(known->job, "problem");
+
+        if (job_state(known->job) == JOB_RUNNING)
+                return error_set(&action->why, 0, "%s %s%s%s", worker,
+                                 *field_text(known->job, "doing") ? field_text(known->job, "doing") : "begins",
+                                 *problem ? "; the last attempt has failed: " : "", problem);
+        if (job_state(known->job) == JOB_DONE) {
+                if (transfer->kind == TRANSFER_COPY && copy_id_is_valid(field_text(known->job, "copy"))) {
+                        action->next.copy = field_text(known->job, "copy");
+                        action->next.to = field_text(known->job, "holder");
+                }
+                if (transfer->step == STEP_FINISHING)
+                        action->next.problem = "";
+                return go_to(action, step_after_job(transfer));
+        }
+        if (transfer->step == STEP_SWEEPING) {
+                (void)error_set(&action->why, 0, "%s. %s could not clean up: %s", transfer->problem, worker, problem);
+                return go_with_problem(action, STEP_FAILED);
+        }
+        (void)error_set(&action->why, 0, "%s: %s", worker, problem);
+        if (transfer->step == STEP_DROPPING || transfer->step == STEP_SETTING_ASIDE)
+                return go_with_problem(action, transfer->kind == TRANSFER_DISCARD ? STEP_FAILED : STEP_DONE);
+        return transfer->kind == TRANSFER_MOVE && transfer->step == STEP_FINISHING ? retreat(action) : give_up(action);
+}
+
+/* The steps from the queue to the switch, in which it can still fail. */
+static int judge_undecided(const TransferCase *known, TransferAction *action) {
+        const Transfer *transfer = known->transfer;
+        const VolumeCase *changed = find_volume(known, has_changed), *held = find_volume(known, is_held);
+        const char *away = !is_there(known, transfer->from)                  ? transfer->from
+                           : *transfer->to && !is_there(known, transfer->to) ? transfer->to
+                                                                             : NULL;
+        const bool has_stopped = transfer->step == STEP_STOPPING || transfer->step == STEP_FINISHING;
+
+        if (!changed && transfer->step == STEP_FINISHING)
+                changed = find_volume(known, is_not_held);
+        if (changed) {
+                (void)error_set(&action->why, 0, "another order has changed volume %s meanwhile", changed->name);
+                return give_up(action);
+        }
+        if (held && transfer->step == STEP_SENDING)
+                return let_go(known, held, action);
+        if (!away)
+                return transfer->step == STEP_STOPPING ? judge_stopping(known, action) : judge_job(known, action);
+        if (transfer->kind == TRANSFER_COPY && job_state(known->job) == JOB_DONE)
+                return judge_job(known, action);
+        (void)error_set(&action->why, 0, "%s is away", transfer_machine_name(known, away));
+        if (transfer->kind == TRANSFER_COPY || !machine_of(known, away) ||
+            (transfer->kind != TRANSFER_MOVE && transfer->step == STEP_STOPPING))
+                return give_up(action);
+        return transfer->kind == TRANSFER_MOVE && has_stopped ? retreat(action) : 0;
+}
+
+static int judge_switching(const TransferCase *known, TransferAction *action) {
+        const Transfer *transfer = known->transfer;
+        const VolumeCase *held = find_volume(known, is_held);
+
+        if (held)
+                return write_volume(action, held,
+                                    (VolumeRecord){VOLUME_ARRIVING, transfer->to, transfer->generation, known->epoch});
+        if (transfer->kind == TRANSFER_MOVE)
+                return go_to(action, STEP_PROVING);
+        return go_to(action, transfer->kind == TRANSFER_RECOVER && *transfer_former_home(transfer) ? STEP_SETTING_ASIDE
+                                                                                                   : STEP_DONE);
+}
+
+static int judge_proving(const TransferCase *known, Proof proof, TransferAction *action) {
+        const char *former = transfer_machine_name(known, known->transfer->from);
+        const VolumeCase *unready = find_volume(known, is_not_ready);
+
+        if (find_volume(known, has_moved_on)) {
+                (void)error_set(&action->why, 0, "another order came first, so the old data stays on %s", former);
+                return go_with_problem(action, STEP_DONE);
+        }
+        if (unready) {
+                (void)refuse_as_judged(unready, volume_judge(unready).kind, &action->why);
+                return 0;
+        }
+        if (proof == PROOF_NOBODY) {
+                (void)error_set(&action->why, 0, "no unit runs that could try the data, so the old data stays on %s",
+                                former);
+                return go_with_problem(action, STEP_DONE);
+        }
+        if (proof == PROOF_PASSED)
+                return go_to(action, STEP_DROPPING);
+        return error_set(&action->why, 0, "the old data stays on %s until the units are healthy on %s", former,
+                         transfer_machine_name(known, known->transfer->to));
+}
+
+/* What is left to clean up waits for its machine as long as that belongs to the cluster. */
+static int judge_leftovers(const TransferCase *known, TransferAction *action) {
+        const Transfer *transfer = known->transfer;
+        const char *worker = transfer_worker(transfer);
+
+        if (job_state(known->job) == JOB_DONE || !machine_of(known, worker))
+                return go_to(action, step_after_job(transfer));
+        if (!transfer_job_is_safe(known)) {
+                (void)error_set(&action->why, 0, "the old data stays on %s, where it may be needed again",
+                                transfer_machine_name(known, worker));
+                return go_with_problem(action, STEP_DONE);
+        }
+        if (is_there(known, worker))
+                return judge_job(known, action);
+        return error_set(&action->why, 0, "%s is away, and %s when it returns", transfer_machine_name(known, worker),
+                         transfer->step == STEP_SETTING_ASIDE ? "sets its data aside" : "deletes what is left there");
+}
+
+int transfer_judge(const TransferCase *known, Proof proof, TransferAction *ret) {
+        const Transfer *transfer = known->transfer;
+        const VolumeCase *held;
+
+        ret->next = *transfer;
+        if (transfer_has_ended(transfer))
+                return 0;
+        if (!str_equals(transfer->epoch, known->epoch)) { /* the volumes' marks decide now */
+                (void)error_set(&ret->why, 0, "the store was restored meanwhile");
+                return go_with_problem(ret, STEP_FAILED);
+        }
+        if (known->superseded && transfer->step < STEP_SWITCHING) {
+                (void)error_set(&ret->why, 0, "a recovery has taken its place");
+                return give_up(ret);
+        }
+        switch (transfer->step) {
+        case STEP_QUEUED:
+                return judge_queued(known, ret);
+        case STEP_SWITCHING:
+                return judge_switching(known, ret);
+        case STEP_PROVING:
+                return judge_proving(known, proof, ret);
+        case STEP_UNDOING:
+                held = find_volume(known, is_held);
+                return held ? let_go(known, held, ret) : go_to(ret, STEP_SWEEPING);
+        case STEP_DROPPING:
+        case STEP_SETTING_ASIDE:
+        case STEP_SWEEPING:
+                return judge_leftovers(known, ret);
+        default:
+                return judge_undecided(known, ret);
+        }
+}
+
+int transfer_cancel(const Transfer *transfer, Transfer *ret, Error *error) {
+        *ret = *transfer;
+        if (transfer->step == STEP_PROVING) {
+                ret->step = STEP_DONE;
+                ret->problem = "it was cancelled after the switch, so the old data stays";
+                return 0;
+        }
+        if (transfer->step >= STEP_SWITCHING)
+                return error_set(error, -EINVAL, "the %s can no longer be cancelled",
+                                 transfer_kind_names[transfer->kind]);
+        ret->step = step_after_failure(transfer);
+        ret->problem = "it was cancelled";
+        return 0;
+}

@@ -1,0 +1,129 @@
+/* Reads and writes the records of transfers. */
+#include "fleet/copy/transfer.h"
+
+#include <errno.h>
+
+#include "base/json-write.h"
+
+enum { ATTEMPTS_MAX = 1000 };
+
+const char *const transfer_kind_names[TRANSFER_KINDS] = {
+        [TRANSFER_COPY] = "copy",       [TRANSFER_MOVE] = "move",       [TRANSFER_REWIND] = "rewind",
+        [TRANSFER_RECOVER] = "recover", [TRANSFER_DISCARD] = "discard",
+};
+
+const char *const transfer_step_names[TRANSFER_STEPS] = {
+        [STEP_QUEUED] = "queued",       [STEP_CLEARING] = "clearing",
+        [STEP_SENDING] = "sending",     [STEP_STOPPING] = "stopping",
+        [STEP_FINISHING] = "finishing", [STEP_SWITCHING] = "switching",
+        [STEP_UNDOING] = "undoing",     [STEP_PROVING] = "proving",
+        [STEP_DROPPING] = "dropping",   [STEP_SETTING_ASIDE] = "setting-aside",
+        [STEP_SWEEPING] = "sweeping",   [STEP_DONE] = "done",
+        [STEP_FAILED] = "failed",
+};
+
+const char *const job_state_names[JOB_STATES] = {
+        [JOB_RUNNING] = "running", [JOB_DONE] = "done", [JOB_FAILED] = "failed"};
+
+VolumeRecord transfer_record_before(const Transfer *transfer, const char *name) {
+        return volume_record_from_json(json_object_get(transfer->volumes, name));
+}
+
+static bool is_sound(const Transfer *transfer) {
+        const char *name;
+        json_t *value;
+
+        if (!copy_id_is_valid(transfer->id) || transfer->kind == TRANSFER_KINDS || transfer->step == TRANSFER_STEPS ||
+            transfer->reason == COPY_REASONS || (*transfer->copy && !copy_id_is_valid(transfer->copy)) ||
+            transfer->generation > VOLUME_GENERATION_MAX || !copy_volumes_are_valid(transfer->volumes))
+                return false;
+        if (!transfer_replaces_data(transfer) || transfer->step == STEP_QUEUED || transfer_has_ended(transfer))
+                return true;
+        json_object_foreach (transfer->volumes, name, value)
+                if (transfer_record_before(transfer, name).state >= VOLUME_UNREADABLE)
+                        return false;
+        return *transfer->to && transfer->generation > 0;
+}
+
+int transfer_read(const char *text, Transfer *ret) {
+        json_auto_t *json = json_loads(text, 0, NULL);
+        const Transfer transfer = {
+                .json = json,
+                .id = field_text(json, "id"),
+                .kind = (TransferKind)field_word(json, "kind", transfer_kind_names, TRANSFER_KINDS),
+                .step = (TransferStep)field_word(json, "step", transfer_step_names, TRANSFER_STEPS),
+                .from = field_text(json, "from"),
+                .to = field_text(json, "to"),
+                .copy = field_text(json, "copy"),
+                .reason = (CopyReason)field_word(json, "reason", copy_reason_names, COPY_REASONS),
+                .generation = field_amount(json, "generation"),
+                .epoch = field_text(json, "epoch"),
+                .attempts = (unsigned)min_of(field_amount(json, "attempts"), (uint64_t)ATTEMPTS_MAX),
+                .problem = field_text(json, "problem"),
+                .volumes = json_object_get(json, "volumes"),
+        };
+
+        if (field_amount(json, "format") > COPY_FORMAT)
+                return -EPROTONOSUPPORT;
+        if (!is_sound(&transfer))
+                return -EBADMSG;
+        json_incref(json);
+        *ret = transfer;
+        return 0;
+}
+
+int transfer_write(const Transfer *transfer, Buffer *to) {
+        _cleanup_free_ char *volumes = json_dumps(transfer->volumes, JSON_COMPACT);
+        JsonWriter json = json_writer(to);
+
+        if (!volumes)
+                return -ENOMEM;
+        json_begin_object(&json);
+        json_field_u64(&json, "format", COPY_FORMAT);
+        json_field_string(&json, "id", transfer->id);
+        json_field_string(&json, "kind", transfer_kind_names[transfer->kind]);
+        json_field_string(&json, "step", transfer_step_names[transfer->step]);
+        json_field_string(&json, "from", transfer->from);
+        json_field_string(&json, "to", transfer->to);
+        json_field_string(&json, "copy", transfer->copy);
+        json_field_string(&json, "reason", copy_reason_names[transfer->reason]);
+        json_field_u64(&json, "generation", transfer->generation);
+        json_field_string(&json, "epoch", transfer->epoch);
+        json_field_u64(&json, "attempts", transfer->attempts);
+        json_field_string(&json, "problem", transfer->problem);
+        json_key(&json, "volumes");
+        json_write_raw(&json, slice_from(volumes));
+        json_end_object(&json);
+        return buffer_failed(to);
+}
+
+void transfer_deinit(Transfer *transfer) {
+        json_decref(transfer->json);
+        *transfer = (Transfer){0};
+}
+
+const char *transfer_former_home(const Transfer *transfer) {
+        const char *name;
+        json_t *record;
+
+        json_object_foreach (transfer->volumes, name, record)
+                if (*field_text(record, "machine") && !str_equals(field_text(record, "machine"), transfer->to))
+                        return field_text(record, "machine");
+        return "";
+}
+
+const char *transfer_worker(const Transfer *transfer) {
+        switch (transfer->step) {
+        case STEP_CLEARING:
+        case STEP_SWEEPING:
+                return transfer->to;
+        case STEP_SENDING:
+        case STEP_FINISHING:
+        case STEP_DROPPING:
+                return transfer->from;
+        case STEP_SETTING_ASIDE:
+                return transfer_former_home(transfer);
+        default:
+                return "";
+        }
+}

@@ -1,0 +1,97 @@
+#pragma once
+/*
+ * A transfer is an order that takes the cluster several steps: a copy, a move, a return to a copy. A job is one machine's
+ * work on one step. These are their records in the store (docs/formats/copies.md); steps.h has the decisions.
+ */
+#include "fleet/copy/manifest.h"
+#include "fleet/volume/records.h"
+
+typedef enum TransferKind {
+        TRANSFER_COPY,
+        TRANSFER_MOVE,
+        TRANSFER_REWIND,
+        TRANSFER_RECOVER,
+        TRANSFER_DISCARD,
+        TRANSFER_KINDS,
+} TransferKind;
+
+typedef enum TransferStep {
+        STEP_QUEUED,
+        STEP_CLEARING,
+        STEP_SENDING,
+        STEP_STOPPING,
+        STEP_FINISHING,
+        STEP_SWITCHING,
+        STEP_UNDOING,
+        /* From here on, the transfer keeps no other one waiting. */
+        STEP_PROVING,
+        STEP_DROPPING,
+        STEP_SETTING_ASIDE,
+        STEP_SWEEPING,
+        STEP_DONE,
+        STEP_FAILED,
+        TRANSFER_STEPS,
+} TransferStep;
+
+extern const char *const transfer_kind_names[TRANSFER_KINDS];
+extern const char *const transfer_step_names[TRANSFER_STEPS];
+
+/* Of a record that is read, the fields are borrowed from `json`, which is its own. For writing, `json` is not used. */
+typedef struct Transfer {
+        json_t *json;
+        const char *id;
+        TransferKind kind;
+        TransferStep step;
+        const char *from, *to; /* IDs of machines; "": not chosen yet */
+        const char *copy;      /* that is read, or was made; "": none */
+        CopyReason reason;     /* of the copy that is made */
+        uint64_t generation;   /* that the volumes get on `to` */
+        const char *epoch;
+        unsigned attempts; /* in which a move has stopped its units in vain */
+        const char *problem;
+        json_t *volumes; /* name → its record before the transfer; empty objects while it is queued */
+} Transfer;
+
+/* -EBADMSG; -EPROTONOSUPPORT: a later release wrote it. */
+int transfer_read(const char *text, Transfer *ret);
+int transfer_write(const Transfer *transfer, Buffer *to);
+void transfer_deinit(Transfer *transfer);
+
+/* The volume's record from before the transfer. It borrows from the transfer. */
+VolumeRecord transfer_record_before(const Transfer *transfer, const char *name);
+
+/* The machine that had the volumes before, unless that is `to`; "": none. Borrowed. */
+const char *transfer_former_home(const Transfer *transfer);
+
+/* The machine that has a job in the present step; "": none has. Borrowed. */
+const char *transfer_worker(const Transfer *transfer);
+
+static inline bool transfer_has_ended(const Transfer *transfer) {
+        return transfer->step >= STEP_DONE;
+}
+
+/* Whether later transfers of its volumes must wait for it. */
+static inline bool transfer_is_under_way(const Transfer *transfer) {
+        return transfer->step < STEP_PROVING;
+}
+
+/* Whether it gives the volumes other data, or another home. */
+static inline bool transfer_replaces_data(const Transfer *transfer) {
+        return transfer->kind != TRANSFER_COPY && transfer->kind != TRANSFER_DISCARD;
+}
+
+typedef enum JobState {
+        JOB_RUNNING,
+        JOB_DONE,
+        JOB_FAILED,
+        JOB_STATES,
+} JobState;
+
+extern const char *const job_state_names[JOB_STATES];
+
+/* A job's record is used as JSON. `job` may be NULL, which counts as running. */
+static inline JobState job_state(const json_t *job) {
+        size_t state = field_word(job, "state", job_state_names, JOB_STATES);
+
+        return state == JOB_STATES ? JOB_RUNNING : (JobState)state;
+}
