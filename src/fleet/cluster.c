@@ -154,6 +154,7 @@ int cluster_update(Cluster *cluster, RegistryChange change, const char *subject)
                 r = subject ? update_volume(cluster, subject) : rebuild(cluster);
                 break;
         case REGISTRY_REPORT:
+        case REGISTRY_COPY:
         case REGISTRY_STATE:
         case REGISTRY_LEASE:
                 break;

@@ -6,6 +6,7 @@
 #include "fleet/volume/records.h"
 
 #define REGISTRY_CENSUS_KEY "census"
+#define REGISTRY_TRANSFERS_KEY "transfer"
 #define REGISTRY_DISK_KEY "disk-full"
 
 struct Registry {
@@ -25,6 +26,7 @@ struct Registry {
         Map texts; /* hash → RegistryText */
         List lacking; /* RegistryUnit: they have a hash whose text is not here */
         Map volumes;  /* name → RegistryVolume */
+        Map transfers, copies, jobs; /* see copies.h */
         Census census;
         uint64_t census_index; /* of its last write; 0: there is none */
         char *epoch;           /* NULL: the store was never rewound */
@@ -84,6 +86,10 @@ RegistryMachine *mirror_list_machine(Registry *registry, const char *id);
 int mirror_volume_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t index, bool quiet);
 void mirror_clear_reports(RegistryMachine *machine);
 void mirror_clear_volumes(Registry *registry);
+
+/* mirror-copies.c: the same for the keys of copies.h. */
+int mirror_copy_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t created, uint64_t index, bool quiet);
+void mirror_clear_copies(Registry *registry);
 
 /* Tells of a change. */
 void mirror_tell(Registry *registry, bool quiet, RegistryChange change, const char *subject);

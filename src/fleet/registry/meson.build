@@ -1,7 +1,9 @@
 fleet_registry_sources = files(
   'backlog.c',
+  'copies.c',
   'disks.c',
   'follow.c',
+  'mirror-copies.c',
   'mirror-orders.c',
   'mirror-placement.c',
   'mirror-text.c',
@@ -17,11 +19,12 @@ fleet_registry_sources = files(
   'sweep-parts.c',
   'sweep.c',
   'text-guard.c',
+  'transfer-order.c',
   'volumes.c',
 )
 libfleet_registry = static_library('fleet-registry', fleet_registry_sources, include_directories: source_root,
-                                   dependencies: [storeclient_dep, fleet_schedule_dep, fleet_volume_dep])
-fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_volume_dep])
+                                   dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep])
+fleet_registry_dep = declare_dependency(link_with: libfleet_registry, dependencies: [storeclient_dep, fleet_schedule_dep, fleet_copy_dep])
 fuzzers += [{'name': 'fleet-records', 'dependencies': [fleet_registry_dep]}]
 fuzzers += [{'name': 'volume-records', 'dependencies': [fleet_registry_dep]}]
 unit_tests += [{'folder': 'fleet/registry', 'dependencies': [fleet_registry_dep], 'names': ['stage']}]

@@ -1,6 +1,7 @@
 /* The mirror: keys of the store become machines, units, placements and states. */
 #include <errno.h>
 
+#include "fleet/registry/copies.h"
 #include "fleet/registry/internal.h"
 
 enum { KEY_PARTS_MAX = 5 };
@@ -351,7 +352,8 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
                 return 0;
         if (key.length >= 2 && str_equals(part[0], "machines") && !mirror_list_machine(registry, part[1]))
                 return -ENOMEM;
-        r = value ? mirror_volume_key(registry, part, key.length, value, modified, quiet) : 0;
+        r = value ? mirror_volume_key(registry, part, key.length, value, modified, quiet)
+                        ?: mirror_copy_key(registry, part, key.length, value, created, modified, quiet) : 0;
         if (r < 0 || key.length < 2 || !value)
                 return r;
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], "object"))
@@ -388,7 +390,7 @@ static void machine_gone(Registry *registry, const char *id, const char *what, c
 
         if (!machine)
                 return;
-        if (what && str_equals(what, "volumes"))
+        if (what && (str_equals(what, "volumes") || str_equals(what, REGISTRY_COPIES) || str_equals(what, REGISTRY_JOBS)))
                 return;
         registry->volume_changes++;
         machine->listed = machine->listed && what;
@@ -456,7 +458,8 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
 
         if (!key_split(registry, text, &key))
                 return 0;
-        if (mirror_volume_key(registry, part, key.length, NULL, 0, quiet) < 0)
+        if (mirror_volume_key(registry, part, key.length, NULL, 0, quiet) < 0 ||
+            mirror_copy_key(registry, part, key.length, NULL, 0, 0, quiet) < 0)
                 return -ENOMEM;
         if (key.length < 2)
                 return 0;
@@ -489,6 +492,7 @@ void mirror_clear(Registry *registry) {
         mirror_clear_runs(registry);
         mirror_clear_disks(registry);
         mirror_clear_volumes(registry);
+        mirror_clear_copies(registry);
         map_foreach(&registry->machines, entry)
                 machine_free(entry->value);
         map_deinit(&registry->machines);

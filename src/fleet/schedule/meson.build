@@ -1,4 +1,5 @@
 fleet_schedule_sources = files(
+  'copy-group.c',
   'explain.c',
   'forecast.c',
   'homes.c',

@@ -1,0 +1,205 @@
+/* Reads the mirror for the decisions about copies and transfers, and writes their keys. */
+#include "fleet/registry/copies.h"
+
+#include <errno.h>
+
+#include "fleet/registry/internal.h"
+#include "fleet/registry/runs.h"
+#include "fleet/registry/stage.h"
+
+enum { ENDED_SEC = 3600 };
+
+const Map *registry_transfers(const Registry *registry) {
+        return &registry->transfers;
+}
+
+const Map *registry_copies(const Registry *registry) {
+        return &registry->copies;
+}
+
+const Map *registry_jobs(const Registry *registry) {
+        return &registry->jobs;
+}
+
+const RegistryNote *registry_note(const Map *notes, const char *machine, const char *name) {
+        _cleanup_free_ char *key = notes->length > 0 ? str_printf("%s/%s", machine, name) : NULL;
+
+        return key ? map_get(notes, slice_from(key)) : NULL;
+}
+
+const RegistryTransfer *registry_transfer(const Registry *registry, const char *id) {
+        const RegistryTransfer *known = map_get(&registry->transfers, slice_from(id));
+
+        return known && known->record.json ? known : NULL;
+}
+
+char *registry_schedule_key(const CopyGroup *group) {
+        _cleanup_free_ char *key = copy_volume_key(group->volumes.items[0]);
+
+        return key ? str_printf("schedule:%s", key) : NULL;
+}
+
+/* ---- the case ---- */
+
+/* One that has begun comes before all that are queued, whenever it was ordered. */
+static bool precedes(const RegistryTransfer *a, const RegistryTransfer *b) {
+        if ((a->record.step == STEP_QUEUED) != (b->record.step == STEP_QUEUED))
+                return b->record.step == STEP_QUEUED;
+        return a->created != b->created ? a->created < b->created : strcmp(a->id, b->id) < 0;
+}
+
+static void compare_with_others(const Registry *registry, const RegistryTransfer *known, TransferCase *found) {
+        const Transfer *own = &known->record;
+
+        map_foreach (&registry->transfers, entry) {
+                const RegistryTransfer *other = entry->value;
+
+                if (other == known || !other->record.json || !transfer_is_under_way(&other->record) ||
+                    !fields_overlap(own->volumes, other->record.volumes))
+                        continue;
+                if (precedes(other, known) &&
+                    (own->kind != TRANSFER_DISCARD || str_equals(own->copy, other->record.copy)))
+                        found->earlier = &other->record;
+                found->superseded |= other->record.kind == TRANSFER_RECOVER && other->record.step == STEP_QUEUED &&
+                                     precedes(known, other);
+                found->former_home_wanted |=
+                        transfer_replaces_data(&other->record) && str_equals(other->record.to, transfer_worker(own));
+        }
+}
+
+int registry_transfer_case(const Registry *registry, const RegistryTransfer *known, TransferCase *ret) {
+        static const VolumeRecord absent = {VOLUME_OPEN, "", 0, ""};
+        const Transfer *transfer = &known->record;
+        const RegistryNote *job = registry_note(&registry->jobs, transfer_worker(transfer), transfer->id);
+        _cleanup_transfer_case_ TransferCase found = {
+                .transfer = transfer,
+                .epoch = registry_epoch(registry),
+                .volumes = calloc(json_object_size(transfer->volumes), sizeof(*found.volumes)),
+                .job = job && field_amount(job->json, "asked") == known->index ? job->json : NULL,
+                .has_copy = registry_note(&registry->copies, transfer->from, transfer->copy),
+        };
+        const char *name;
+        json_t *value;
+
+        if (!found.volumes)
+                return -ENOMEM;
+        json_object_foreach (transfer->volumes, name, value) {
+                const RegistryVolume *volume = registry_volume(registry, name);
+                VolumeCase *one = &found.volumes[found.n_volumes];
+
+                if (registry_volume_case(registry, volume ?: &(RegistryVolume){.name = (char *)(uintptr_t)name}, one) <
+                    0)
+                        return -ENOMEM;
+                one->record = volume ? one->record : &absent;
+                found.n_volumes++;
+        }
+        compare_with_others(registry, known, &found);
+        *ret = found;
+        found = (TransferCase){0};
+        return 0;
+}
+
+/* ---- copies ---- */
+
+typedef struct Merit {
+        bool elsewhere, present;
+        uint64_t generation;
+        WallUsec at;
+} Merit;
+
+static bool is_better(const Merit *a, const Merit *b) {
+        if (a->elsewhere != b->elsewhere)
+                return a->elsewhere;
+        if (a->present != b->present)
+                return a->present;
+        return a->generation != b->generation ? a->generation > b->generation : a->at > b->at;
+}
+
+const RegistryNote *registry_best_copy(const Registry *registry, const char *volume, bool anywhere) {
+        const RegistryVolume *known = registry_volume(registry, volume);
+        const RegistryNote *best = NULL;
+        Merit best_merit = {0};
+
+        map_foreach (&registry->copies, entry) {
+                const RegistryNote *note = entry->value;
+                const RegistryMachine *holder = registry_machine(registry, note->machine);
+                const Merit merit = {
+                        .elsewhere = anywhere || !known || !str_equals(known->record.machine, note->machine),
+                        .present = holder && holder->present,
+                        .generation = field_amount(note->manifest.volumes, volume),
+                        .at = note->manifest.at,
+                };
+
+                if (!json_object_get(note->manifest.volumes, volume) || !copy_is_regular(&note->manifest) ||
+                    (best && !is_better(&merit, &best_merit)))
+                        continue;
+                best = note;
+                best_merit = merit;
+        }
+        return best;
+}
+
+/* ---- units ---- */
+
+static bool is_well(const Registry *registry, const RegistryUnit *unit, const char *machine) {
+        const RegistryState *known = registry_live_state(registry, machine, unit);
+        const StateRecord *state = known ? &known->record : NULL;
+        _cleanup_unitfile_ UnitFile file = {0};
+
+        if (registry_is_done(registry, unit))
+                return true;
+        if (!state || !state->launched || *state->progress || *state->awaits)
+                return false;
+        if (str_equals(state->active, "active"))
+                return !*state->health || str_equals(state->health, "passing");
+        return str_equals(state->active, "inactive") &&
+               unitfile_parse(&file, slice_from(unit->text), NULL, NULL) >= 0 && unit_is_oneshot(&file);
+}
+
+Proof registry_prove(const Registry *registry, const CopyGroup *group, const char *machine) {
+        Proof proof = PROOF_NOBODY;
+
+        for (size_t i = 0; i < group->users.length; i++) {
+                const PictureUnit *user = group->users.items[i];
+                const RegistryUnit *unit = registry_unit(registry, picture_unit_name(user));
+
+                if (!unit || !registry_unit_is_complete(unit) || unit->desired != UNIT_LAUNCHED ||
+                    (user->requirements->volumes.length == 0 && !user->team))
+                        continue;
+                if (!is_well(registry, unit, machine))
+                        return PROOF_PENDING;
+                if (user->requirements->volumes.length > 0 && !registry_is_done(registry, unit))
+                        proof = PROOF_PASSED;
+        }
+        return proof;
+}
+
+/* ---- writes ---- */
+
+int registry_put_transfer(Registry *registry, const Transfer *transfer, RegistryDone done, void *userdata) {
+        const RegistryTransfer *known = map_get(&registry->transfers, slice_from(transfer->id));
+        _cleanup_buffer_ Buffer value = BUFFER_INIT;
+
+        if (transfer_write(transfer, &value) < 0 || !buffer_string(&value))
+                return -ENOMEM;
+        return registry_write_key(registry,
+                                  str_printf("%s" REGISTRY_TRANSFERS_KEY "/%s", registry->prefix, transfer->id),
+                                  (StoreRequest){.verb = STORE_SET,
+                                                 .value = buffer_string(&value),
+                                                 .prev_index = known ? known->index : 0,
+                                                 .exist = known ? STORE_EXIST_ANY : STORE_EXIST_MUST_NOT,
+                                                 .has_ttl = transfer_has_ended(transfer),
+                                                 .ttl = ENDED_SEC},
+                                  done, userdata);
+}
+
+int registry_put_note(Registry *registry, const char *machine, const char *folder, const char *name, const json_t *json,
+                      RegistryDone done, void *userdata) {
+        _cleanup_free_ char *value = json ? json_dumps(json, JSON_COMPACT) : NULL;
+
+        if (json && !value)
+                return -ENOMEM;
+        return registry_write_key(registry, str_printf("%smachines/%s/%s/%s", registry->prefix, machine, folder, name),
+                                  (StoreRequest){.verb = json ? STORE_SET : STORE_DELETE, .value = value}, done,
+                                  userdata);
+}

@@ -1,0 +1,83 @@
+#pragma once
+/*
+ * The registry's part for copies and transfers. None of these keys exists before somebody asks for one.
+ *
+ *     transfer/ID                  an order and its present step        by the API, then by the engine
+ *     machines/ID/copies/COPY      a copy that the machine holds        by that machine, also a worker
+ *     machines/ID/jobs/KEY         how its work on a step goes          likewise
+ */
+#include "fleet/copy/steps.h"
+#include "fleet/registry/volumes.h"
+#include "fleet/schedule/copy-group.h"
+
+#define REGISTRY_COPIES "copies"
+#define REGISTRY_JOBS "jobs"
+
+typedef struct RegistryTransfer {
+        char *id;
+        Transfer record; /* zeroed if it cannot be read */
+        uint64_t created, index;
+        Usec well_since; /* the engine's: since when the units are healthy; 0: they are not */
+} RegistryTransfer;
+
+/* A key of either directory of a machine. */
+typedef struct RegistryNote {
+        char *key; /* "MACHINE/NAME" */
+        char *machine;
+        const char *name;
+        json_t *json;          /* NULL: it is no JSON */
+        CopyManifest manifest; /* of a copy; zeroed if it cannot be read */
+} RegistryNote;
+
+/* ---- the mirror, borrowed until the next event ---- */
+
+const Map *registry_transfers(const Registry *registry); /* ID → RegistryTransfer */
+const Map *registry_copies(const Registry *registry);    /* → RegistryNote */
+const Map *registry_jobs(const Registry *registry);      /* → RegistryNote */
+const RegistryNote *registry_note(const Map *notes, const char *machine, const char *name);
+
+/* NULL: there is none that can be read. */
+const RegistryTransfer *registry_transfer(const Registry *registry, const char *id);
+
+/* The key of the job that makes a group's scheduled copies. A heap string; NULL without memory. */
+char *registry_schedule_key(const CopyGroup *group);
+
+/* Everything that the steps of a transfer depend on. `known` need not be in the mirror. -ENOMEM. */
+int registry_transfer_case(const Registry *registry, const RegistryTransfer *known, TransferCase *ret);
+
+/*
+ * The copy that a recovery would take: of the latest generation, the newest; one on a machine that runs before others.
+ * Those on the volume's home count only if there is no other, or with `anywhere`. NULL: there is none.
+ */
+const RegistryNote *registry_best_copy(const Registry *registry, const char *volume, bool anywhere);
+
+/* Whether the group's units run on the machine and pass their health checks. */
+Proof registry_prove(const Registry *registry, const CopyGroup *group, const char *machine);
+
+/* ---- writes, as in registry.h ---- */
+
+/* Only if the record still is as the mirror has it. One that has ended expires by itself. */
+int registry_put_transfer(Registry *registry, const Transfer *transfer, RegistryDone done, void *userdata);
+
+/* `folder` is REGISTRY_COPIES or REGISTRY_JOBS. `json` NULL removes the key. */
+int registry_put_note(Registry *registry, const char *machine, const char *folder, const char *name, const json_t *json,
+                      RegistryDone done, void *userdata);
+
+/* ---- transfer-order.c ---- */
+
+/* What a person asks for. Texts are "" if they were not given. */
+typedef struct TransferOrder {
+        TransferKind kind;
+        const char *name, *machine, *copy;
+        CopyReason reason;
+        bool only;
+        WallUsec now;
+        uint64_t random;
+} TransferOrder;
+
+/*
+ * The transfer that the order leads to, which is the caller's. 1: it is one that is under way already. Refusals come with
+ * `error`: -ENOENT for what does not exist, -EAGAIN while machines have yet to answer, and -EINVAL.
+ */
+int registry_plan_transfer(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *ret,
+                           Error *error);

@@ -1,0 +1,193 @@
+/* Turns what a person asks for into a transfer: finds its volumes, its copy and its machines, and refuses what cannot work. */
+#include <errno.h>
+
+#include "fleet/registry/copies.h"
+
+static const char *home_of(const Registry *registry, const char *name) {
+        const RegistryVolume *volume = registry_volume(registry, name);
+
+        return volume ? volume->record.machine : "";
+}
+
+/* A restored copy may lie on several machines. */
+static const RegistryNote *find_copy(const Registry *registry, const char *id) {
+        const RegistryNote *found = NULL;
+
+        map_foreach (registry_copies(registry), entry) {
+                const RegistryNote *note = entry->value;
+                const RegistryMachine *holder = registry_machine(registry, note->machine);
+
+                if (note->manifest.json && str_equals(note->name, id) && (!found || (holder && holder->present)))
+                        found = note;
+        }
+        return found;
+}
+
+/* For a copy and a move. */
+static int plan_reading(const Registry *registry, const Picture *picture, const TransferOrder *order,
+                        Transfer *transfer, Error *error) {
+        const RegistryVolume *volume = registry_volume(registry, order->name);
+        _cleanup_copy_group_ CopyGroup group = {0};
+
+        if (volume_is_absent(volume ? &volume->record : NULL))
+                return error_set(error, -ENOENT, "there is no volume %s", order->name);
+        if (order->kind == TRANSFER_MOVE && (!*order->machine || order->only))
+                return error_set(error, -EINVAL, "a move needs a machine, and takes the whole group");
+        if (copy_group_of(picture, order->name, &group) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < group.volumes.length; i++)
+                if ((!order->only || str_equals(group.volumes.items[i], order->name)) &&
+                    json_object_set_new(transfer->volumes, group.volumes.items[i], json_object()) < 0)
+                        return -ENOMEM;
+        transfer->from = volume->record.machine;
+        return 0;
+}
+
+/* Volumes that were removed since the copy was made do not come back unasked. */
+static int add_volumes_of(const Registry *registry, const TransferOrder *order, const CopyManifest *copy,
+                          Transfer *transfer) {
+        const char *name;
+        json_t *value;
+
+        json_object_foreach (copy->volumes, name, value) {
+                const RegistryVolume *volume = registry_volume(registry, name);
+                const bool goes_along = !order->only && !(volume && volume->record.state == VOLUME_REMOVED);
+
+                if ((order->kind == TRANSFER_DISCARD || goes_along || volume_contains(order->name, name)) &&
+                    json_object_set_new(transfer->volumes, name, json_object()) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* A volume's directory is replaced as a whole, so the units of all that lie in it must stop. */
+static int check_nesting(const Registry *registry, const TransferOrder *order, const CopyManifest *copy,
+                         const Transfer *transfer, Error *error) {
+        const char *name;
+        json_t *value;
+
+        json_object_foreach (transfer->volumes, name, value) {
+                if (copy_volume_is_outermost(transfer->volumes, name) && !copy_volume_is_outermost(copy->volumes, name))
+                        return error_set(error, -EINVAL,
+                                         "volume %s lies inside another one of the copy, and cannot go "
+                                         "back alone",
+                                         name);
+                map_foreach (registry_volumes(registry), entry) {
+                        const RegistryVolume *other = entry->value;
+
+                        if (!json_object_get(transfer->volumes, other->name) &&
+                            str_equals(other->record.machine, transfer->to) &&
+                            (volume_contains(name, other->name) || volume_contains(other->name, name)))
+                                return error_set(error, -EINVAL,
+                                                 "the %s of %s would also change volume %s, which is not part of it",
+                                                 transfer_kind_names[order->kind], name, other->name);
+                }
+        }
+        return 0;
+}
+
+/* For the others, which begin with a copy. */
+static int plan_with_copy(const Registry *registry, const TransferOrder *order, Transfer *transfer, Error *error) {
+        const RegistryNote *copy = *order->copy                      ? find_copy(registry, order->copy)
+                                   : order->kind == TRANSFER_RECOVER ? registry_best_copy(registry, order->name, false)
+                                                                     : NULL;
+
+        if (!copy && *order->copy)
+                return error_set(error, -ENOENT, "there is no copy %s", order->copy);
+        if (!copy)
+                return error_set(error, -ENOENT,
+                                 order->kind == TRANSFER_RECOVER ? "there is no copy of volume %s"
+                                                                 : "the order for %s names no copy",
+                                 order->name);
+        if (order->kind != TRANSFER_DISCARD && !json_object_get(copy->manifest.volumes, order->name))
+                return error_set(error, -ENOENT, "copy %s does not have volume %s", copy->name, order->name);
+        transfer->from = copy->machine;
+        transfer->copy = copy->name;
+        if (add_volumes_of(registry, order, &copy->manifest, transfer) < 0)
+                return -ENOMEM;
+        if (order->kind == TRANSFER_DISCARD)
+                return 0;
+        if (!*transfer->to && order->kind == TRANSFER_REWIND)
+                transfer->to = home_of(registry, order->name);
+        if (!*transfer->to)
+                transfer->to = copy->machine;
+        return check_nesting(registry, order, &copy->manifest, transfer, error);
+}
+
+/* The command that has ordered `other` was repeated. Each request for a copy gets one of its own. */
+static bool is_repetition(const Transfer *transfer, const Transfer *other) {
+        return transfer->kind != TRANSFER_COPY && transfer->kind == other->kind &&
+               str_equals(transfer->to, other->to) && str_equals(transfer->copy, other->copy) &&
+               fields_overlap(transfer->volumes, other->volumes) &&
+               (other->step <= STEP_SWITCHING || other->step == STEP_PROVING ||
+                (other->step == STEP_DROPPING && other->kind == TRANSFER_DISCARD));
+}
+
+static int copy_of(const Transfer *transfer, Transfer *ret) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        return transfer_write(transfer, &text) < 0 || !buffer_string(&text) ||
+                               transfer_read(buffer_string(&text), ret) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
+/* An order may queue behind a copy. Only a recovery pushes another transfer aside, and only one that lacks a machine. */
+static int check_turn(const Registry *registry, const RegistryTransfer *planned, Error *error) {
+        _cleanup_transfer_case_ TransferCase known = {0};
+        const Transfer *transfer = &planned->record, *earlier;
+        const RegistryMachine *from, *to;
+
+        if (registry_transfer_case(registry, planned, &known) < 0)
+                return -ENOMEM;
+        earlier = known.earlier;
+        if (!earlier || !transfer_replaces_data(earlier))
+                return transfer_admit(&known, error);
+        if (transfer->kind == TRANSFER_COPY || earlier->step == STEP_UNDOING)
+                return 0;
+        from = registry_machine(registry, earlier->from);
+        to = registry_machine(registry, earlier->to);
+        if (transfer->kind == TRANSFER_RECOVER &&
+            (!from || !from->present || (earlier->kind != TRANSFER_MOVE && (!to || !to->present))))
+                return 0;
+        return error_set(error, -EINVAL,
+                         "a %s of volume %s is under way. Wait for its end, or run \"faering volume cancel %s\"",
+                         transfer_kind_names[earlier->kind], known.volumes[0].name, known.volumes[0].name);
+}
+
+int registry_plan_transfer(const Registry *registry, const Picture *picture, const TransferOrder *order, Transfer *ret,
+                           Error *error) {
+        json_auto_t *volumes = json_object();
+        char id[COPY_ID_SIZE];
+        RegistryTransfer planned = {
+                .id = id,
+                .created = UINT64_MAX,
+                .record = {.id = id,
+                           .kind = order->kind,
+                           .to = order->machine,
+                           .copy = "",
+                           .reason = order->reason,
+                           /* As with people's other orders, the time outranks what a rewound store has forgotten. */
+                           .generation = (uint64_t)max_of(order->now, (WallUsec)0) / USEC_PER_MSEC,
+                           .epoch = registry_epoch(registry),
+                           .problem = "",
+                           .volumes = volumes},
+        };
+        int r;
+
+        if (!volumes)
+                return -ENOMEM;
+        copy_id_make(order->now, order->random, id);
+        r = order->kind == TRANSFER_COPY || order->kind == TRANSFER_MOVE
+                    ? plan_reading(registry, picture, order, &planned.record, error)
+                    : plan_with_copy(registry, order, &planned.record, error);
+        if (r < 0)
+                return r;
+        map_foreach (registry_transfers(registry), entry) {
+                const Transfer *other = &((const RegistryTransfer *)entry->value)->record;
+
+                if (other->json && is_repetition(&planned.record, other))
+                        return copy_of(other, ret) ?: 1;
+        }
+        return check_turn(registry, &planned, error) ?: copy_of(&planned.record, ret);
+}

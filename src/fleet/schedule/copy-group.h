@@ -1,0 +1,24 @@
+#pragma once
+/*
+ * The volumes that are copied and moved as one, and what their units say of copies. Unlike the groups of homes.h, these
+ * also count inactive units: an application that is stopped must move as a whole, too. Pure.
+ */
+#include "base/buffer.h"
+#include "fleet/schedule/picture.h"
+
+typedef struct CopyGroup {
+        StringList volumes; /* sorted */
+        PictureUnits users; /* the units that name them, and their teams; borrowed */
+        Usec every;         /* the shortest CopyEvery=; 0: no copies are asked for */
+        Usec keep, pause;   /* the longest that is said, or the default */
+        StringList to;      /* all of CopyTo= */
+} CopyGroup;
+
+void copy_group_deinit(CopyGroup *group);
+#define _cleanup_copy_group_ _cleanup_(copy_group_deinit)
+
+/* Fills a zeroed group. Volumes without a home are left out, but for `volume` itself. -ENOMEM. */
+int copy_group_of(const Picture *picture, const char *volume, CopyGroup *group);
+
+/* 1: a wanted unit of the group could not run if the volumes were on the machine, and `why` says so. -ENOMEM. */
+int copy_group_find_misfit(const Picture *picture, const CopyGroup *group, const char *machine, Buffer *why);
