@@ -4,6 +4,3 @@
 
 /* POST engine[?machine=ID] upgrades the connection to one with that machine's container engine. */
 void fleet_engine_tunnel_handle(FleetApi *api, HttpRequest *request, const char *path);
-
-/* Cuts all such connections, before the daemon ends. */
-void fleet_engine_tunnels_close(FleetApi *api);

@@ -26,6 +26,7 @@ fleet_api_sources = files(
   'sealed.c',
   'states.c',
   'trials.c',
+  'tunnel.c',
         'units.c',
   'usage.c',
   'verify.c',
