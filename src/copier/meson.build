@@ -12,3 +12,13 @@ libcopier_archive = static_library('copier-archive',
 copier_archive_dep = declare_dependency(link_with: libcopier_archive, dependencies: copier_archive_dependencies)
 unit_tests += [{'folder': 'copier', 'dependencies': [copier_archive_dep], 'names': ['archive']}]
 fuzzers += [{'name': 'volume-archive', 'dependencies': [copier_archive_dep, image_dep]}]
+
+copier_dependencies = [copier_pause_dep, fleet_agent_dep]
+libcopier = static_library('copier',
+  files('busy.c', 'child.c', 'clear.c', 'index.c', 'intake-volumes.c', 'intake.c', 'job.c', 'link.c', 'rsync.c', 'scan.c',
+        'send-holder.c', 'send-source.c', 'send.c', 'shelf.c', 'view.c'),
+  implicit_include_directories: false, # our link.h would hide the system's
+  include_directories: source_root, dependencies: copier_dependencies)
+copier_dep = declare_dependency(link_with: libcopier, dependencies: copier_dependencies)
+faering_copy = executable('faering-copy', 'main.c', implicit_include_directories: false, include_directories: source_root,
+                          dependencies: [copier_dep], install: true, install_dir: get_option('libexecdir') / 'faering')

@@ -1,0 +1,23 @@
+#pragma once
+/* A set of 64-bit numbers: the digests of the files that a copy is known to have, or inodes. */
+#include "base/error.h"
+
+typedef struct Index {
+        uint64_t *items;
+        size_t length, capacity;
+} Index;
+
+void index_deinit(Index *index);
+#define _cleanup_index_ _cleanup_(index_deinit)
+
+/* -ENOMEM. */
+int index_add(Index *index, uint64_t item);
+void index_sort(Index *index);
+
+/* For a sorted one. */
+bool index_has(const Index *index, uint64_t item);
+
+/* These cannot fail: without an index, all files are compared. An empty `id` has none. */
+void index_load(const char *shelf, const char *id, Index *ret);
+void index_save(const char *shelf, const char *id, const Index *index);
+void index_remove(const char *shelf, const char *id);

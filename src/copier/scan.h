@@ -1,0 +1,34 @@
+#pragma once
+/*
+ * Finds the files that a copy may lack. rsync's own test, by size and mtime, misses writes through a mapping, two writes
+ * within one tick, and programs that set times. So each file gets a digest of its path, inode, size and ctime, and
+ * counts as unchanged only if an earlier scan has found the same digest while the file was settled (busy.h).
+ */
+#include "copier/busy.h"
+#include "copier/job.h"
+#include "copier/pause.h"
+
+typedef struct Scan {
+        Index settled;  /* sorted */
+        Buffer changed; /* paths of regular files below the scanned directory, each with a NUL */
+        uint64_t bytes, changed_bytes;
+        json_t *sizes;        /* of each root, by its name */
+        uint64_t fingerprint; /* of all entries, also directories and links */
+        char *latest;         /* the entry that was changed last, as its volume and a path in that */
+        WallUsec latest_at;
+} Scan;
+
+typedef struct ScanSpec {
+        const char *folder; /* has each root under its key */
+        const Roots *roots;
+        const Index *known; /* NULL: nothing is listed as changed */
+        const Busy *busy;   /* NULL: no file counts as settled */
+        bool shared;        /* files have links in other copies, which say nothing of their size */
+        bool still; /* nobody may write now, so a file that is mapped by a process outside of `pause` is an error */
+        const Pause *pause; /* may be NULL */
+} ScanSpec;
+
+/* Fills a zeroed scan. */
+int scan_run(const ScanSpec *spec, Scan *scan, Error *error);
+void scan_deinit(Scan *scan);
+#define _cleanup_scan_ _cleanup_(scan_deinit)

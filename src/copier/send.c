@@ -1,0 +1,301 @@
+/*
+ * Sends volumes in passes. The first has the whole tree. The next ones have only the files that have changed meanwhile,
+ * as long as that makes the rest smaller. The last one is made while nobody writes, and a scan after it proves that.
+ *
+ * Every pass first forces the changed files (scan.h) over, which gives each a new inode on the holder. So rsync's pass
+ * over the whole tree never has to change a file that is shared with an older copy.
+ */
+#include "copier/send.h"
+
+#include <errno.h>
+
+#include "copier/link.h"
+#include "copier/rsync.h"
+#include "os/file.h"
+
+enum { BY_DIFFERENCES, WHOLE_FILES };
+enum { CATCH_UPS_MAX = 5, FEW_BYTES = 4 << 20 };
+
+static void sender_deinit(Sender *sender) {
+        json_decref(sender->volumes);
+        json_decref(sender->left_out);
+        json_decref(sender->files);
+        json_decref(sender->opened);
+        roots_deinit(&sender->roots);
+        index_deinit(&sender->known);
+        free(sender->view);
+        cleanup_close(&sender->lock);
+}
+
+static void tell_doing(const Sender *sender, const char *what, uint64_t total) {
+        job_tell(json_pack("{ss++,si,sI}", "doing", what, " to ", field_text(sender->holder, "name"), "bytes", 0,
+                           "total", (json_int_t)total));
+}
+
+/* ---- passes ---- */
+
+/* The holder may know better why rsync has failed. */
+static int run_pass(Sender *sender, RsyncPass *pass, Error *error) {
+        json_auto_t *request = sender_request(sender, "rsync");
+        Error there = ERROR_NONE;
+        int r;
+
+        pass->folder = sender->view;
+        r = request ? rsync_send(sender->job, sender->holder, request, pass, error) : job_out_of_memory(error);
+        if (r != JOB_TEMPORARY || pass->deadline)
+                return r;
+        if (sender_ask(sender, sender_request(sender, "problem"), NULL, &there) == JOB_TEMPORARY || !*there.text)
+                return error_prefix(error, r, "%s", field_text(sender->holder, "name"));
+        return error_set(error, -EREMOTEIO, "%s", there.text);
+}
+
+/* Differences save the network, and whole files save computing. Which is quicker depends on the data and the machines. */
+static unsigned quicker_way(const Sender *sender) {
+        return link_is_local(sender->job, sender->holder) ||
+               (sender->cost[WHOLE_FILES] > 0 && sender->cost[WHOLE_FILES] < sender->cost[BY_DIFFERENCES]);
+}
+
+static Usec expected_time(const Sender *sender, unsigned way, uint64_t bytes) {
+        return bytes / 1024 * sender->cost[way] / 1000;
+}
+
+/* Takes the scan's index over once the holder has its changed files. */
+static int send_changed(Sender *sender, Scan *scan, RsyncPass pass, Error *error) {
+        const Usec begun = clock_monotonic();
+        int r = 0;
+
+        pass.files = buffer_text(&scan->changed);
+        pass.total = scan->changed_bytes;
+        if (pass.files.length > 0)
+                r = run_pass(sender, &pass, error);
+        if (scan->changed_bytes >= FEW_BYTES && !pass.from_basis) {
+                sender->cost[pass.whole_files] = (clock_monotonic() - begun) * 1000 / (scan->changed_bytes / 1024) + 1;
+                sender->measured = scan->changed_bytes;
+        }
+        if (r == 0 || r == RSYNC_VANISHED) {
+                index_deinit(&sender->known);
+                sender->known = scan->settled;
+                scan->settled = (Index){0};
+        }
+        return r;
+}
+
+static void remember_progress(const Sender *sender) {
+        if (!field_is_true(sender->opened, "hasBasis")) /* the others are not resumed */
+                index_save(sender->job->shelf, field_text(sender->opened, "token"), &sender->known);
+}
+
+/* While units run, files come and go. What cannot be sent now is left to the last pass. */
+static int send_first_pass(Sender *sender, Error *error) {
+        const RsyncPass pass = {.from_basis = field_is_true(sender->opened, "hasBasis"),
+                                .whole_files = quicker_way(sender)};
+        RsyncPass tree = pass;
+        _cleanup_scan_ Scan scan = {0};
+        int r = sender_scan(sender, false, NULL, &scan, error);
+
+        if (r < 0)
+                return r;
+        tree.total = pass.from_basis ? scan.changed_bytes : scan.bytes;
+        tell_doing(sender, "sends the data", tree.total);
+        if (field_is_true(sender->opened, "empty")) /* there is nothing that a file could be mistaken for */
+                buffer_clear(&scan.changed);
+        r = send_changed(sender, &scan, pass, error);
+        if (r < 0)
+                return r;
+        memset(sender->cost, 0, sizeof(sender->cost));
+        remember_progress(sender);
+        return min_of(run_pass(sender, &tree, error), 0);
+}
+
+/* *ret_left: the bytes of the files that keep changing. */
+static int catch_up(Sender *sender, uint64_t *ret_left, Error *error) {
+        uint64_t before = UINT64_MAX;
+
+        for (unsigned count = 0;; count++) {
+                const bool tries_whole = sender->cost[BY_DIFFERENCES] > 0 && sender->cost[WHOLE_FILES] == 0;
+                RsyncPass pass = {.whole_files = tries_whole || quicker_way(sender)};
+                _cleanup_scan_ Scan scan = {0};
+                int r = sender_scan(sender, false, NULL, &scan, error);
+
+                if (r < 0)
+                        return r;
+                *ret_left = scan.changed_bytes;
+                if (count == CATCH_UPS_MAX || scan.changed_bytes < FEW_BYTES ||
+                    (scan.changed_bytes > before / 4 * 3 && !tries_whole))
+                        return 0;
+                before = scan.changed_bytes;
+                if (tries_whole) /* it is given up as soon as it is the slower way */
+                        pass.deadline = clock_monotonic() + expected_time(sender, BY_DIFFERENCES, before);
+                tell_doing(sender, "sends what has changed meanwhile", before);
+                r = send_changed(sender, &scan, pass, error);
+                if (r < 0 && !(r == -ETIMEDOUT && tries_whole))
+                        return r;
+                remember_progress(sender);
+        }
+}
+
+/* Nothing may be missing now, and nothing may change. */
+static int send_last_pass(Sender *sender, const Pause *pause, Usec deadline, Scan *scan, Error *error) {
+        RsyncPass pass = {.whole_files = quicker_way(sender), .deadline = deadline};
+        _cleanup_scan_ Scan after = {0};
+        Error why = ERROR_NONE;
+        int sent, r = sender_scan(sender, true, pause, scan, error);
+
+        if (r < 0)
+                return r;
+        pass.total = scan->changed_bytes;
+        sent = send_changed(sender, scan, pass, &why) ?: run_pass(sender, &pass, &why);
+        if (sent < 0)
+                return error_set(error, sent, "%s", why.text);
+        r = scan_run(&(ScanSpec){.folder = sender->view, .roots = &sender->roots}, &after, error);
+        if (r < 0)
+                return r;
+        if (sender->lock < 0 && after.fingerprint != scan->fingerprint) /* a stored copy only gains and loses links */
+                return error_set(error, JOB_TEMPORARY,
+                                 "%.300s has changed although the volume's units were %s. Another "
+                                 "program writes there",
+                                 after.latest ?: "a file", pause ? "paused" : "stopped");
+        return sent > 0 ? error_set(error, -EIO, "%s", why.text) : 0;
+}
+
+/* ---- a copy ---- */
+
+static int fail_for_bound(const Sender *sender, uint64_t bytes, Error *error) {
+        return error_set(
+                error, -ETIMEDOUT,
+                "a pause of %g s is too short to send the files that keep changing (%.0f MB). Raise CopyPause= "
+                "(--copy-pause)",
+                (double)field_amount(sender->job->json, "pauseMsec") / 1000, (double)bytes / 1e6);
+}
+
+static int add_texts(json_t *array, StringList *list) {
+        json_t *text;
+        size_t i;
+
+        json_array_foreach (array, i, text)
+                if (string_list_add(list, json_string_value(text) ?: "") < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static int begin_pause(const Sender *sender, Usec bound, Pause **ret, Error *error) {
+        _cleanup_string_list_ StringList names = {0}, paths = {0}, units = {0};
+        const json_t *job = sender->job->json;
+
+        for (size_t i = 0; i < sender->roots.length; i++)
+                if (string_list_add(&names, sender->roots.items[i].name) < 0 ||
+                    string_list_add(&paths, sender->roots.items[i].files) < 0)
+                        return job_out_of_memory(error);
+        if (add_texts(json_object_get(job, "units"), &units) < 0)
+                return job_out_of_memory(error);
+        return file_make_folder(field_text(job, "pauses"), 0700, error)
+                       ?: pause_begin(&(PauseSpec){&names, &paths, &units, field_text(job, "machine"),
+                                                   field_text(job, "pauses"), bound},
+                                      ret, error);
+}
+
+/* Adds the facts of the moment to the request that commits it. */
+static int send_paused(Sender *sender, json_t *commit, Error *error) {
+        const Usec bound = field_amount(sender->job->json, "pauseMsec") * USEC_PER_MSEC,
+                   deadline = clock_monotonic() + bound;
+        _cleanup_scan_ Scan scan = {0};
+        Error ending = ERROR_NONE;
+        Usec length = 0;
+        WallUsec at;
+        Pause *pause;
+        int ended, r;
+
+        tell_doing(sender, "pauses the units, and sends the rest", 0);
+        job_tell(json_pack("{sb}", "paused", true));
+        r = begin_pause(sender, bound, &pause, error);
+        if (r < 0)
+                return error_prefix(error, r == -ETIMEDOUT ? r : JOB_TEMPORARY, "cannot pause the units");
+        at = clock_wall();
+        r = send_last_pass(sender, pause, deadline, &scan, error);
+        ended = pause_end(pause, &length, &ending);
+        job_tell(json_pack("{sb}", "paused", false));
+        if (r == -ETIMEDOUT || ended == -ETIMEDOUT)
+                return fail_for_bound(sender, scan.changed_bytes, error);
+        if (ended < 0)
+                return error_set(error, JOB_TEMPORARY, "%s", ending.text);
+        if (r < 0)
+                return r;
+        return json_object_update_new(commit,
+                                      json_pack("{sI,sI,sI,sO}", "at", (json_int_t)(at / (WallUsec)USEC_PER_MSEC),
+                                                "pauseMsec", (json_int_t)(length / USEC_PER_MSEC), "bytes",
+                                                (json_int_t)scan.bytes, "sizes", scan.sizes)) < 0
+                       ? job_out_of_memory(error)
+                       : 0;
+}
+
+static int finish_copy(Sender *sender, uint64_t left, const char *warning, Error *error) {
+        const json_t *job = sender->job->json;
+        const Usec bound = field_amount(job, "pauseMsec") * USEC_PER_MSEC;
+        json_auto_t *commit = sender_request(sender, "commit"), *answer = NULL;
+        int r;
+
+        /* The units are spared a pause that cannot suffice. */
+        if (sender->measured >= left / 2 && expected_time(sender, quicker_way(sender), left) > 2 * bound)
+                return fail_for_bound(sender, left, error);
+        if (json_object_update_new(commit, json_pack("{ss,sI,so,sO}", "reason", field_text(job, "reason"), "keepSec",
+                                                     (json_int_t)field_amount(job, "keepSec"), "warning",
+                                                     job_string(warning), "leftOut", sender->left_out)) < 0)
+                return job_out_of_memory(error);
+        r = send_paused(sender, commit, error) ?: sender_check_marks(sender, error);
+        if (r < 0)
+                return r;
+        tell_doing(sender, "waits until all is written", 0);
+        r = sender_ask(sender, take_ptr(commit), &answer, error);
+        if (r < 0)
+                return r;
+        if (!str_equals(field_text(job, "reason"), copy_reason_names[COPY_EXPORT])) { /* that is never a basis */
+                index_save(sender->job->shelf, field_text(answer, "copy"), &sender->known);
+                index_remove(sender->job->shelf, field_text(sender->opened, "base"));
+        }
+        index_remove(sender->job->shelf, field_text(sender->opened, "token"));
+        job_tell(json_pack("{ss}", "copy", field_text(answer, "copy")));
+        return 0;
+}
+
+/* ---- volumes ---- */
+
+static int finish_volumes(Sender *sender, Error *error) {
+        _cleanup_scan_ Scan scan = {0};
+        int r = field_is_true(sender->opened, "empty") ? send_first_pass(sender, error) : 0;
+
+        if (r < 0)
+                return r;
+        tell_doing(sender, "sends the rest", 0);
+        r = send_last_pass(sender, NULL, 0, &scan, error) ?: sender_check_marks(sender, error);
+        if (r < 0)
+                return r;
+        tell_doing(sender, "waits until all is written", 0);
+        r = sender_ask(sender, sender_request(sender, "commit"), NULL, error);
+        if (r == 0)
+                index_remove(sender->job->shelf, field_text(sender->opened, "token"));
+        return r;
+}
+
+int send_run(Job *job, Error *error) {
+        _cleanup_(sender_deinit) Sender sender = {.job = job, .lock = -1};
+        _cleanup_buffer_ Buffer warning = BUFFER_INIT;
+        uint64_t left = 0;
+        int r;
+
+        sender_run_hooks(job, &warning);
+        job_tell(json_pack("{ss}", "doing", "looks at the files"));
+        r = sender_open_source(&sender, error) ?: sender_choose_holder(&sender, error);
+        if (r < 0 || field_is_true(sender.opened, "complete"))
+                return r;
+        job_tell(json_pack("{ss}", "holder", field_text(sender.holder, "id")));
+        if (field_is_true(job->json, "final"))
+                return finish_volumes(&sender, error);
+        r = send_first_pass(&sender, error);
+        if (r < 0)
+                return r;
+        if (sender_makes_copy(&sender))
+                return catch_up(&sender, &left, error)
+                               ?: finish_copy(&sender, left, buffer_string(&warning) ?: "", error);
+        /* The sync may be long, and it comes before the units stop. */
+        return sender_ask(&sender, sender_request(&sender, "sync"), NULL, error) ?: catch_up(&sender, &left, error);
+}
