@@ -60,7 +60,8 @@ struct Engine {
 
         bool finishes;           /* a unit with Once= may have finished without a record */
         uint64_t loads;          /* registry_loads() when it last looked */
-        Usec trials_next;        /* when a trial has to be looked at; 0: none has */
+        Usec trials_next;        /* when a trial, or the proof of a move, has to be looked at; 0: none has */
+        bool proving;            /* a move waits for the states of its units */
         EngineFigures figures;
 };
 
@@ -88,6 +89,10 @@ int engine_tend_volumes(Engine *engine, const Picture *picture);
 
 /* Whether the cluster uses volumes at all. Until it does, nothing is written of them. */
 bool engine_has_volumes(const Engine *engine);
+
+/* engine-transfers.c: takes copies, moves and recoveries from step to step. After engine_tend_runs(). -ENOMEM. */
+int engine_tend_transfers(Engine *engine, const Picture *picture);
+bool engine_has_transfers(const Engine *engine);
 
 /* engine-failures.c: keeps units off machines that they have failed on. */
 void engine_ban_failing(Engine *engine, Picture *picture);

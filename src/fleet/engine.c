@@ -103,7 +103,7 @@ static bool lease_is_outdated(const Engine *engine) {
         if (!machine || !machine->present || machine->record.applications >= APPLICATIONS_KEYS || str_equals(leader, engine->config.machine) ||
             !registry_has_reached(engine->registry, engine->lease_refused))
                 return false;
-        return engine_has_applications(engine) || (!machine->record.applications && engine_has_volumes(engine));
+        return engine_has_applications(engine) || engine_has_transfers(engine) || (!machine->record.applications && engine_has_volumes(engine));
 }
 
 /* The mirror names this machine, and it may have been this daemon that wrote that. The store decides by the lease's value. */
@@ -315,7 +315,7 @@ static void engine_make_plan(Engine *engine) {
         if (r >= 0)
                 r = engine_tend_volumes(engine, picture);
         if (r >= 0)
-                r = engine_tend_runs(engine, picture);
+                r = engine_tend_runs(engine, picture) ?: engine_tend_transfers(engine, picture);
         if (r < 0)
                 engine->cluster->stale = true;
         engine_clear_gone(engine);
@@ -431,7 +431,7 @@ void engine_state_changed(Engine *engine, const char *name) {
         if (unit->requirements->move_after > 0 && !string_list_contains(&engine->suspects, name) &&
             string_list_add(&engine->suspects, name) < 0)
                 engine->suspect_all = true;
-        if (unit->requirements->move_after > 0 || unit->source || (engine->moving && str_equals(engine->moving, name)))
+        if (unit->requirements->move_after > 0 || unit->source || engine->proving || (engine->moving && str_equals(engine->moving, name)))
                 engine->dirty = true;
 }
 

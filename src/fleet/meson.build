@@ -9,11 +9,14 @@ subdir('api')
 
 fleet_sources = files(
   'cluster.c',
+  'copying-jobs.c',
+  'copying.c',
   'dump.c',
   'engine-failures.c',
   'engine-metrics.c',
   'engine-move.c',
   'engine-runs.c',
+  'engine-transfers.c',
         'engine-volumes.c',
   'engine.c',
   'guarded-prefix.c',

@@ -13,8 +13,9 @@
 #include "fleet/agent/volume-disk.h"
 #include "fleet/api/api.h"
 #include "fleet/api/body-limits.h"
-#include "fleet/api/engine-tunnel.h"
+#include "fleet/api/tunnel.h"
 #include "fleet/cluster.h"
+#include "fleet/copying.h"
 #include "fleet/dump.h"
 #include "fleet/engine.h"
 #include "fleet/guarded-prefix.h"
@@ -39,6 +40,8 @@ struct FleetServer {
         Engine *engine;
         Agent *agent;
         Presence *presence;
+        Copying *copying;
+        LocalCopier *copier;  /* of that and the API */
         HealthProber *prober; /* of the agent */
         LocalVolumes volumes; /* of the agent */
         LocalMachine host;    /* of the agent */
@@ -103,6 +106,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
         if (cluster_update(&server->cluster, change, subject) < 0) /* it is done anew by cluster_picture() */
                 agent_touch_all(server->agent);
         agent_registry_changed(server->agent, change, subject);
+        copying_registry_changed(server->copying, change);
         sealing_registry_changed(server->sealing, server->client, change, subject);
         if (change == REGISTRY_STATE)
                 engine_state_changed(server->engine, subject);
@@ -156,6 +160,23 @@ static const char *lingers(void *userdata, const char *unit) {
 static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
+static void on_pause(void *userdata, const char *unit, bool paused) {
+        FleetServer *server = userdata;
+
+        agent_suspend_health(server->agent, unit, paused, clock_monotonic());
+        server->awake = true;
+}
+
+static void on_copies_changed(void *userdata) {
+        copying_touch(((FleetServer *)userdata)->copying);
+}
+
+static bool is_in_use(void *userdata, const char *volume) {
+        return agent_uses_volume(((FleetServer *)userdata)->agent, volume);
+}
+
+static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use};
+
 static bool runs_global(void *userdata, const char *unit, bool is_here) {
         FleetServer *server = userdata;
 
@@ -208,7 +229,10 @@ static bool server_runs_agent(const FleetServer *server) {
 static Usec server_next(const FleetServer *server) {
         Usec next = min_of(engine_next(server->engine), presence_next(server->presence));
 
-        return server_runs_agent(server) ? min_of(next, agent_next(server->agent)) : next;
+        if (!server_runs_agent(server))
+                return next;
+        next = min_of(next, copying_next(server->copying));
+        return min_of(next, agent_next(server->agent));
 }
 
 static void server_arm(FleetServer *server, Usec now) {
@@ -248,8 +272,10 @@ static void server_run(FleetServer *server) {
                 engine_run(server->engine, now);
                 if (cluster_globals_have_changed(&server->cluster, server->settings->machine.id))
                         agent_touch_all(server->agent);
-                if (server_runs_agent(server))
+                if (server_runs_agent(server)) {
                         agent_run(server->agent, now);
+                        copying_run(server->copying, now);
+                }
                 server_note_leave(server);
         }
         if (!server->closing)
@@ -331,6 +357,25 @@ static int server_open_sealing(FleetServer *server) {
         return server->sealing ? 0 : -ENOMEM;
 }
 
+static int server_open_copying(FleetServer *server) {
+        const FleetSettings *settings = server->settings;
+
+        server->copier = local_copier_new(server->loop, &(LocalCopierConfig){
+                .machine = settings->machine.id,
+                .hostname = settings->machine.hostname,
+                .state_dir = settings->state_dir,
+                .run_dir = settings->run_dir,
+                .volumes_dir = settings->volumes_dir,
+                .tls = &settings->api_tls,
+                .changed = on_copies_changed,
+                .userdata = server,
+        });
+        if (server->copier)
+                server->copying = copying_new(settings->machine.id, settings->machine.instance, &server->cluster,
+                                              local_copier_seam(server->copier), &copying_events, server);
+        return server->copying ? 0 : -ENOMEM;
+}
+
 int fleet_server_new(uv_loop_t *loop, const FleetSettings *settings, FleetServer **ret_server, Error *error) {
         FleetServer *server = calloc(1, sizeof(*server));
         const EngineConfig engine = {
@@ -386,7 +431,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
 
         server->supervisor = supervisor;
         server->others = http_client_new(server->loop, &(HttpClientConfig){.tls = server->api_tls});
-        if (!server->others)
+        if (!server->others || server_open_copying(server) < 0) /* it starts processes, so the supervisor's reaper comes first */
                 return error_set(error, -ENOMEM, "out of memory");
         local_machine_init(&server->host, &server->volumes, server->others);
         agent_enable_healing(server->agent, &server->host.base);
@@ -398,6 +443,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 .supervisor = supervisor,
                 .store = server->client,
                 .sealing = server->sealing,
+                .copier = server->copier,
                 .http = server->others,
                 .picture = api_picture,
                 .registered = api_registered,
@@ -447,7 +493,9 @@ static void server_close(FleetServer *server) {
         if (server->http)
                 http_server_close(server->http, NULL, NULL);
         if (server->http)
-                fleet_engine_tunnels_close(&server->api);
+                fleet_tunnels_close(&server->api);
+        copying_close(server->copying);
+        local_copier_close(server->copier);
         if (server->agent)
                 agent_disable_health(server->agent);
         if (server->agent)
@@ -523,6 +571,8 @@ void fleet_server_yield(FleetServer *server, void (*ready)(void *userdata), void
         server->yielded = ready;
         server->yielded_data = userdata;
         engine_release(server->engine);
+        copying_close(server->copying); /* the next life would not know its processes */
+        local_copier_close(server->copier);
         (void)uv_timer_start(&server->leave, on_yield_step, YIELD_STEP_MSEC, YIELD_STEP_MSEC);
 }
 
@@ -544,6 +594,8 @@ FleetServer *fleet_server_free(FleetServer *server) {
         (void)uv_run(server->loop, UV_RUN_DEFAULT);
         engine_free(server->engine);
         agent_free(server->agent);
+        copying_free(server->copying);
+        local_copier_free(server->copier);
         sealing_free(server->sealing);
         free(server->files_dir);
         free(server->prefix);

@@ -19,6 +19,7 @@ fleet_agent_sources = files(
   'health-probe.c',
   'health.c',
   'local-containers.c',
+  'local-copier.c',
   'local-machine.c',
   'sealing-follow.c',
   'sealing.c',

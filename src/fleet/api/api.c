@@ -4,6 +4,7 @@
 
 #include "base/encode.h"
 #include "fleet/api/applications.h"
+#include "fleet/api/copies.h"
 #include "fleet/api/engine-tunnel.h"
 #include "fleet/api/handlers.h"
 #include "fleet/api/json-fault.h"
@@ -243,8 +244,10 @@ static const Route routes[] = {
         {"/faering/v1", "engine", fleet_engine_tunnel_handle, false, true},
         {"/faering/v1", "image-servers", fleet_image_servers_handle, false, false},
         {"/faering/v1", "changes", fleet_changes_handle, false, false},
+        {"/faering/v1", "copy-intake", fleet_copy_intake_handle, false, true},
         {"/faering/v1", "done", fleet_done_handle, false, false},
         {"/faering/v1", "instances", fleet_instances_handle, false, false},
+        {"/faering/v1", "transfers", fleet_transfers_handle, false, false},
         {"/faering/v1", "trials", fleet_trials_handle, false, false},
         {"/faering/v1", "explain", fleet_explain_handle, false, false},
         {"/faering/v1", "files", fleet_files_handle, false, false},

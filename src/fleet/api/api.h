@@ -5,6 +5,7 @@
  */
 #include "base/list.h"
 #include "fleet/agent/agent.h"
+#include "fleet/agent/local-copier.h"
 #include "fleet/registry/registry.h"
 #include "fleet/schedule/schedule.h"
 #include "net/http-client.h"
@@ -26,7 +27,8 @@ typedef struct FleetApi {
         Supervisor *supervisor;     /* whose logs are read; may be NULL until it is there */
         Agent *agent;               /* knows this machine's disks and containers; may be NULL */
         StoreClient *store;         /* for keys outside of the mirror */
-        List tunnels;               /* to container engines; list_init() it */
+        List tunnels;               /* see tunnel.h; list_init() it */
+        LocalCopier *copier;
         Sealing *sealing;           /* may be NULL */
         HttpClient *http;           /* to other machines' daemons */
         Picture *(*picture)(void *userdata); /* for explanations; NULL without memory */

@@ -1,6 +1,7 @@
 /* volumes: all of them with their verdicts; waiting: the units that they hold up. See docs/formats/fleet-volumes.md. */
 #include <errno.h>
 
+#include "fleet/api/copies.h"
 #include "fleet/api/volume-waits.h"
 #include "fleet/volume/describe.h"
 
@@ -27,7 +28,7 @@ static int write_users(JsonWriter *json, const Picture *picture, const char *vol
         return 0;
 }
 
-static void write_copies(JsonWriter *json, const VolumeCase *volume) {
+static void write_data_on(JsonWriter *json, const VolumeCase *volume) {
         json_key(json, "dataOn");
         json_begin_array(json);
         for (size_t i = 0; i < volume->n_witnesses; i++) {
@@ -67,8 +68,8 @@ static int write_volume(JsonWriter *json, const Registry *registry, const Pictur
         write_text(json, "why", &text);
         volume_describe_unheard(&volume, &text);
         write_text(json, "unasked", &text);
-        write_copies(json, &volume);
-        if (write_users(json, picture, name) < 0)
+        write_data_on(json, &volume);
+        if (write_users(json, picture, name) < 0 || fleet_write_copies(json, registry, picture, name) < 0)
                 return -ENOMEM;
         json_end_object(json);
         return 0;
@@ -114,6 +115,8 @@ static int write_volumes(JsonWriter *json, const Registry *registry, const Pictu
                         return -ENOMEM;
         json_end_array(json);
         json_field_strings(json, "removed", &removed);
+        if (fleet_write_lone_copies(json, registry) < 0)
+                return -ENOMEM;
         return write_absent(json, registry);
 }
 

@@ -1,0 +1,132 @@
+/* Says which copies a volume has, and whether they are as recent as its units ask. */
+#include "fleet/api/copies.h"
+
+#include <errno.h>
+
+#include "fleet/copy/keep.h"
+
+typedef struct CopyList {
+        const RegistryNote **items;
+        size_t length;
+} CopyList;
+
+static void copy_list_deinit(CopyList *list) {
+        free(list->items);
+}
+
+static int compare_newest_first(const void *a, const void *b) {
+        const CopyManifest *one = &(*(const RegistryNote *const *)a)->manifest;
+        const CopyManifest *other = &(*(const RegistryNote *const *)b)->manifest;
+
+        return one->at != other->at ? one->at < other->at ? 1 : -1 : strcmp(other->id, one->id);
+}
+
+static bool is_lone(const Registry *registry, const RegistryNote *copy) {
+        const char *name;
+        json_t *value;
+
+        json_object_foreach (copy->manifest.volumes, name, value) {
+                const RegistryVolume *volume = registry_volume(registry, name);
+
+                if (volume_is_absent(volume ? &volume->record : NULL))
+                        return true;
+        }
+        return false;
+}
+
+/* `volume` NULL: the lone ones. */
+static int find_copies(const Registry *registry, const char *volume, CopyList *list) {
+        list->items = calloc(registry_copies(registry)->length + 1, sizeof(*list->items));
+        if (!list->items)
+                return -ENOMEM;
+        map_foreach (registry_copies(registry), entry) {
+                const RegistryNote *copy = entry->value;
+
+                if (volume ? json_object_get(copy->manifest.volumes, volume) != NULL : is_lone(registry, copy))
+                        list->items[list->length++] = copy;
+        }
+        qsort(list->items, list->length, sizeof(*list->items), compare_newest_first);
+        return 0;
+}
+
+static int write_copy(JsonWriter *json, const Registry *registry, const RegistryNote *copy) {
+        const RegistryMachine *holder = registry_machine(registry, copy->machine);
+        json_auto_t *all =
+                json_pack("{ss,ss,sb,sI}", "machine", copy->machine, "hostname",
+                          holder ? registry_hostname(registry, holder) : "", "present", holder && holder->present,
+                          "ageSec", (json_int_t)(copy_age(&copy->manifest, clock_wall()) / USEC_PER_SEC));
+        _cleanup_free_ char *text =
+                json_object_update_missing(all, copy->json) < 0 ? NULL : json_dumps(all, JSON_COMPACT);
+
+        if (!text)
+                return -ENOMEM;
+        json_write_raw(json, slice_from(text));
+        return 0;
+}
+
+static int write_list(JsonWriter *json, const Registry *registry, const char *key, const char *volume) {
+        _cleanup_(copy_list_deinit) CopyList list = {0};
+
+        if (find_copies(registry, volume, &list) < 0)
+                return -ENOMEM;
+        json_key(json, key);
+        json_begin_array(json);
+        for (size_t i = 0; i < list.length; i++)
+                if (write_copy(json, registry, list.items[i]) < 0)
+                        return -ENOMEM;
+        json_end_array(json);
+        return 0;
+}
+
+int fleet_write_lone_copies(JsonWriter *json, const Registry *registry) {
+        return write_list(json, registry, "loneCopies", NULL);
+}
+
+/* Why the latest copy of the group lacks the volume; "": it does not. */
+static const char *why_left_out(const Registry *registry, const CopyGroup *group, const char *name) {
+        for (size_t i = 0; i < group->volumes.length; i++) {
+                const RegistryNote *copy = registry_best_copy(registry, group->volumes.items[i], true);
+
+                if (copy)
+                        return field_text(json_object_get(copy->json, "leftOut"), name);
+        }
+        return "";
+}
+
+static const char *state_of(const CopyGroup *group, const char *home, const RegistryNote *copy, bool has_problem) {
+        if (group->every == 0)
+                return "none";
+        if (!copy) /* the first may take hours */
+                return has_problem ? "overdue" : "pending";
+        if (copy_age(&copy->manifest, clock_wall()) > copy_overdue_after(group->every))
+                return "overdue";
+        return str_equals(copy->machine, home) ? "local" : "fresh";
+}
+
+int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture *picture, const char *name) {
+        const char *home = registry_volume(registry, name)->record.machine, *problem;
+        const RegistryNote *copy = registry_best_copy(registry, name, false), *job;
+        _cleanup_copy_group_ CopyGroup group = {0};
+        _cleanup_free_ char *key = copy_group_of(picture, name, &group) < 0 ? NULL : registry_schedule_key(&group);
+
+        if (!key)
+                return -ENOMEM;
+        job = registry_note(registry_jobs(registry), home, key);
+        problem = group.every == 0 ? ""
+                  : job            ? field_text(job->json, "problem")
+                  : copy           ? copy->manifest.warning
+                                   : why_left_out(registry, &group, name);
+        json_field_strings(json, "group", &group.volumes);
+        json_field_u64(json, "copyEverySec", group.every / USEC_PER_SEC);
+        json_field_string(json, "copyState", state_of(&group, home, copy, *problem));
+        json_field_string(json, "copyProblem", problem);
+        json_key(json, "copy");
+        if (!copy)
+                json_write_null(json);
+        else if (write_copy(json, registry, copy) < 0)
+                return -ENOMEM;
+        if (write_list(json, registry, "copies", name) < 0)
+                return -ENOMEM;
+        json_key(json, "transfers");
+        return fleet_write_transfers(json, registry, name);
+}

@@ -1,0 +1,257 @@
+/* transfers: people order copies, moves and returns to a copy here, follow them, and cancel them. */
+#include <errno.h>
+
+#include "base/random.h"
+#include "fleet/api/copies.h"
+#include "fleet/api/write.h"
+
+enum { STATUS_TOO_EARLY = 425 };
+
+/* ---- reading ---- */
+
+static void write_fields(JsonWriter *json, const Transfer *transfer) {
+        const char *name;
+        json_t *value;
+
+        json_field_string(json, "id", transfer->id);
+        json_field_string(json, "kind", transfer_kind_names[transfer->kind]);
+        json_field_string(json, "step", transfer_step_names[transfer->step]);
+        json_field_string(json, "from", transfer->from);
+        json_field_string(json, "to", transfer->to);
+        json_field_string(json, "copy", transfer->copy);
+        json_key(json, "volumes");
+        json_begin_array(json);
+        json_object_foreach (transfer->volumes, name, value)
+                json_write_string(json, slice_from(name));
+        json_end_array(json);
+}
+
+static int write_transfer(JsonWriter *json, const Registry *registry, const RegistryTransfer *transfer) {
+        _cleanup_transfer_action_ TransferAction action = {0};
+        _cleanup_transfer_case_ TransferCase known = {0};
+        const char *problem;
+
+        if (registry_transfer_case(registry, transfer, &known) < 0 ||
+            transfer_judge(&known, PROOF_PENDING, &action) < 0)
+                return -ENOMEM;
+        problem = job_state(known.job) == JOB_RUNNING ? field_text(known.job, "problem") : "";
+        json_begin_object(json);
+        write_fields(json, &transfer->record);
+        json_field_string(json, "problem",
+                          *problem && transfer->record.step != STEP_SWEEPING ? problem : transfer->record.problem);
+        json_field_string(json, "why", action.kind == ACTION_WAIT ? action.why.text : "");
+        json_field_u64(json, "bytes", field_amount(known.job, "bytes"));
+        json_field_u64(json, "total", field_amount(known.job, "total"));
+        json_end_object(json);
+        return 0;
+}
+
+int fleet_write_transfers(JsonWriter *json, const Registry *registry, const char *volume) {
+        _cleanup_string_list_ StringList ids = {0};
+
+        map_foreach (registry_transfers(registry), entry) {
+                const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
+
+                if (transfer->json &&
+                    (!volume || (json_object_get(transfer->volumes, volume) && !transfer_has_ended(transfer))) &&
+                    string_list_add(&ids, transfer->id) < 0)
+                        return -ENOMEM;
+        }
+        string_list_sort(&ids);
+        json_begin_array(json);
+        for (size_t i = 0; i < ids.length; i++)
+                if (write_transfer(json, registry, registry_transfer(registry, ids.items[i])) < 0)
+                        return -ENOMEM;
+        json_end_array(json);
+        return 0;
+}
+
+static void respond(HttpRequest *request, int r, Buffer *body) {
+        if (r < 0)
+                fleet_fail(request, 500, "out of memory");
+        else
+                fleet_respond_json(request, body);
+}
+
+static void list_transfers(FleetApi *api, HttpRequest *request) {
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        JsonWriter json = json_writer(&body);
+        int r;
+
+        json_begin_object(&json);
+        json_key(&json, "transfers");
+        r = fleet_write_transfers(&json, api->registry, NULL);
+        json_end_object(&json);
+        respond(request, r, &body);
+}
+
+/* NULL after it was answered. */
+static const RegistryTransfer *find_transfer(FleetApi *api, HttpRequest *request, const char *id) {
+        const RegistryTransfer *transfer = registry_transfer(api->registry, id);
+
+        if (!transfer && map_get(registry_transfers(api->registry), slice_from(id)))
+                fleet_fail(request, 409, "the record of this transfer is damaged, or a later release wrote it");
+        else if (!transfer)
+                fleet_fail(request, 404, "transfer does not exist");
+        return transfer;
+}
+
+static void get_transfer(FleetApi *api, HttpRequest *request, const char *id) {
+        const RegistryTransfer *transfer = find_transfer(api, request, id);
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        JsonWriter json = json_writer(&body);
+
+        if (transfer)
+                respond(request, write_transfer(&json, api->registry, transfer), &body);
+}
+
+/* ---- writing ---- */
+
+static void release(FleetWrite *write) {
+        free(write);
+}
+
+static void on_mirrored(void *userdata, int r) {
+        FleetWrite *write = userdata;
+
+        (void)r; /* at the registry's end the request is gone long since */
+        if (write->request && write->status == 200) {
+                HttpRequest *request = take_ptr(write->request);
+
+                http_request_set_gone(request, NULL, false);
+                get_transfer(write->api, request, write->name);
+        }
+        fleet_write_end(write, NULL);
+}
+
+static void on_written(void *userdata, const StoreReply *reply) {
+        FleetWrite *write = userdata;
+
+        fleet_write_note(write, reply);
+        if (reply->code == STORE_COMPARE_FAILED || reply->code == STORE_KEY_EXISTS)
+                fleet_write_refuse(write, STATUS_TOO_EARLY, "the transfer has changed meanwhile; repeat the command");
+        else if (reply->r < 0)
+                fleet_write_end(write, reply);
+        else if (registry_reach(write->api->registry, write->index, on_mirrored, write) < 0)
+                fleet_write_refuse(write, 500, "out of memory");
+}
+
+static void put_transfer(FleetApi *api, HttpRequest *request, const Transfer *transfer, unsigned status) {
+        FleetWrite *write = calloc(1, sizeof(*write));
+
+        if (write)
+                write->release = release;
+        if (!write || fleet_write_begin(write, api, request, transfer->id, status) < 0) {
+                free(write);
+                fleet_fail(request, 500, "out of memory");
+        } else if (registry_put_transfer(api->registry, transfer, on_written, write) < 0) {
+                fleet_write_refuse(write, 500, "out of memory");
+        }
+}
+
+static void cancel_transfer(FleetApi *api, HttpRequest *request, const char *id) {
+        const RegistryTransfer *transfer = find_transfer(api, request, id);
+        Error error = ERROR_NONE;
+        Transfer next;
+
+        if (!transfer)
+                return;
+        if (transfer_cancel(&transfer->record, &next, &error) < 0)
+                fleet_fail(request, 409, error.text);
+        else
+                put_transfer(api, request, &next, 204);
+}
+
+/* ---- orders ---- */
+
+static int read_order(json_t *body, TransferOrder *ret, int *ret_check, Error *error) {
+        const char *kind, *reason = "request";
+        TransferOrder order = {.name = "", .machine = "", .copy = "", .now = clock_wall()};
+        json_error_t fault;
+        int only = 0;
+
+        if (json_unpack_ex(body, &fault, JSON_STRICT, "{ss,s?s,s?s,s?s,s?s,s?b,s?b}", "kind", &kind, "name",
+                           &order.name, "machine", &order.machine, "copy", &order.copy, "reason", &reason, "only",
+                           &only, "check", ret_check) < 0)
+                return error_set(error, -EBADMSG, "the body is no order: %s", fault.text);
+        order.only = only;
+        order.kind = (TransferKind)field_word(body, "kind", transfer_kind_names, TRANSFER_KINDS);
+        order.reason = json_object_get(body, "reason")
+                               ? (CopyReason)field_word(body, "reason", copy_reason_names, COPY_REASONS)
+                               : COPY_REQUEST;
+        if (order.kind == TRANSFER_KINDS)
+                return error_set(error, -EBADMSG, "the kind must be copy, move, rewind, recover or discard");
+        if (order.reason != COPY_REQUEST && order.reason != COPY_DEPLOY && order.reason != COPY_EXPORT)
+                return error_set(error, -EBADMSG, "the reason must be request, deploy or export");
+        random_secret(&order.random, sizeof(order.random));
+        *ret = order;
+        return 0;
+}
+
+/* Appends why the units could not run on the transfer's new home, if it has one. */
+static int find_misfit(const Picture *picture, const char *name, const Transfer *transfer, Buffer *why) {
+        _cleanup_copy_group_ CopyGroup group = {0};
+
+        if (!transfer_replaces_data(transfer) || transfer->step != STEP_QUEUED ||
+            (transfer->kind == TRANSFER_MOVE && str_equals(transfer->from, transfer->to)))
+                return 0;
+        return copy_group_of(picture, name, &group) ?: copy_group_find_misfit(picture, &group, transfer->to, why);
+}
+
+static void respond_with_plan(HttpRequest *request, const Transfer *transfer, Buffer *misfit) {
+        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        JsonWriter json = json_writer(&body);
+
+        json_begin_object(&json);
+        write_fields(&json, transfer);
+        if (buffer_length(misfit) > 0)
+                json_field_slice(&json, "cannotRun", buffer_slice(misfit));
+        json_end_object(&json);
+        fleet_respond_json(request, &body);
+}
+
+static void refuse(HttpRequest *request, int r, const Error *error) {
+        const unsigned status = r == -EBADMSG ? 400 : r == -ENOENT ? 404 : r == -EAGAIN ? STATUS_TOO_EARLY : 409;
+
+        fleet_fail(request, r == -ENOMEM ? 500 : status, r == -ENOMEM ? "out of memory" : error->text);
+}
+
+static void order_transfer(FleetApi *api, HttpRequest *request) {
+        const Slice text = http_request_body(request);
+        json_auto_t *body = json_loadb(text.data, text.length, 0, NULL);
+        const Picture *picture = api->picture(api->userdata);
+        _cleanup_(transfer_deinit) Transfer transfer = {0};
+        _cleanup_buffer_ Buffer misfit = BUFFER_INIT;
+        Error error = ERROR_NONE;
+        TransferOrder order = {0};
+        int check = 0, r = picture ? read_order(body, &order, &check, &error) : -ENOMEM;
+
+        r = r ?: registry_plan_transfer(api->registry, picture, &order, &transfer, &error);
+        if (r < 0)
+                refuse(request, r, &error);
+        else if (r > 0)
+                get_transfer(api, request, transfer.id);
+        else if (find_misfit(picture, order.name, &transfer, &misfit) < 0)
+                refuse(request, -ENOMEM, &error);
+        else if (order.kind == TRANSFER_MOVE && buffer_length(&misfit) > 0)
+                fleet_fail(request, 409, buffer_string(&misfit));
+        else if (check)
+                respond_with_plan(request, &transfer, &misfit);
+        else
+                put_transfer(api, request, &transfer, 200);
+}
+
+void fleet_transfers_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const HttpMethod method = http_request_method(request);
+
+        if (!*path && method == HTTP_METHOD_GET)
+                list_transfers(api, request);
+        else if (!*path && method == HTTP_METHOD_POST)
+                order_transfer(api, request);
+        else if (*path && method == HTTP_METHOD_GET)
+                get_transfer(api, request, path);
+        else if (*path && method == HTTP_METHOD_DELETE)
+                cancel_transfer(api, request, path);
+        else
+                fleet_fail(request, 405, "only GET, POST and DELETE supported against this resource");
+}

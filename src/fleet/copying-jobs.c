@@ -1,0 +1,265 @@
+/* Composes jobs from the mirror. Without memory a job is missing, and the next round composes it again. */
+#include "fleet/copying-jobs.h"
+
+#include <errno.h>
+
+#include "fleet/copy/keep.h"
+#include "fleet/unit/application-keys.h"
+
+enum { CLOCK_SKEW_SEC = 60 };
+
+static uint64_t generation_of(const JobView *view, const char *name) {
+        const RegistryVolume *volume = registry_volume(view->registry, name);
+
+        return volume ? volume->record.generation : 0;
+}
+
+/* ---- holders ---- */
+
+static bool is_alone(const JobView *view) {
+        map_foreach (registry_machines(view->registry), entry) {
+                const RegistryMachine *machine = entry->value;
+
+                if (machine->listed && !str_equals(machine->id, view->machine))
+                        return false;
+        }
+        return true;
+}
+
+/* Whether the group's copies belong on the machine, if it runs. */
+static bool suits(const JobView *view, const CopyGroup *group, const RegistryMachine *machine) {
+        if (group->to.length > 0)
+                return machine_names_admit(&group->to, registry_hostname(view->registry, machine));
+        return str_equals(machine->id, view->machine) ? is_alone(view) : machine->cordon == CORDON_NONE;
+}
+
+/* Only a machine that a person has named may be a worker. */
+static int add_holder(const JobView *view, const RegistryMachine *machine, bool named, bool has_copy, json_t *holders) {
+        return json_array_append_new(holders,
+                                     json_pack("{ss,ss,ss,sb,sb}", "id", machine->id, "name",
+                                               registry_hostname(view->registry, machine), "url",
+                                               machine->record.logs ?: "", "named", named, "hasCopy", has_copy));
+}
+
+static json_t *list_holders(const JobView *view, const CopyGroup *group, const char *chosen) {
+        const RegistryNote *latest = registry_best_copy(view->registry, group->volumes.items[0], false);
+        json_auto_t *holders = json_array();
+
+        map_foreach (registry_machines(view->registry), entry) {
+                const RegistryMachine *machine = entry->value;
+
+                if (!machine->present || machine->record.applications < APPLICATIONS_KEYS ||
+                    !(*chosen ? str_equals(machine->id, chosen) : suits(view, group, machine)))
+                        continue;
+                if (add_holder(view, machine, *chosen || group->to.length > 0,
+                               latest && str_equals(latest->machine, machine->id), holders) < 0)
+                        return NULL;
+        }
+        return take_ptr(holders);
+}
+
+/* ---- copies ---- */
+
+static int add_units(const JobView *view, const CopyGroup *group, json_t *job) {
+        json_t *volumes = json_object_get(job, "volumes");
+
+        for (size_t i = 0; i < group->users.length; i++) {
+                const UnitRequirements *asks = group->users.items[i]->requirements;
+                const char *name = picture_unit_name(group->users.items[i]);
+                const RegistryState *state = registry_state(view->registry, view->machine, name);
+                bool writes = false;
+
+                for (size_t k = 0; k < asks->volumes.length; k++)
+                        writes = writes || json_object_get(volumes, asks->volumes.items[k]);
+                if (writes && json_array_append_new(json_object_get(job, "units"), json_string(name)) < 0)
+                        return -ENOMEM;
+                if (json_array_append_new(json_object_get(job, "affected"), json_string(name)) < 0)
+                        return -ENOMEM;
+                if (writes && asks->copying.before && state && str_equals(state->record.active, "active") &&
+                    json_object_set_new(json_object_get(job, "hooks"), name, json_string(asks->copying.before)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* Takes `volumes`. */
+static json_t *copy_job(const JobView *view, const CopyGroup *group, json_t *volumes, const char *holder,
+                        CopyReason reason) {
+        json_auto_t *job = json_pack("{ss,so,so,ss,sI,sI,s[],s[],s{}}", "do", "send", "volumes", volumes, "holders",
+                                     list_holders(view, group, holder), "reason", copy_reason_names[reason], "keepSec",
+                                     (json_int_t)(group->keep / USEC_PER_SEC), "pauseMsec",
+                                     (json_int_t)(group->pause / USEC_PER_MSEC), "units", "affected", "hooks");
+
+        return !job || add_units(view, group, job) < 0 ? NULL : take_ptr(job);
+}
+
+bool job_group_is_here(const JobView *view, const CopyGroup *group) {
+        for (size_t i = 0; i < group->volumes.length; i++) {
+                const RegistryVolume *volume = registry_volume(view->registry, group->volumes.items[i]);
+
+                if (!volume || !volume_is_settled_on(&volume->record, registry_epoch(view->registry), view->machine))
+                        return false;
+        }
+        return true;
+}
+
+/* Whether the copy is one of the group's present data. A time in the future must not put the next one off. */
+static bool counts_for(const JobView *view, const CopyGroup *group, const RegistryNote *copy) {
+        const RegistryMachine *holder = registry_machine(view->registry, copy->machine);
+        bool has_any = false;
+
+        if (!copy->manifest.json || !copy_is_regular(&copy->manifest) || !holder ||
+            copy->manifest.at > view->now + (WallUsec)(CLOCK_SKEW_SEC * USEC_PER_SEC))
+                return false;
+        for (size_t i = 0; i < group->volumes.length; i++) {
+                const char *name = group->volumes.items[i];
+                const bool has_it = field_amount(copy->manifest.volumes, name) == generation_of(view, name);
+
+                if (!has_it && !json_object_get(json_object_get(copy->json, "leftOut"), name))
+                        return false;
+                has_any = has_any || has_it;
+        }
+        return has_any && (!str_equals(holder->id, view->machine) || suits(view, group, holder));
+}
+
+Usec job_time_to_copy(const JobView *view, const CopyGroup *group) {
+        Usec age = group->every;
+
+        map_foreach (registry_copies(view->registry), entry) {
+                const RegistryNote *copy = entry->value;
+
+                if (counts_for(view, group, copy))
+                        age = min_of(age, copy_age(&copy->manifest, view->now));
+        }
+        return group->every - age;
+}
+
+json_t *job_for_schedule(const JobView *view, const CopyGroup *group) {
+        json_auto_t *volumes = json_object();
+
+        for (size_t i = 0; i < group->volumes.length; i++)
+                if (json_object_set_new(volumes, group->volumes.items[i],
+                                        json_integer((json_int_t)generation_of(view, group->volumes.items[i]))) < 0)
+                        return NULL;
+        return copy_job(view, group, take_ptr(volumes), "", COPY_SCHEDULE);
+}
+
+/* ---- transfers ---- */
+
+static json_t *generations_before(const Transfer *transfer) {
+        json_auto_t *volumes = json_object();
+        const char *name;
+        json_t *record;
+
+        json_object_foreach (transfer->volumes, name, record)
+                if (json_object_set_new(volumes, name, json_integer((json_int_t)field_amount(record, "generation"))) <
+                    0)
+                        return NULL;
+        return take_ptr(volumes);
+}
+
+static json_t *sending_job(const JobView *view, const RegistryTransfer *known) {
+        const Transfer *transfer = &known->record;
+        _cleanup_copy_group_ CopyGroup group = {0};
+
+        if (copy_group_of(view->picture, json_object_iter_key(json_object_iter(transfer->volumes)), &group) < 0)
+                return NULL;
+        if (transfer->kind == TRANSFER_COPY)
+                return copy_job(view, &group, generations_before(transfer), transfer->to, transfer->reason);
+        return json_pack("{ss,so,so,ss,ss,sI,sI,sb}", "do", "send", "volumes", generations_before(transfer), "holders",
+                         list_holders(view, &group, transfer->to), "copy", transfer->copy, "transfer", transfer->id,
+                         "generation", (json_int_t)transfer->generation, "asked", (json_int_t)known->index, "final",
+                         transfer->step == STEP_FINISHING);
+}
+
+static json_t *aside_job(const JobView *view, const Transfer *transfer) {
+        const RegistryNote *copy = registry_note(registry_copies(view->registry), transfer->from, transfer->copy);
+        const bool clears = transfer->step == STEP_CLEARING;
+
+        return json_pack("{ss,sI,so,ss+,ss,sO*}", "do", "aside", "generation", (json_int_t)transfer->generation,
+                         "volumes", generations_before(transfer), "id", transfer->id,
+                         clears ? COPY_REPLACED_SUFFIX : COPY_ASIDE_SUFFIX, "reason",
+                         copy_reason_names[clears ? COPY_REPLACED : COPY_SET_ASIDE], "sizes",
+                         clears && copy ? json_object_get(copy->json, "sizes") : NULL);
+}
+
+json_t *job_for_transfer(const JobView *view, const RegistryTransfer *known) {
+        _cleanup_transfer_case_ TransferCase facts = {0};
+        const Transfer *transfer = &known->record;
+
+        if (!transfer->json || !str_equals(transfer_worker(transfer), view->machine) ||
+            registry_transfer_case(view->registry, known, &facts) < 0 || !transfer_job_is_safe(&facts))
+                return NULL;
+        if (transfer->step == STEP_SENDING || transfer->step == STEP_FINISHING)
+                return sending_job(view, known);
+        if (transfer->step == STEP_CLEARING || transfer->step == STEP_SETTING_ASIDE)
+                return aside_job(view, transfer);
+        if (transfer->kind == TRANSFER_DISCARD)
+                return json_pack("{ss,s[s]}", "do", "delete", "copies", transfer->copy);
+        return json_pack("{ss,so,ss,sI}", "do", transfer->step == STEP_SWEEPING ? "sweep" : "drop", "volumes",
+                         generations_before(transfer), "transfer", transfer->id, "generation",
+                         (json_int_t)transfer->generation);
+}
+
+/* ---- thinning ---- */
+
+static bool was_removed(const JobView *view, const CopyManifest *copy) {
+        const char *name;
+        json_t *generation;
+
+        json_object_foreach (copy->volumes, name, generation) {
+                const RegistryVolume *volume = registry_volume(view->registry, name);
+
+                if (!volume || volume->record.state != VOLUME_REMOVED ||
+                    volume->record.generation <= field_amount(copy->volumes, name))
+                        return false;
+        }
+        return copy->reason != COPY_IMPORT;
+}
+
+static bool is_in_use(const JobView *view, const CopyManifest *copy) {
+        map_foreach (registry_transfers(view->registry), entry) {
+                const Transfer *transfer = &((const RegistryTransfer *)entry->value)->record;
+
+                if (transfer->json && transfer_is_under_way(transfer) && str_equals(transfer->copy, copy->id))
+                        return true;
+        }
+        return false;
+}
+
+/* A copy on the volumes' own home is no replacement. */
+static bool is_replaced_elsewhere(const JobView *view, const CopyManifest *copy) {
+        const char *name = json_object_iter_key(json_object_iter(copy->volumes));
+        const RegistryNote *best = registry_best_copy(view->registry, name, false);
+        const RegistryMachine *holder = best ? registry_machine(view->registry, best->machine) : NULL;
+        const RegistryVolume *volume = registry_volume(view->registry, name);
+
+        return holder && holder->present && !str_equals(holder->id, view->machine) && volume &&
+               !str_equals(holder->id, volume->record.machine) && best->manifest.at > copy->at &&
+               copy_covers(&best->manifest, copy);
+}
+
+json_t *job_for_thinning(const JobView *view, json_t *copies) {
+        _cleanup_free_ CopyManifest *manifests = calloc(json_object_size(copies) + 1, sizeof(*manifests));
+        json_auto_t *unneeded = json_array();
+        size_t count = 0;
+        const char *id;
+        json_t *json;
+
+        if (!manifests)
+                return NULL;
+        json_object_foreach (copies, id, json)
+                count += copy_manifest_read(json, &manifests[count]) >= 0;
+        for (size_t i = 0; i < count; i++) {
+                const CopyManifest *copy = &manifests[i];
+                const bool is_old = copy_age(copy, view->now) > copy->keep;
+
+                if (!is_in_use(view, copy) &&
+                    (was_removed(view, copy) ||
+                     !copy_is_kept(manifests, count, i, view->now, is_old && is_replaced_elsewhere(view, copy))))
+                        (void)json_array_append_new(unneeded, json_string(copy->id));
+        }
+        for (size_t i = 0; i < count; i++)
+                copy_manifest_deinit(&manifests[i]);
+        return json_array_size(unneeded) > 0 ? json_pack("{ss,sO}", "do", "delete", "copies", unneeded) : NULL;
+}

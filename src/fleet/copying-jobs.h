@@ -1,0 +1,26 @@
+#pragma once
+/* Which jobs the mirror asks of a machine, in the form of fleet/copy/copier.h. Reads only. */
+#include "fleet/registry/copies.h"
+
+/* What the decisions need. Borrows all. */
+typedef struct JobView {
+        const Registry *registry;
+        const Picture *picture;
+        const char *machine;
+        WallUsec now;
+} JobView;
+
+/* The machine's job in the transfer's present step, which is the caller's. NULL: it has none, or may not do it. */
+json_t *job_for_transfer(const JobView *view, const RegistryTransfer *transfer);
+
+/* Whether all volumes of the group may be used on the machine. */
+bool job_group_is_here(const JobView *view, const CopyGroup *group);
+
+/* How long it is until the group's next scheduled copy; 0: that is due. */
+Usec job_time_to_copy(const JobView *view, const CopyGroup *group);
+
+/* That copy. NULL without memory. */
+json_t *job_for_schedule(const JobView *view, const CopyGroup *group);
+
+/* The deletion of those of the machine's `copies` (ID → manifest) that nobody needs. NULL: there are none. */
+json_t *job_for_thinning(const JobView *view, json_t *copies);

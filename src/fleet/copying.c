@@ -1,0 +1,549 @@
+/*
+ * Each round compares the jobs that the mirror asks for with those that run, as the agent does with units. Two jobs
+ * never work on one volume at once, and a job that is no longer asked for is ended first.
+ *
+ * Nothing is remembered over a restart of the daemon. Every job can be repeated from its beginning.
+ */
+#include "fleet/copying.h"
+
+#include <errno.h>
+
+#include "fleet/copying-jobs.h"
+#include "fleet/schedule/homes.h"
+
+#define THINNING_KEY "thinning"
+
+enum {
+        SCHEDULED_AT_ONCE = 2,
+        TRIES_MAX = 4,      /* of a job that somebody waits for, while its failures are temporary */
+        RETRY_MSEC = 250,   /* after the first failure; it doubles */
+        RETRY_SEC_MAX = 30, /* of a transfer's job */
+        SCHEDULE_RETRY_SEC = 10,
+        ARRIVAL_SEC = 30,  /* within which a holder lists a new copy */
+        WARM_UP_SEC = 120, /* a scheduled copy waits so long for units that are starting */
+        LOOK_SEC = 3,      /* at the copies on the disk */
+        THINNING_SEC = 600,
+        PROGRESS_SEC = 1,
+        WRITES_AT_ONCE = 16,
+};
+
+/* One job with all its attempts. It stays as long as its report is needed. */
+typedef struct Task {
+        ListNode link;
+        Copying *copying;
+        char *key;      /* of its report */
+        uint64_t asked; /* the index of its transfer's record; 0: it has none */
+        bool wanted;    /* in this round */
+        bool persists;  /* it is tried for ever while its failures are temporary */
+        Usec every;     /* of a schedule */
+        json_t *job;    /* of the last attempt */
+        json_t *news;   /* all that the attempt has told */
+        json_t *report; /* NULL: there is nothing to say */
+        CopierJob *running;
+        bool cancelled, paused, ended;
+        bool lost_holder; /* the attempt is being ended because of that */
+        JobState state;
+        unsigned failures;
+        Usec not_before, due_since, reported;
+} Task;
+
+struct Copying {
+        const char *machine, *instance;
+        Cluster *cluster;
+        Registry *registry;
+        Copier *copier;
+        const CopyingEvents *events;
+        void *userdata;
+        List tasks;
+        Usec now, next, look_next, thin_next;
+        bool dirty, closed;
+        bool thin;        /* copies may have become unneeded */
+        size_t writing;   /* notes under way */
+        uint64_t written; /* index of the last that was taken */
+};
+
+static void wake(Copying *copying) {
+        copying->dirty = true;
+        copying->events->wake(copying->userdata);
+}
+
+static void wake_at(Copying *copying, Usec at) {
+        copying->next = min_of(copying->next, at);
+}
+
+/* ---- tasks ---- */
+
+static void tell_pause(Task *task, bool paused) {
+        const json_t *unit;
+        size_t i;
+
+        if (task->paused == paused)
+                return;
+        task->paused = paused;
+        json_array_foreach (json_object_get(task->job, "affected"), i, unit)
+                task->copying->events->pauses(task->copying->userdata, json_string_value(unit), paused);
+}
+
+static void task_free(Task *task) {
+        if (task->running)
+                task->copying->copier->cancel(task->running, true);
+        list_unlink(&task->link);
+        free(task->key);
+        json_decref(task->job);
+        json_decref(task->news);
+        json_decref(task->report);
+        free(task);
+}
+
+/* Marks it as wanted. NULL without memory. */
+static Task *want_task(Copying *copying, const char *key, uint64_t asked) {
+        Task *task;
+
+        list_foreach (&copying->tasks, node) {
+                task = container_of(node, Task, link);
+                if (!task->cancelled && task->asked == asked && str_equals(task->key, key)) {
+                        task->wanted = true;
+                        return task;
+                }
+        }
+        task = calloc(1, sizeof(*task));
+        if (!task)
+                return NULL;
+        *task = (Task){.copying = copying, .key = strdup(key), .asked = asked, .wanted = true};
+        list_append(&copying->tasks, &task->link);
+        if (task->key)
+                return task;
+        task_free(task);
+        return NULL;
+}
+
+/* A schedule reports only its failures, so that a healthy cluster writes nothing but the copies. */
+static void compose_report(Task *task) {
+        const char *problem = field_text(task->news, "problem");
+
+        json_decref(take_ptr(task->report));
+        if (!task->asked && !*problem)
+                return;
+        task->report =
+                json_pack("{sI,ss,ss,ss,sI,sI,ss,ss}", "asked", (json_int_t)task->asked, "state",
+                          job_state_names[task->asked ? task->state : JOB_FAILED], "problem", problem, "doing",
+                          field_text(task->news, "doing"), "bytes", (json_int_t)field_amount(task->news, "bytes"),
+                          "total", (json_int_t)field_amount(task->news, "total"), "copy",
+                          field_text(task->news, "copy"), "holder", field_text(task->news, "holder"));
+        task->reported = task->copying->now;
+}
+
+static void on_told(void *userdata, json_t *news) {
+        Task *task = userdata;
+
+        (void)json_object_update(task->news, news);
+        tell_pause(task, field_is_true(task->news, "paused"));
+        if (task->asked)
+                wake(task->copying);
+}
+
+static void on_ended(void *userdata, bool succeeded) {
+        Task *task = userdata;
+
+        task->running = NULL;
+        task->ended = true;
+        tell_pause(task, false);
+        if (succeeded)
+                (void)json_object_del(task->news, "problem");
+        else if (task->lost_holder)
+                (void)json_object_update_new(task->news, json_pack("{ss,sb}", "problem",
+                                                                   "the machine that received the data has gone",
+                                                                   "temporary", true));
+        else if (!*field_text(task->news, "problem"))
+                (void)json_object_set_new(task->news, "problem", json_string("out of memory"));
+        task->copying->look_next = 0;
+        wake(task->copying);
+}
+
+static Usec pause_after_failure(const Task *task) {
+        const unsigned doublings = min_of(task->failures - 1, 20U);
+
+        if (!task->asked)
+                return min_of((SCHEDULE_RETRY_SEC * USEC_PER_SEC) << doublings, task->every);
+        return min_of((RETRY_MSEC * USEC_PER_MSEC) << doublings, RETRY_SEC_MAX * USEC_PER_SEC);
+}
+
+/* The attempt has ended, and the round knows the time. */
+static void conclude(Task *task) {
+        Copying *copying = task->copying;
+        const char *problem = field_text(task->news, "problem");
+        const char *volume = json_object_iter_key(json_object_iter(json_object_get(task->job, "volumes")));
+        _cleanup_free_ char *note = NULL;
+
+        task->ended = task->lost_holder = false;
+        task->due_since = 0;
+        task->failures = *problem ? task->failures + 1 : 0;
+        task->not_before =
+                copying->now + (*problem ? pause_after_failure(task) : min_of(task->every, ARRIVAL_SEC * USEC_PER_SEC));
+        if (task->asked && !*problem)
+                task->state = JOB_DONE;
+        else if (task->asked &&
+                 !(field_is_true(task->news, "temporary") && (task->persists || task->failures < TRIES_MAX)))
+                task->state = JOB_FAILED;
+        if (*problem && volume)
+                note = str_printf("the work on copies of volume %s has failed: %s", volume, problem);
+        else if (*problem)
+                note = str_printf("cannot delete old copies: %s", problem);
+        else if (*field_text(task->news, "copy"))
+                note = str_printf("volume %s has the new copy %s on machine %s", volume ?: "",
+                                  field_text(task->news, "copy"), field_text(task->news, "holder"));
+        if (note)
+                copying->events->note(copying->userdata, note);
+        if (!str_equals(task->key, THINNING_KEY))
+                compose_report(task);
+}
+
+/* The end of the job that is in the way brings the next round. */
+static bool must_queue(const Copying *copying, const Task *task, json_t *job) {
+        size_t scheduled = 0;
+
+        list_foreach (&copying->tasks, node) {
+                const Task *other = container_of(node, Task, link);
+
+                if (other->running &&
+                    fields_overlap(json_object_get(job, "volumes"), json_object_get(other->job, "volumes")))
+                        return true;
+                scheduled += other->running && !other->asked;
+        }
+        return !task->asked && scheduled >= SCHEDULED_AT_ONCE;
+}
+
+static bool may_try(Task *task) {
+        if (task->running || task->state != JOB_RUNNING)
+                return false;
+        if (task->not_before > task->copying->now)
+                wake_at(task->copying, task->not_before);
+        return task->not_before <= task->copying->now;
+}
+
+/* The problem of the last attempt stays until this one has ended. */
+static void try_job(Task *task, json_t *job) {
+        static const CopierEvents events = {.told = on_told, .ended = on_ended};
+        Copier *copier = task->copying->copier;
+        Error error = ERROR_NONE;
+        json_t *news;
+
+        if (!job || must_queue(task->copying, task, job))
+                return;
+        news = json_pack("{ss}", "problem", field_text(task->news, "problem"));
+        json_decref(task->news);
+        task->news = news;
+        json_decref(task->job);
+        task->job = json_incref(job);
+        if (copier->start(copier, job, &events, task, &task->running, &error) >= 0)
+                return;
+        (void)json_object_set_new(task->news, "problem", json_string(error.text));
+        on_ended(task, false);
+}
+
+/* ---- what is wanted ---- */
+
+/* A machine that was cut off hears of a recovery while its units still run. */
+static bool waits_for_units(Copying *copying, const Transfer *transfer) {
+        const char *name;
+        json_t *record;
+
+        if (transfer->step == STEP_SENDING || transfer->step == STEP_SWEEPING || transfer->kind == TRANSFER_DISCARD ||
+            (transfer->step == STEP_FINISHING && transfer->kind != TRANSFER_MOVE))
+                return false;
+        json_object_foreach (transfer->volumes, name, record)
+                if (copying->events->is_in_use(copying->userdata, name)) {
+                        wake_at(copying, copying->now + RETRY_MSEC * USEC_PER_MSEC);
+                        return true;
+                }
+        return false;
+}
+
+static void tend_transfer(Copying *copying, const JobView *view, const RegistryTransfer *transfer) {
+        json_auto_t *job = job_for_transfer(view, transfer);
+        Task *task = job ? want_task(copying, transfer->id, transfer->index) : NULL;
+
+        if (!task)
+                return;
+        /* A move that fails while its units are stopped lets them run again. */
+        task->persists = transfer->record.kind != TRANSFER_COPY &&
+                         !(transfer->record.kind == TRANSFER_MOVE && transfer->record.step == STEP_FINISHING);
+        if (may_try(task) && !waits_for_units(copying, &transfer->record))
+                try_job(task, job);
+        if (!task->running)
+                return;
+        if (task->report && task->reported + PROGRESS_SEC * USEC_PER_SEC > copying->now)
+                wake_at(copying, task->reported + PROGRESS_SEC * USEC_PER_SEC);
+        else if (*field_text(task->news, "doing"))
+                compose_report(task);
+}
+
+/* A database that is still being set up would fail its CopyBefore=, and the copy would be worth nothing. */
+static bool is_warming_up(Task *task, const JobView *view, const CopyGroup *group) {
+        Copying *copying = task->copying;
+        const RegistryVolume *first = registry_volume(view->registry, group->volumes.items[0]);
+        const RegistryNote *copy = registry_best_copy(view->registry, first->name, true);
+
+        task->due_since = task->due_since ?: copying->now;
+        if (copy || task->failures > 0 || copying->now >= task->due_since + WARM_UP_SEC * USEC_PER_SEC ||
+            registry_prove(view->registry, group, view->machine) != PROOF_PENDING)
+                return false;
+        wake_at(copying, copying->now + USEC_PER_SEC);
+        return true;
+}
+
+static void tend_schedule(Copying *copying, const JobView *view, const CopyGroup *group) {
+        _cleanup_free_ char *key = registry_schedule_key(group);
+        Task *task = key && job_group_is_here(view, group) ? want_task(copying, key, 0) : NULL;
+        json_auto_t *job = NULL;
+        Usec left;
+
+        if (!task || task->running)
+                return;
+        task->every = group->every;
+        left = job_time_to_copy(view, group);
+        if (left > 0) { /* also after a copy that somebody has asked for */
+                json_decref(take_ptr(task->report));
+                task->failures = 0;
+                wake_at(copying, copying->now + left);
+                return;
+        }
+        if (!may_try(task) || is_warming_up(task, view, group))
+                return;
+        job = job_for_schedule(view, group);
+        try_job(task, job);
+}
+
+static void tend_schedules(Copying *copying, const JobView *view) {
+        _cleanup_string_list_ StringList seen = {0};
+
+        for (size_t i = 0; i < view->picture->with_volumes.length; i++) {
+                const UnitRequirements *asks = view->picture->with_volumes.items[i]->requirements;
+                _cleanup_copy_group_ CopyGroup group = {0};
+                const char *name = asks->volumes.items[0];
+
+                if (asks->copying.every == 0 || !str_equals(picture_home(view->picture, name) ?: "", view->machine) ||
+                    string_list_contains(&seen, name) || copy_group_of(view->picture, name, &group) < 0)
+                        continue;
+                (void)string_list_add_all(&seen, &group.volumes); /* at worst a group is looked at twice */
+                if (group.every > 0)
+                        tend_schedule(copying, view, &group);
+        }
+}
+
+static void tend_thinning(Copying *copying, const JobView *view, json_t *copies) {
+        Task *task = want_task(copying, THINNING_KEY, 0);
+        json_auto_t *job = NULL;
+
+        if (!task || json_object_size(copies) == 0)
+                return;
+        task->every = USEC_PER_SEC;
+        if (task->failures > 0)
+                task->not_before = max_of(task->not_before, copying->thin_next);
+        wake_at(copying, max_of(copying->thin_next, copying->now + USEC_PER_SEC));
+        if ((!copying->thin && copying->now < copying->thin_next) || !may_try(task))
+                return;
+        job = job_for_thinning(view, copies);
+        try_job(task, job);
+        if (job && !task->running)
+                return;
+        copying->thin = false;
+        copying->thin_next = copying->now + THINNING_SEC * USEC_PER_SEC;
+}
+
+/* A connection to a machine without power would take minutes to fail. */
+static void check_holder(Task *task) {
+        const char *id = field_text(task->news, "holder");
+        const RegistryMachine *holder = registry_machine(task->copying->registry, id);
+
+        if (!task->running || task->lost_holder || !*id || (holder && holder->present) ||
+            str_equals(id, task->copying->machine))
+                return;
+        task->lost_holder = true;
+        task->copying->copier->cancel(task->running, false);
+}
+
+static void drop_unwanted(Copying *copying) {
+        list_foreach (&copying->tasks, node) {
+                Task *task = container_of(node, Task, link);
+
+                if (task->wanted) {
+                        check_holder(task);
+                } else if (!task->running) {
+                        task_free(task);
+                } else if (!task->cancelled) {
+                        task->cancelled = true;
+                        copying->copier->cancel(task->running, false);
+                }
+        }
+}
+
+/* ---- the store ---- */
+
+static void on_written(void *userdata, const StoreReply *reply) {
+        Copying *copying = userdata;
+
+        copying->writing--;
+        if (copying->closed)
+                return;
+        if (reply->r < 0 || !reply->node) { /* the next look tries again */
+                copying->thin = true;
+                wake_at(copying, copying->look_next);
+                return;
+        }
+        copying->written = max_of(copying->written, reply->node->modified);
+        wake(copying);
+}
+
+static void write_note(Copying *copying, const char *folder, const char *name, const json_t *json) {
+        if (copying->writing < WRITES_AT_ONCE &&
+            registry_put_note(copying->registry, copying->machine, folder, name, json, on_written, copying) >= 0)
+                copying->writing++;
+}
+
+/* Makes this machine's notes in the store what `own` has by name. Returns whether they were. */
+static bool publish(Copying *copying, const char *folder, const Map *notes, json_t *own) {
+        const size_t before = copying->writing;
+        const char *name;
+        json_t *json;
+
+        json_object_foreach (own, name, json) {
+                const RegistryNote *note = registry_note(notes, copying->machine, name);
+
+                if (!note || !json_equal(note->json, json))
+                        write_note(copying, folder, name, json);
+        }
+        map_foreach (notes, entry) {
+                const RegistryNote *note = entry->value;
+
+                if (str_equals(note->machine, copying->machine) && !json_object_get(own, note->name))
+                        write_note(copying, folder, note->name, NULL);
+        }
+        return copying->writing == before;
+}
+
+/* Copies come first, so that who hears of a job's end finds what it has made here. */
+static void publish_all(Copying *copying, json_t *copies) {
+        json_auto_t *reports = json_object();
+
+        /* Notes are compared with the mirror, so that must have the last ones. Their arrival brings the next round. */
+        if (!reports || copying->writing > 0 || !registry_has_reached(copying->registry, copying->written))
+                return;
+        if (copies && !publish(copying, REGISTRY_COPIES, registry_copies(copying->registry), copies))
+                return;
+        list_foreach (&copying->tasks, node) {
+                const Task *task = container_of(node, Task, link);
+
+                if (task->wanted && task->report && json_object_set(reports, task->key, task->report) < 0)
+                        return;
+        }
+        (void)publish(copying, REGISTRY_JOBS, registry_jobs(copying->registry), reports);
+}
+
+/* ---- a round ---- */
+
+/* A write would list a machine again that was removed, or speak for another one with the same ID. */
+static bool is_registered(const Copying *copying) {
+        const RegistryMachine *self = registry_machine(copying->registry, copying->machine);
+
+        return self && self->present && str_equals(self->record.instance, copying->instance);
+}
+
+static void do_round(Copying *copying, const Picture *picture, json_t *copies) {
+        const JobView view = {copying->registry, picture, copying->machine, copying->copier->wall(copying->copier)};
+
+        list_foreach (&copying->tasks, node) {
+                Task *task = container_of(node, Task, link);
+
+                task->wanted = false;
+                if (task->ended && !task->cancelled)
+                        conclude(task);
+        }
+        map_foreach (registry_transfers(copying->registry), entry)
+                tend_transfer(copying, &view, entry->value);
+        tend_schedules(copying, &view);
+        tend_thinning(copying, &view, copies);
+        drop_unwanted(copying);
+        if (is_registered(copying))
+                publish_all(copying, copies);
+}
+
+/* Until a cluster has volumes or this machine has copies, there is nothing to look at. */
+static bool is_unused(const Copying *copying) {
+        return registry_volumes(copying->registry)->length == 0 && registry_copies(copying->registry)->length == 0;
+}
+
+void copying_run(Copying *copying, Usec now) {
+        const Picture *picture;
+        bool changed = false;
+        json_t *copies;
+
+        copying->now = now;
+        if (copying->closed || !registry_is_loaded(copying->registry) ||
+            (!copying->dirty && now < copying_next(copying)))
+                return;
+        copying->look_next = now + LOOK_SEC * USEC_PER_SEC;
+        copies = copying->copier->list(copying->copier, &changed);
+        copying->thin |= changed;
+        if (!changed && !copying->dirty && now < copying->next)
+                return;
+        copying->dirty = false;
+        copying->next = USEC_INFINITY;
+        picture = cluster_picture(copying->cluster);
+        if (picture)
+                do_round(copying, picture, copies);
+        else
+                wake_at(copying, copying->look_next);
+}
+
+Usec copying_next(const Copying *copying) {
+        if (copying->closed || !registry_is_loaded(copying->registry)) /* its loading wakes everyone */
+                return USEC_INFINITY;
+        return is_unused(copying) ? copying->next : min_of(copying->next, copying->look_next);
+}
+
+void copying_registry_changed(Copying *copying, RegistryChange change) {
+        if (change == REGISTRY_STATE || change == REGISTRY_LEASE || change == REGISTRY_PLACEMENT)
+                return;
+        if (change == REGISTRY_LOADED)
+                copying->written = 0; /* a rewound store counts from an earlier index */
+        copying->thin |= change == REGISTRY_VOLUME;
+        copying->dirty |= change != REGISTRY_UNIT || !is_unused(copying);
+}
+
+void copying_touch(Copying *copying) {
+        wake(copying);
+}
+
+Copying *copying_new(const char *machine, const char *instance, Cluster *cluster, Copier *copier,
+                     const CopyingEvents *events, void *userdata) {
+        Copying *copying = calloc(1, sizeof(*copying));
+
+        if (!copying)
+                return NULL;
+        *copying = (Copying){.machine = machine,
+                             .instance = instance,
+                             .cluster = cluster,
+                             .registry = cluster->registry,
+                             .copier = copier,
+                             .events = events,
+                             .userdata = userdata,
+                             .next = USEC_INFINITY,
+                             .dirty = true};
+        list_init(&copying->tasks);
+        return copying;
+}
+
+void copying_close(Copying *copying) {
+        if (!copying)
+                return;
+        copying->closed = true;
+        list_foreach (&copying->tasks, node)
+                task_free(container_of(node, Task, link));
+}
+
+Copying *copying_free(Copying *copying) {
+        copying_close(copying);
+        free(copying);
+        return NULL;
+}
