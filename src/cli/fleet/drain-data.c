@@ -74,10 +74,10 @@ static int order_move(FleetGroup *group, const json_t *volume, const char *named
                 code = fleet_transfer_check(group, order, &plan, &refusal);
                 if (code != 0)
                         return code;
-                if (plan && !*cli_text(plan, "cannotRun"))
+                if (plan)
                         return fleet_transfer_order(group, order, ret_transfer);
                 (void)buffer_printf(&reasons, "\n  to %s: %s", fleet_machine_label(cli_text(target, "id")).text,
-                                    plan ? cli_text(plan, "cannotRun") : refusal.text);
+                                    refusal.text);
         }
         fleet_complain(group, "volume %s cannot move:%s", cli_text(volume, "name"),
                        json_array_size(targets) > 0

@@ -45,11 +45,6 @@ static int begin_move(FleetGroup *group, const VolumeCommand *command, const jso
 
         if (code != 0)
                 return code;
-        if (*cli_text(plan, "cannotRun")) {
-                fleet_complain(group, "nothing was changed, as the units could not run on %s: %s",
-                               fleet_machine_label(cli_text(plan, "to")).text, cli_text(plan, "cannotRun"));
-                return CLI_FAILED;
-        }
         describe_move(command, plan, &facts);
         return fleet_ask_user(group, &facts, command->yes) ?: fleet_transfer_order(group, order, ret_transfer);
 }

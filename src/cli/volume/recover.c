@@ -59,9 +59,7 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
         json_array_foreach (names, i, name)
                 name_other_data(group, fleet_find_volume(command->all, json_string_value(name) ?: ""), plan, facts);
         if (*cli_text(plan, "cannotRun"))
-                (void)buffer_printf(facts,
-                                    "\nWarning: the units could not run on %s: %s. --to chooses another machine.",
-                                    to.text, cli_text(plan, "cannotRun"));
+                (void)buffer_printf(facts, "\nWarning: %s. --to chooses another machine.", cli_text(plan, "cannotRun"));
         else
                 volume_name_units(command->all, names, "will run there", facts);
         if (is_home_away(volume))

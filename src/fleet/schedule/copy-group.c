@@ -121,7 +121,7 @@ int copy_group_find_misfit(const Picture *picture, const CopyGroup *group, const
                     (unit->requirements->volumes.length == 0 && !unit->team))
                         continue;
                 decision = schedule_decide(&moved, unit);
-                (void)buffer_printf(why, "%s could not run there: ", picture_unit_name(unit));
+                (void)buffer_printf(why, "%s could not run on %s: ", picture_unit_name(unit), machine);
                 (void)schedule_describe(&decision, why);
                 return buffer_string(why) ? 1 : -ENOMEM;
         }
