@@ -9,6 +9,7 @@ enum { LOOK_MSEC = 100, TELL_SEC = 5, DECISION_SEC = 10 };
 void volume_command_deinit(VolumeCommand *command) {
         string_list_deinit(&command->arguments);
         json_decref(command->all);
+        json_decref(command->lone);
 }
 
 int volume_command_parse(FleetGroup *group, const char *name, const Option *options, size_t least, size_t most,
@@ -24,29 +25,62 @@ int volume_command_parse(FleetGroup *group, const char *name, const Option *opti
         return CLI_USAGE;
 }
 
-int volume_command_find(FleetGroup *group, VolumeCommand *command) {
+json_t *volume_of_lone_copies(const json_t *all, const char *name) {
+        json_auto_t *copies = json_array();
+        json_t *copy;
+        size_t i;
+
+        json_array_foreach (json_object_get(all, "loneCopies"), i, copy)
+                if (json_object_get(json_object_get(copy, "volumes"), name) && json_array_append(copies, copy) < 0)
+                        return NULL;
+        return json_array_size(copies) > 0 ? json_pack("{s:s, s:O}", "name", name, "copies", copies) : NULL;
+}
+
+static int find(FleetGroup *group, bool takes_lone, VolumeCommand *command) {
+        char *name = command->arguments.items[0];
         int code = fleet_get_volumes(group, &command->all);
 
         if (code != 0)
                 return code;
-        volume_name_normalize(command->arguments.items[0]);
-        command->volume = fleet_find_volume(command->all, command->arguments.items[0]);
+        volume_name_normalize(name);
+        command->volume = fleet_find_volume(command->all, name);
         if (command->volume)
                 return 0;
-        fleet_complain(group,
-                       "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= is "
-                       "started",
-                       command->arguments.items[0], group->program);
+        command->lone = volume_of_lone_copies(command->all, name);
+        if (command->lone && takes_lone) {
+                command->volume = command->lone;
+                return 0;
+        }
+        if (command->lone)
+                fleet_complain(group,
+                               "there is no volume %s, only copies of it. \"%s copies %s\" lists them, and \"%s "
+                               "rewind\" makes the volume from one",
+                               name, group->program, name, group->program);
+        else
+                fleet_complain(group,
+                               "there is no volume %s; see \"%s list\". A volume appears when a unit with its Volume= "
+                               "is started",
+                               name, group->program);
         return CLI_FAILED;
 }
 
-int volume_command_find_copies(FleetGroup *group, VolumeCommand *command) {
-        int code = volume_command_find(group, command);
-
-        if (code != 0 || json_object_get(command->volume, "copies"))
-                return code;
+static int check_release(FleetGroup *group, const VolumeCommand *command) {
+        if (json_object_get(command->volume, "copies"))
+                return 0;
         fleet_complain(group, COPIES_UNKNOWN);
         return CLI_FAILED;
+}
+
+int volume_command_find(FleetGroup *group, VolumeCommand *command) {
+        return find(group, false, command);
+}
+
+int volume_command_find_copies(FleetGroup *group, VolumeCommand *command) {
+        return find(group, false, command) ?: check_release(group, command);
+}
+
+int volume_command_find_lone(FleetGroup *group, VolumeCommand *command) {
+        return find(group, true, command) ?: check_release(group, command);
 }
 
 int volume_order_machine(FleetGroup *group, char *machine, json_t *order) {

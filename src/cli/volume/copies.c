@@ -5,23 +5,32 @@ static json_int_t number(const json_t *object, const char *key) {
         return json_integer_value(json_object_get(object, key));
 }
 
-/* The copies of `only`, or of all volumes if it is NULL: each once, the newest first. */
+/* Inserts those that are not `seen` yet, by their time. */
+static void merge(const json_t *more, json_t *seen, json_t *copies) {
+        json_t *copy;
+        size_t i;
+
+        json_array_foreach (more, i, copy) {
+                size_t at = json_array_size(copies);
+
+                if (json_object_get(seen, cli_text(copy, "id")))
+                        continue;
+                while (at > 0 && number(json_array_get(copies, at - 1), "at") < number(copy, "at"))
+                        at--;
+                (void)json_object_set(seen, cli_text(copy, "id"), json_true());
+                (void)json_array_insert(copies, at, copy);
+        }
+}
+
+/* The copies of `only`, or all if it is NULL: each once, the newest first. */
 static json_t *collect(const json_t *all, const json_t *only) {
-        json_t *copies = json_array(), *volume, *copy;
+        json_t *copies = json_array(), *volume;
         json_auto_t *seen = json_object();
-        size_t i, k;
+        size_t i;
 
-        json_array_foreach (json_object_get(all, "volumes"), i, volume)
-                json_array_foreach (json_object_get(!only || volume == only ? volume : NULL, "copies"), k, copy) {
-                        size_t at = json_array_size(copies);
-
-                        if (json_object_get(seen, cli_text(copy, "id")))
-                                continue;
-                        while (at > 0 && number(json_array_get(copies, at - 1), "at") < number(copy, "at"))
-                                at--;
-                        (void)json_object_set(seen, cli_text(copy, "id"), json_true());
-                        (void)json_array_insert(copies, at, copy);
-                }
+        merge(only ? json_object_get(only, "copies") : json_object_get(all, "loneCopies"), seen, copies);
+        json_array_foreach (only ? NULL : json_object_get(all, "volumes"), i, volume)
+                merge(json_object_get(volume, "copies"), seen, copies);
         return copies;
 }
 
@@ -76,7 +85,7 @@ int volume_verb_copies(void *group, int argc, char **argv) {
         int code = volume_command_parse(group, "copies", options, 0, 1, argc, argv, &command);
 
         if (code == 0)
-                code = command.arguments.length > 0 ? volume_command_find(group, &command)
+                code = command.arguments.length > 0 ? volume_command_find_lone(group, &command)
                                                     : fleet_get_volumes(group, &command.all);
         if (code != 0)
                 return max_of(code, 0);
@@ -122,8 +131,8 @@ static bool has_other_copy(const json_t *volume, const json_t *doomed) {
 }
 
 static void describe_discard(json_t *all, const json_t *copy, Buffer *facts) {
-        const json_t *volume;
-        size_t i;
+        const char *name;
+        json_t *generation;
 
         (void)buffer_append_string(facts, "This deletes ");
         volume_name_copy(copy, facts);
@@ -133,13 +142,14 @@ static void describe_discard(json_t *all, const json_t *copy, Buffer *facts) {
         if (copies_is_leftover(copy))
                 (void)buffer_printf(facts, "\nThat data was %s, and may have changes that exist nowhere else.",
                                     str_equals(cli_text(copy, "reason"), "replaced") ? "replaced" : "set aside");
-        json_array_foreach (json_object_get(all, "volumes"), i, volume) {
+        json_object_foreach (json_object_get(copy, "volumes"), name, generation) {
+                json_auto_t *volume = json_incref(fleet_find_volume(all, name)) ?: volume_of_lone_copies(all, name);
                 const json_t *copies = json_object_get(volume, "copies");
 
                 if (!copies_find(copies, cli_text(copy, "id")) || has_other_copy(volume, copy) ||
                     (copies_is_leftover(copy) && json_array_size(copies) > 1))
                         continue;
-                (void)buffer_printf(facts, "\nWarning: it is the last copy of volume %s%s.", cli_text(volume, "name"),
+                (void)buffer_printf(facts, "\nWarning: it is the last copy of volume %s%s.", name,
                                     cli_flag(volume, "present") ? "" : ", and may be all that is left of that data");
         }
 }

@@ -129,7 +129,7 @@ int volume_verb_recover(void *group, int argc, char **argv) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_t *copy = NULL, *earlier, *names;
         int code = volume_command_parse(group, "recover", options, 1, 1, argc, argv, &command)
-                           ?: volume_command_find_copies(group, &command);
+                           ?: volume_command_find_lone(group, &command);
 
         if (code == 0 && when)
                 code = volume_choose_copy(group, command.volume, when, &copy);

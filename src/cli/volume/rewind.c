@@ -14,10 +14,14 @@ static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *
         volume_name_several(names, &facts);
         (void)buffer_append_string(&facts, " back to ");
         volume_name_copy(copy, &facts);
-        (void)buffer_append_string(&facts, ".\nThe present data is kept as another copy.");
-        volume_warn_of_copy(copy, &facts);
+        if (command->lone)
+                (void)buffer_printf(&facts, ".\nThe cluster has no volume %s at present. Its home will be %s.",
+                                    cli_text(command->volume, "name"), fleet_machine_label(cli_text(plan, "to")).text);
+        else
+                (void)buffer_append_string(&facts, ".\nThe present data is kept as another copy.");
         if (json_array_size(names) > 1)
                 (void)buffer_printf(&facts, " With --only, just %s goes back.", cli_text(command->volume, "name"));
+        volume_warn_of_copy(copy, &facts);
         if (!cli_flag(order, "only"))
                 volume_name_lacking(command->volume, copy, "That stays as it is.", &facts);
         volume_name_units(command->all, names, "stop meanwhile", &facts);
@@ -57,7 +61,7 @@ int volume_verb_rewind(void *group, int argc, char **argv) {
                                command.arguments.items[0]);
                 return CLI_USAGE;
         }
-        code = code ?: volume_command_find_copies(group, &command) ?: volume_choose_copy(group, command.volume, when, &copy);
+        code = code ?: volume_command_find_lone(group, &command) ?: volume_choose_copy(group, command.volume, when, &copy);
         if (code != 0)
                 return max_of(code, 0);
         order = json_pack("{s:s, s:s, s:s, s:b}", "kind", "rewind", "name", cli_text(command.volume, "name"), "copy",

@@ -37,6 +37,7 @@ typedef struct VolumeCommand {
         bool yes;
         json_t *all;    /* the daemon's answer about volumes */
         json_t *volume; /* borrowed from it: the one that the first argument names */
+        json_t *lone;   /* stands in as `volume` for one of which the cluster has only copies */
 } VolumeCommand;
 
 void volume_command_deinit(VolumeCommand *command);
@@ -48,9 +49,14 @@ void volume_command_deinit(VolumeCommand *command);
 int volume_command_parse(FleetGroup *group, const char *name, const Option *options, size_t least, size_t most,
                          int argc, char **argv, VolumeCommand *command);
 
-/* Sets `all` and `volume`. The second fails if the daemon's release does not know copies. */
+/* Each sets `all` and `volume`. The last two fail if the daemon's release does not know copies. The last also takes a
+ * volume that the cluster lacks, if there are copies of it; that has only "name" and "copies". */
 int volume_command_find(FleetGroup *group, VolumeCommand *command);
 int volume_command_find_copies(FleetGroup *group, VolumeCommand *command);
+int volume_command_find_lone(FleetGroup *group, VolumeCommand *command);
+
+/* Such a stand-in for the volume, or NULL if it has no lone copies. The caller owns it. */
+json_t *volume_of_lone_copies(const json_t *all, const char *name);
 
 /* Puts the ID of the machine with that name into the order of a transfer. NULL changes nothing. */
 int volume_order_machine(FleetGroup *group, char *machine, json_t *order);
