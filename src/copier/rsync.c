@@ -150,6 +150,9 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
             field_is_true(request, "deletes") ? "--delete" : "--force");
         if (basis)
                 ADD(&arguments, "--link-dest", basis);
+        /* rsync would replace a file that was just forced over with a link to the basis, if size and time are the same. */
+        if (basis && field_is_true(request, "deletes"))
+                ADD(&arguments, "--ignore-existing");
         ADD(&arguments, ".", ".");
         return judge_status(child_run(&(ChildSpec){.argv = arguments.items,
                                                    .input = STDIN_FILENO,
