@@ -7,6 +7,7 @@
 
 #include "cli/fleet/copies.h"
 #include "cli/fleet/names.h"
+#include "cli/fleet/volumes.h"
 
 #define TRANSFERS "/faering/v1/transfers"
 #define CLEAR_LINE "\r\033[K"
@@ -251,7 +252,8 @@ static void show(Follower *follower, const json_t *before) {
         }
         if (!follower->explained && clock_monotonic() - follower->since >= LONG_SEC * USEC_PER_SEC)
                 explain_wait(follower);
-        if (follower->terminal || (moved && !is_at(transfer, "queued"))) /* nearly all are queued for a moment */
+        /* Nearly all are queued for a moment, and one without a "why" is between two steps. */
+        if (*cli_text(transfer, "why") && (follower->terminal || (moved && !is_at(transfer, "queued"))))
                 print_progress(follower, !follower->terminal);
 }
 
@@ -319,6 +321,32 @@ static int wait_finished(Follower *follower, const json_t *transfer) {
         return code;
 }
 
+/* The holder announces a copy by itself, and may be later than the sender. The next command must find the copy. */
+static int wait_listed(FleetGroup *group, json_t *transfer) {
+        const Usec end = clock_monotonic() + UNKNOWN_SEC * USEC_PER_SEC;
+        const char *id = cli_text(transfer, "copy");
+
+        for (; clock_monotonic() < end; (void)usleep(LOOK_MIN_MSEC * 1000)) {
+                json_auto_t *all = NULL;
+                const int code = fleet_get_volumes(group, &all);
+                const json_t *volume, *copy;
+                size_t i;
+
+                if (code != 0)
+                        return code;
+                json_array_foreach (json_object_get(all, "volumes"), i, volume) {
+                        copy = copies_find(json_object_get(volume, "copies"), id);
+                        if (!copy)
+                                continue;
+                        (void)json_object_set(transfer, "problem", json_object_get(copy, "warning"));
+                        return 0;
+                }
+        }
+        fleet_complain(group, "warning: %s has received copy %s, but does not list it yet",
+                       fleet_machine_label(cli_text(transfer, "to")).text, id);
+        return 0;
+}
+
 int fleet_transfer_follow(FleetGroup *group, const json_t *transfer, json_t **ret_transfer) {
         _cleanup_(follower_deinit) Follower follower = {.group = group};
         int code = wait_finished(&follower, transfer);
@@ -330,9 +358,11 @@ int fleet_transfer_follow(FleetGroup *group, const json_t *transfer, json_t **re
                                cli_text(follower.transfer, "problem"));
                 return CLI_FAILED;
         }
-        if (ret_transfer)
+        if (str_equals(cli_text(transfer, "kind"), "copy"))
+                code = wait_listed(group, follower.transfer);
+        if (code == 0 && ret_transfer)
                 *ret_transfer = json_incref(follower.transfer);
-        return 0;
+        return code;
 }
 
 int fleet_transfer_run(FleetGroup *group, const json_t *order, json_t **ret_transfer) {

@@ -15,6 +15,7 @@ int fleet_transfer_check(FleetGroup *group, const json_t *order, json_t **ret_tr
 /*
  * Waits until the transfer is finished, and shows its progress on standard error. Fails if the transfer does. Ctrl-C says
  * that the transfer goes on, and then does what it did before. `ret_transfer` may be NULL; it is set on success only.
+ * A new copy is listed by then, and its warning is the transfer's "problem".
  */
 int fleet_transfer_follow(FleetGroup *group, const json_t *transfer, json_t **ret_transfer);
 
