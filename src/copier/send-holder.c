@@ -17,12 +17,16 @@ json_t *sender_request(const Sender *sender, const char *step) {
                          json_object_get(job, "asked"));
 }
 
+int sender_blame_holder(const Sender *sender, int r, Error *error) {
+        return error_prefix(error, r, "cannot send to %s", field_text(sender->holder, "name"));
+}
+
 int sender_ask(Sender *sender, json_t *request, json_t **ret, Error *error) {
         json_auto_t *asked = request, *answer = NULL;
         int r = asked ? link_ask(sender->job, sender->holder, asked, &answer, error) : job_out_of_memory(error);
 
         if (r < 0)
-                return error_prefix(error, r, "%s", field_text(sender->holder, "name"));
+                return sender_blame_holder(sender, r, error);
         if (ret)
                 *ret = take_ptr(answer);
         return 0;
@@ -54,8 +58,8 @@ static int measure_room(Sender *sender, const Scan *all, uint64_t *ret_left, Err
         if (r < 0)
                 return r;
         if (scan->changed_bytes >= room)
-                return error_prefix(error, shelf_fail_for_room("its copies", scan->changed_bytes, room, error), "%s",
-                                    field_text(sender->holder, "name"));
+                return sender_blame_holder(sender, shelf_fail_for_room("its copies", scan->changed_bytes, room, error),
+                                           error);
         *ret_left = room - scan->changed_bytes;
         return 0;
 }
@@ -96,7 +100,7 @@ int sender_choose_holder(Sender *sender, Error *error) {
         if (r < 0)
                 return r;
         if (json_array_size(holders) == 0)
-                return error_set(error, JOB_TEMPORARY, "no machine that may have the data is on and takes new work");
+                return error_set(error, JOB_TEMPORARY, "%s", field_text(sender->job->json, "whyNoHolder"));
         if (!sender_makes_copy(sender))
                 return open_session(sender, json_array_get(holders, 0), all.sizes, error);
         json_array_foreach (holders, i, holder)
@@ -108,7 +112,7 @@ int sender_choose_holder(Sender *sender, Error *error) {
                 if (!field_is_true(holder, "hasCopy"))
                         consider(sender, holder, &all, &choice);
         if (!choice.best)
-                return error_set(error, choice.temporary ? JOB_TEMPORARY : -ENOSPC, "no machine takes the copy: %s",
+                return error_set(error, choice.temporary ? JOB_TEMPORARY : -ENOSPC, "%s",
                                  buffer_string(&choice.refusals) ?: "");
         return choice.best == sender->holder ? 0 : open_session(sender, choice.best, NULL, error);
 }

@@ -45,7 +45,7 @@ static int run_pass(Sender *sender, RsyncPass *pass, Error *error) {
         if (r != JOB_TEMPORARY || pass->deadline)
                 return r;
         if (sender_ask(sender, sender_request(sender, "problem"), NULL, &there) == JOB_TEMPORARY || !*there.text)
-                return error_prefix(error, r, "%s", field_text(sender->holder, "name"));
+                return sender_blame_holder(sender, r, error);
         return error_set(error, -EREMOTEIO, "%s", there.text);
 }
 

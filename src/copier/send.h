@@ -43,3 +43,6 @@ json_t *sender_request(const Sender *sender, const char *step);
 
 /* Takes `request`. `ret` may be NULL. The error names the holder. */
 int sender_ask(Sender *sender, json_t *request, json_t **ret, Error *error);
+
+/* Puts the holder's name before the error, and returns `r`. */
+int sender_blame_holder(const Sender *sender, int r, Error *error);

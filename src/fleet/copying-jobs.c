@@ -58,6 +58,16 @@ static json_t *list_holders(const JobView *view, const CopyGroup *group, const c
         return take_ptr(holders);
 }
 
+/* What the job fails with if it has no holders. */
+static int explain_holders(const CopyGroup *group, const char *chosen, json_t *job) {
+        const char *why = *chosen ? "the machine that is to get the data is away, or runs an older release"
+                          : group->to.length > 0
+                                  ? "the machines that CopyTo= names are away, run an older release, or do not exist"
+                                  : "all other machines are away, cordoned, or run an older release";
+
+        return json_object_set_new(job, "whyNoHolder", json_string(why)) < 0 ? -ENOMEM : 0;
+}
+
 /* ---- copies ---- */
 
 static int add_units(const JobView *view, const CopyGroup *group, json_t *job) {
@@ -90,7 +100,8 @@ static json_t *copy_job(const JobView *view, const CopyGroup *group, json_t *vol
                                      (json_int_t)(group->keep / USEC_PER_SEC), "pauseMsec",
                                      (json_int_t)(group->pause / USEC_PER_MSEC), "units", "affected", "hooks");
 
-        return !job || add_units(view, group, job) < 0 ? NULL : take_ptr(job);
+        return !job || add_units(view, group, job) < 0 || explain_holders(group, holder, job) < 0 ? NULL
+                                                                                                  : take_ptr(job);
 }
 
 bool job_group_is_here(const JobView *view, const CopyGroup *group) {
@@ -161,15 +172,17 @@ static json_t *generations_before(const Transfer *transfer) {
 static json_t *sending_job(const JobView *view, const RegistryTransfer *known) {
         const Transfer *transfer = &known->record;
         _cleanup_copy_group_ CopyGroup group = {0};
+        json_auto_t *job = NULL;
 
         if (copy_group_of(view->picture, json_object_iter_key(json_object_iter(transfer->volumes)), &group) < 0)
                 return NULL;
         if (transfer->kind == TRANSFER_COPY)
                 return copy_job(view, &group, generations_before(transfer), transfer->to, transfer->reason);
-        return json_pack("{ss,so,so,ss,ss,sI,sI,sb}", "do", "send", "volumes", generations_before(transfer), "holders",
-                         list_holders(view, &group, transfer->to), "copy", transfer->copy, "transfer", transfer->id,
-                         "generation", (json_int_t)transfer->generation, "asked", (json_int_t)known->index, "final",
-                         transfer->step == STEP_FINISHING);
+        job = json_pack("{ss,so,so,ss,ss,sI,sI,sb}", "do", "send", "volumes", generations_before(transfer), "holders",
+                        list_holders(view, &group, transfer->to), "copy", transfer->copy, "transfer", transfer->id,
+                        "generation", (json_int_t)transfer->generation, "asked", (json_int_t)known->index, "final",
+                        transfer->step == STEP_FINISHING);
+        return explain_holders(&group, transfer->to, job) < 0 ? NULL : take_ptr(job);
 }
 
 static json_t *aside_job(const JobView *view, const Transfer *transfer) {
