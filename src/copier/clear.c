@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <sys/file.h>
 
+#include "copier/put-back.h"
 #include "copier/rsync.h"
 #include "copier/scan.h"
 #include "copier/shelf.h"
@@ -148,7 +149,7 @@ static int check_room(Job *job, const Roots *roots, Error *error) {
 
 static int copy_aside(const Root *root, const char *folder, const char *place, Error *error) {
         _cleanup_free_ char *part = str_printf("%s/part", folder);
-        int r = part ? file_remove_tree(part, error) ?: rsync_locally(root->files, part, error) ?: shelf_sync(part, error)
+        int r = part ? file_remove_tree(part, error) ?: rsync_locally(root->files, part, false, error) ?: shelf_sync(part, error)
                      : job_out_of_memory(error);
 
         if (r < 0)
@@ -197,8 +198,8 @@ static int commit_aside(Job *job, const Roots *roots, const char *folder, const 
                                 return job_out_of_memory(error);
                 }
         if (json_object_size(volumes) == 0)
-                return rmdir(data) < 0 ? error_set_errno(error, -errno, "cannot remove %s", data)
-                                       : file_remove_tree(folder, error);
+                return rmdir(data) < 0 && errno != ENOENT ? error_set_errno(error, -errno, "cannot remove %s", data)
+                                                          : file_remove_tree(folder, error);
         manifest = shelf_new_manifest(id, clock_wall(), reason, field_text(job->json, "hostname"), volumes);
         if (json_object_update_new(manifest,
                                    json_pack("{sI,sO}", "bytes", (json_int_t)scan.bytes, "sizes", scan.sizes)) < 0)
@@ -218,7 +219,9 @@ int clear_set_aside(Job *job, Error *error) {
         if (r < 0 || access(done, F_OK) == 0)
                 return r;
         job_tell(json_pack("{ss}", "doing", "keeps what it has of the volumes as a copy"));
-        r = shelf_prepare(job->shelf, error) ?: access(data, F_OK) == 0 ? 0 : check_room(job, &roots, error);
+        r = shelf_prepare(job->shelf, error);
+        if (r == 0 && access(data, F_OK) < 0)
+                r = check_room(job, &roots, error) ?: put_back_note_marks(job, folder, error);
         r = r ?: file_make_folder(data, 0700, error) ?: file_sync_names(data, error) ?: file_sync_names(folder, error);
         for (size_t i = 0; r == 0 && i < roots.length; i++)
                 r = set_root_aside(job, &roots.items[i], folder, error);
@@ -262,18 +265,17 @@ int clear_sweep(Job *job, Error *error) {
         const char *transfer = field_text(job->json, "transfer");
         _cleanup_free_ char *id = str_printf("%s" COPY_REPLACED_SUFFIX, transfer);
         _cleanup_free_ char *aside = id ? str_printf("%s/" SHELF_ASIDE "%s", job->shelf, id) : NULL;
+        _cleanup_free_ char *copy = id ? str_printf("%s/%s", job->shelf, id) : NULL;
         _cleanup_free_ char *session = str_printf("%s/" SHELF_PART "%s", job->shelf, transfer);
         _cleanup_roots_ Roots roots = {0};
         _cleanup_close_ int lock = -1;
-        int r = aside && session ? roots_find(job, json_object_get(job->json, "volumes"), &roots, error)
-                                 : job_out_of_memory(error);
+        int r = aside && copy && session ? roots_find(job, json_object_get(job->json, "volumes"), &roots, error)
+                                         : job_out_of_memory(error);
 
         if (r < 0)
                 return r;
         job_tell(json_pack("{ss}", "doing", "deletes what it has received"));
         lock = shelf_lock(session, LOCK_EX, NULL); /* waits for rsync, if there is a session */
-        if (access(aside, F_OK) == 0)
-                r = commit_aside(job, &roots, aside, id, COPY_REPLACED, error);
         for (size_t i = 0; r == 0 && i < roots.length; i++) {
                 VolumeFinding found;
 
@@ -281,5 +283,8 @@ int clear_sweep(Job *job, Error *error) {
                 if (r == 0 && found.incoming == field_amount(job->json, "generation"))
                         r = empty_root(job, &roots.items[i], error);
         }
+        r = r ?: put_back_run(job, &roots, aside, copy, error);
+        if (r == 0 && access(aside, F_OK) == 0)
+                r = commit_aside(job, &roots, aside, id, COPY_REPLACED, error);
         return r ?: file_remove_tree(session, error);
 }

@@ -99,7 +99,7 @@ static int place_file(Session *session, const Root *root, Error *error) {
                 return error_set_errno(error, -errno, "cannot put a file in the place of %s", root->files);
         return local_volumes_expect(&session->job->volumes, received, session->generation, false, error)
                        ?: file_make_folder(dirname(parent), 0755, error)
-                       ?: rsync_locally(received, root->files, error) ?: shelf_sync(root->files, error);
+                       ?: rsync_locally(received, root->files, true, error) ?: shelf_sync(root->files, error);
 }
 
 int intake_commit_volumes(Session *session, Error *error) {

@@ -15,7 +15,7 @@ fuzzers += [{'name': 'volume-archive', 'dependencies': [copier_archive_dep, imag
 
 copier_dependencies = [copier_pause_dep, fleet_agent_dep]
 libcopier = static_library('copier',
-  files('busy.c', 'child.c', 'clear.c', 'index.c', 'intake-volumes.c', 'intake.c', 'job.c', 'link.c', 'rsync.c', 'scan.c',
+  files('busy.c', 'child.c', 'clear.c', 'index.c', 'intake-volumes.c', 'intake.c', 'job.c', 'link.c', 'put-back.c', 'rsync.c', 'scan.c',
         'send-holder.c', 'send-source.c', 'send.c', 'shelf.c', 'view.c'),
   implicit_include_directories: false, # our link.h would hide the system's
   include_directories: source_root, dependencies: copier_dependencies)

@@ -165,9 +165,10 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
                             error);
 }
 
-int rsync_locally(const char *from, const char *to, Error *error) {
+int rsync_locally(const char *from, const char *to, bool with_marks, Error *error) {
         _cleanup_close_ int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
         _cleanup_free_ char *real = realpath(from, NULL), *source = NULL;
+        Arguments arguments = {0};
         struct stat status;
 
         if (nothing < 0 || !real || stat(real, &status) < 0)
@@ -175,11 +176,11 @@ int rsync_locally(const char *from, const char *to, Error *error) {
         source = str_printf("%s%s", real, S_ISDIR(status.st_mode) ? "/" : "");
         if (!source)
                 return job_out_of_memory(error);
-        return judge_status(child_run(&(ChildSpec){.argv = (const char *const[]){"rsync", KEEP_ALL, "--numeric-ids",
-                                                                                 "--ignore-times", source, to, NULL},
-                                                   .input = nothing},
-                                      error),
-                            error) != 0
+        ADD(&arguments, "rsync", KEEP_ALL, "--numeric-ids", "--ignore-times");
+        if (!with_marks)
+                ADD(&arguments, COMMON_OPTIONS);
+        ADD(&arguments, source, to);
+        return judge_status(child_run(&(ChildSpec){.argv = arguments.items, .input = nothing}, error), error) != 0
                        ? -EIO
                        : 0;
 }

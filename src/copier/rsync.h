@@ -27,5 +27,5 @@ int rsync_note_options(json_t *request, int argc, char **argv, Error *error);
 int rsync_receive(const json_t *request, const char *folder, const char *basis, int lock,
                   int (*watch)(void *userdata, Error *error), void *userdata, Error *error);
 
-/* Copies a file or a directory to a new name. */
-int rsync_locally(const char *from, const char *to, Error *error);
+/* Copies a file or a directory to a new name, with or without fleet's own attributes. */
+int rsync_locally(const char *from, const char *to, bool with_marks, Error *error);

@@ -196,6 +196,23 @@ static json_t *aside_job(const JobView *view, const Transfer *transfer) {
                          clears && copy ? json_object_get(copy->json, "sizes") : NULL);
 }
 
+/* Data goes back only where its volume's record is again what it was. */
+static json_t *sweeping_job(const JobView *view, const Transfer *transfer) {
+        json_auto_t *back = json_object();
+        const char *name;
+        json_t *before;
+
+        json_object_foreach (transfer->volumes, name, before) {
+                const RegistryVolume *volume = registry_volume(view->registry, name);
+
+                if (volume && volume_is_settled_on(&volume->record, transfer->epoch, view->machine) &&
+                    json_object_set_new(back, name, json_integer((json_int_t)volume->record.generation)) < 0)
+                        return NULL;
+        }
+        return json_pack("{ss,so,ss,sI,sO}", "do", "sweep", "volumes", generations_before(transfer), "transfer",
+                         transfer->id, "generation", (json_int_t)transfer->generation, "back", back);
+}
+
 json_t *job_for_transfer(const JobView *view, const RegistryTransfer *known) {
         _cleanup_transfer_case_ TransferCase facts = {0};
         const Transfer *transfer = &known->record;
@@ -209,8 +226,9 @@ json_t *job_for_transfer(const JobView *view, const RegistryTransfer *known) {
                 return aside_job(view, transfer);
         if (transfer->kind == TRANSFER_DISCARD)
                 return json_pack("{ss,s[s]}", "do", "delete", "copies", transfer->copy);
-        return json_pack("{ss,so,ss,sI}", "do", transfer->step == STEP_SWEEPING ? "sweep" : "drop", "volumes",
-                         generations_before(transfer), "transfer", transfer->id, "generation",
+        if (transfer->step == STEP_SWEEPING)
+                return sweeping_job(view, transfer);
+        return json_pack("{ss,so,sI}", "do", "drop", "volumes", generations_before(transfer), "generation",
                          (json_int_t)transfer->generation);
 }
 

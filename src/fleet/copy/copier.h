@@ -11,7 +11,8 @@
  *           Without holders it fails, and "whyNoHolder" is its problem.
  *   aside   keeps this machine's data of the volumes as the copy "id". "sizes" is what must fit in afterwards.
  *   drop    deletes named volumes whose mark is below "generation".
- *   sweep   deletes what the "transfer" of that "generation" has brought.
+ *   sweep   deletes what the "transfer" of that "generation" has brought. Of what it has set aside, the volumes in "back"
+ *           return to their place if they had that generation.
  *   delete  deletes the stored "copies".
  *
  * It tells of its progress ("doing", "bytes", "total"), of a pause ("paused"), and at last of its result: "copy" and

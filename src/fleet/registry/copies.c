@@ -48,13 +48,21 @@ static bool precedes(const RegistryTransfer *a, const RegistryTransfer *b) {
         return a->created != b->created ? a->created < b->created : strcmp(a->id, b->id) < 0;
 }
 
+/* A home that sweeps may be putting the volumes' data back. */
+static bool keeps_others_waiting(const Registry *registry, const Transfer *transfer) {
+        const RegistryMachine *machine = registry_machine(registry, transfer->to);
+
+        return transfer_is_under_way(transfer) ||
+               (transfer->step == STEP_SWEEPING && machine && machine->present && !*transfer_former_home(transfer));
+}
+
 static void compare_with_others(const Registry *registry, const RegistryTransfer *known, TransferCase *found) {
         const Transfer *own = &known->record;
 
         map_foreach (&registry->transfers, entry) {
                 const RegistryTransfer *other = entry->value;
 
-                if (other == known || !other->record.json || !transfer_is_under_way(&other->record) ||
+                if (other == known || !other->record.json || !keeps_others_waiting(registry, &other->record) ||
                     !fields_overlap(own->volumes, other->record.volumes))
                         continue;
                 if (precedes(other, known) &&

@@ -143,7 +143,7 @@ static int check_turn(const Registry *registry, const RegistryTransfer *planned,
         earlier = known.earlier;
         if (!earlier || !transfer_replaces_data(earlier))
                 return transfer_admit(&known, error);
-        if (transfer->kind == TRANSFER_COPY || earlier->step == STEP_UNDOING)
+        if (transfer->kind == TRANSFER_COPY || earlier->step >= STEP_UNDOING)
                 return 0;
         from = registry_machine(registry, earlier->from);
         to = registry_machine(registry, earlier->to);
