@@ -1,9 +1,6 @@
 /*
  * copy-intake: where a machine sends its volumes. Each request is one step of src/copier/intake.c, and gets a process
- * of its own. No step reads data.
- *
- * This daemon's own mirror decides who may send what: only a volume's home sends a copy of it, and only the sender of a
- * transfer fills this machine's volumes, in that version of the transfer's record.
+ * of its own. No step reads data. This daemon's own mirror decides who may send what.
  */
 #include <errno.h>
 
@@ -20,44 +17,12 @@ static bool speaks_for(const HttpRequest *request, const RegistryMachine *sender
         return slice_equals(worker, (Slice){name, strcspn(name, ".")});
 }
 
-static int admit_copy(const FleetApi *api, const char *sender, json_t *asked, Error *error) {
-        json_t *volumes = json_object_get(asked, "volumes"), *generation;
-        const char *name;
-
-        if (!copy_volumes_are_valid(volumes))
-                return error_set(error, -EINVAL, "the request names no volumes");
-        json_object_foreach (volumes, name, generation) {
-                const RegistryVolume *volume = registry_volume(api->registry, name);
-
-                if (!volume || !volume_is_settled_on(&volume->record, registry_epoch(api->registry), sender) ||
-                    volume->record.generation != field_amount(volumes, name))
-                        return error_set(error, -EINVAL, "the sender is not the home of volume %s", name);
-        }
-        return 0;
-}
-
-static int admit_transfer(const FleetApi *api, const char *sender, json_t *asked, Error *error) {
-        const RegistryTransfer *known = registry_transfer(api->registry, field_text(asked, "transfer"));
-        const Transfer *transfer = known ? &known->record : NULL;
-        _cleanup_transfer_case_ TransferCase facts = {0};
-
-        if (!transfer || known->index != field_amount(asked, "asked") || !transfer_replaces_data(transfer) ||
-            (transfer->step != STEP_SENDING && transfer->step != STEP_FINISHING) ||
-            !str_equals(transfer->from, sender) || !str_equals(transfer->to, api->machine))
-                return error_set(error, -EINVAL, "no transfer expects this data here at present");
-        if (registry_transfer_case(api->registry, known, &facts) < 0 ||
-            json_object_set(asked, "volumes", transfer->volumes) < 0 ||
-            json_object_set_new(asked, "generation", json_integer((json_int_t)transfer->generation)) < 0)
-                return error_set(error, -ENOMEM, "out of memory");
-        return transfer_job_is_safe(&facts) ? 0 : error_set(error, -EINVAL, "the transfer's volumes have changed");
-}
-
 /* Returns the socket of the process. */
 static int start_intake(FleetApi *api, const RegistryMachine *sender, json_t *asked, Error *error) {
         const bool fills = *field_text(asked, "transfer");
         _cleanup_free_ char *session = NULL;
         json_auto_t *job = NULL;
-        int r = fills ? admit_transfer(api, sender->id, asked, error) : admit_copy(api, sender->id, asked, error);
+        int r = registry_admit_intake(api->registry, api->machine, sender->id, asked, error);
 
         if (r < 0)
                 return r;

@@ -63,6 +63,15 @@ int registry_put_transfer(Registry *registry, const Transfer *transfer, Registry
 int registry_put_note(Registry *registry, const char *machine, const char *folder, const char *name, const json_t *json,
                       RegistryDone done, void *userdata);
 
+/* ---- copy-intake.c ---- */
+
+/*
+ * Whether `machine` takes a request of src/copier/intake.h from `sender`. For a transfer, `asked` gets the volumes and
+ * the generation of its record. -EINVAL with the reason.
+ */
+int registry_admit_intake(const Registry *registry, const char *machine, const char *sender, json_t *asked,
+                          Error *error);
+
 /* ---- transfer-order.c ---- */
 
 /* What a person asks for. Texts are "" if they were not given. */

@@ -1,6 +1,6 @@
 fleet_registry_sources = files(
   'backlog.c',
-  'copies.c',
+  'copies.c', 'copy-intake.c',
   'disks.c',
   'follow.c',
   'mirror-copies.c',
