@@ -4,6 +4,7 @@
 #include "fleet/registry/text-guard.h"
 #include "fleet/timing.h"
 #include "applications.h"
+#include "transfers.h"
 #include "volumes.h"
 
 enum { TURNS_AT_ONCE_MAX = 2000, LEAVE_SEC = 60 };
@@ -64,6 +65,8 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
 
         (void)cluster_update(&machine->cluster, change, subject);
         agent_registry_changed(machine->agent, change, subject);
+        if (machine->copying)
+                copying_registry_changed(machine->copying, change);
         if (change == REGISTRY_STATE)
                 engine_state_changed(machine->engine, subject);
         else
@@ -103,6 +106,15 @@ static const char *lingers(void *userdata, const char *unit) {
         return cluster_lingering_member(&machine->cluster, machine->id, unit);
 }
 
+static void on_pause(void *userdata, const char *unit, bool paused) {
+        agent_suspend_health(((Machine *)userdata)->agent, unit, paused, machine_clock(userdata));
+}
+
+static bool is_in_use(void *userdata, const char *volume) {
+        return agent_uses_volume(((Machine *)userdata)->agent, volume);
+}
+
+static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .pauses = on_pause, .is_in_use = is_in_use};
 static const RegistryEvents registry_events = {on_changed, on_reachable};
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};
 static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers};
@@ -117,6 +129,8 @@ static bool machine_runs_agent(const Machine *machine) {
 static Usec machine_next(const Machine *machine) {
         Usec next = min_of(engine_next(machine->engine), presence_next(machine->presence));
 
+        if (machine->copying && machine_runs_agent(machine))
+                next = min_of(next, copying_next(machine->copying));
         return machine_runs_agent(machine) ? min_of(next, agent_next(machine->agent)) : next;
 }
 
@@ -147,6 +161,8 @@ static void machine_run(Machine *machine) {
                         agent_touch_all(machine->agent);
                 if (machine_runs_agent(machine))
                         agent_run(machine->agent, now);
+                if (machine->copying && machine_runs_agent(machine))
+                        copying_run(machine->copying, now);
         }
 }
 
@@ -278,6 +294,7 @@ static void on_unit_changed(void *userdata, const char *name, const SupervisorSt
         if (unit != NOBODY)
                 watch_unit_changed(machine, (size_t)unit, state);
         applications_watch_unit(machine, name, state);
+        transfers_watch_unit(machine, name, state);
         if (machine->alive)
                 agent_supervisor_events.changed(machine->agent, name, state);
 }
@@ -346,6 +363,8 @@ void machine_start_daemon(Machine *machine) {
                 abort();
         if (!machine->old)
                 agent_enable_volumes(machine->agent, &machine->disk.base, machine->instance);
+        if (machine->shelf)
+                machine->copying = copying_new(machine->id, machine->instance, &machine->cluster, shelf_copier(machine->shelf), &copying_events, machine);
         agent_start(machine->agent, fake_supervisor_base(machine->fake));
         registry_start(machine->registry);
         machine_turn(machine);
@@ -365,8 +384,10 @@ void machine_crash(Machine *machine) {
         machine->blind = USEC_INFINITY;
         machine->troubled = machine->at_fault = machine->world->now;
         fake_supervisor_orphan(machine->fake);
+        copying_close(machine->copying);
         machine->registry = registry_free(machine->registry);
         link_abandon(&machine->link);
+        machine->copying = copying_free(machine->copying);
         machine->engine = engine_free(machine->engine);
         machine->agent = agent_free(machine->agent);
         machine->presence = presence_free(machine->presence);
@@ -380,6 +401,7 @@ void machine_power_off(Machine *machine) {
         machine_crash(machine);
         machine_drop_supervisor(machine);
         machine->up = false;
+        transfers_watch_power_off(machine);
         world_tell(machine->world, machine, "has no power");
         world_cancel(machine->world, &machine->run);
         world_cancel(machine->world, &machine->units);
@@ -467,4 +489,5 @@ void machine_deinit(Machine *machine) {
                 machine_crash(machine);
         machine_drop_supervisor(machine);
         link_deinit(&machine->link);
+        machine->shelf = shelf_free(machine->shelf);
 }

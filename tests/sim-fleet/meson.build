@@ -1,6 +1,7 @@
 sim_fleet_sources = files(
   'applications.c',
-        'end.c',
+  'copier.c',
+  'end.c',
   'failover.c',
   'faults.c',
   'link-stream.c',
@@ -9,6 +10,8 @@ sim_fleet_sources = files(
   'main.c',
   'old-release.c',
   'people.c',
+  'transfers-watch.c',
+  'transfers.c',
   'units.c',
   'volumes-faults.c',
   'volumes-watch.c',

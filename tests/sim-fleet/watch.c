@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "applications.h"
+#include "transfers.h"
 #include "volumes.h"
 
 /* Until what has happened is judged: what belongs together has been written by then. */
@@ -205,6 +206,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
 
         (void)cluster_update(&world->cluster, change, subject);
         applications_watch_store(world);
+        transfers_watch_store(world);
         switch (change) {
         case REGISTRY_MACHINE:
                 index = world_machine(world, subject);

@@ -7,6 +7,7 @@
 
 #include "applications.h"
 #include "fleet/timing.h"
+#include "transfers.h"
 #include "volumes.h"
 
 enum { EVENTS_MAX = 3000000 };
@@ -44,6 +45,9 @@ const char *count_name(Count count) {
                 [COUNT_DOWNGRADES] = "releases changed",
                 [COUNT_REWINDS] = "rewinds of the store",
                 [COUNT_TRIALS] = "trials of new texts",
+                [COUNT_COPIES] = "copies made",
+                [COUNT_SWITCHES] = "moves, rewinds and recoveries",
+                [COUNT_STEPS_HIT] = "faults in a step of a transfer",
         };
 
         return names[count];
@@ -310,6 +314,10 @@ static void check_is_quiet(World *world) {
 void world_run(World *world, uint64_t seed, bool verbose) {
         if (seed % FAILOVER_SEEDS == 3) {
                 failover_run(world, seed, verbose);
+                return;
+        }
+        if (seed % TRANSFER_SEEDS == 7) {
+                transfers_run(world, seed, verbose);
                 return;
         }
         world_init(world, seed, verbose, NULL);

@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "fleet/agent/agent.h"
 #include "fleet/cluster.h"
+#include "fleet/copying.h"
 #include "fleet/engine.h"
 #include "fleet/presence.h"
 #include "fleet/volume/fake-disk.h"
@@ -30,6 +31,7 @@ enum {
         STORY_LINES = 60, /* told with a violation */
         STORY_LINE_MAX = 240,
         FAILOVER_SEEDS = 10, /* one of so many is for failover.c */
+        TRANSFER_SEEDS = 40, /* and for transfers.c */
         REPLIES_LOST_MAX = 100000, /* a million: all */
 };
 
@@ -39,6 +41,8 @@ enum {
 
 typedef struct World World;
 typedef struct Machine Machine;
+typedef struct Shelf Shelf;
+typedef struct Truth Truth;
 
 /* Something that happens at a point of virtual time; embedded in what it happens to. */
 typedef struct Timer Timer;
@@ -74,6 +78,9 @@ typedef enum Count {
         COUNT_DOWNGRADES,
         COUNT_REWINDS,
         COUNT_TRIALS,
+        COUNT_COPIES,
+        COUNT_SWITCHES,
+        COUNT_STEPS_HIT,
         COUNT_KINDS,
 } Count;
 
@@ -145,6 +152,8 @@ struct Machine {
         Engine *engine;
         Agent *agent;
         Presence *presence;
+        Copying *copying; /* these two only in the seeds of transfers.c */
+        Shelf *shelf;
         FakeSupervisor *fake;
         Timer retry, run, units, start, leave, mend;
         void (*retry_expired)(void *registry);
@@ -287,6 +296,7 @@ struct World {
         Person people[PEOPLE];
         Volumes volumes;
         Applications applications;
+        Truth *truth; /* NULL unless the seed is for transfers.c */
         Timer fault, look;
         uint64_t writes, turns; /* that reached the store; of all daemons */
         char leader[33];
