@@ -1,4 +1,4 @@
-"""The page about volumes does what it says; pages.py tells how it is read."""
+"""The pages about volumes and copies do what they say; pages.py tells how they are read."""
 import re
 from pathlib import Path
 
@@ -20,4 +20,7 @@ def test_volumes(tmp_path: Path) -> None:
             host.ok("docker", "tag", "bb", "busybox")
             wait_until("fleet has all three", lambda host=host: host.run("fleetctl", "list-machines", "--no-legend").stdout.count("\n") == 3)
         wait_until("all vote", lambda: len(re.findall(r" (?:leader|voter) ", hosts[0].run("faering", "cluster", "status").stdout)) == 3)
+        reader.follow("copies")
+        hosts[0].ok("faering", "fleet", "destroy", "diary.service")
+        hosts[0].ok("faering", "volume", "remove", "/srv/diary", "--yes")
         reader.follow("volumes")
