@@ -207,3 +207,19 @@ int text_normalize(Slice file, Buffer *to, Error *error) {
         }
         return buffer_failed(to);
 }
+
+int shell_quote(Slice text, Buffer *to) {
+        (void)buffer_append_byte(to, '\'');
+        for (size_t i = 0; i < text.length; i++)
+                if (text.data[i] == '\'')
+                        (void)buffer_append_string(to, "'\\''");
+                else
+                        (void)buffer_append_byte(to, text.data[i]);
+        return buffer_append_byte(to, '\'');
+}
+
+int shell_quote_if_needed(const char *word, Buffer *to) {
+        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./:@,+";
+
+        return *word && !word[strspn(word, plain)] ? buffer_append_string(to, word) : shell_quote(slice_from(word), to);
+}

@@ -35,3 +35,9 @@ int text_refuse_utf16(Slice file, Error *error);
 
 /* Appends the file without a byte order mark, and with LF for each CRLF or lone CR. -EINVAL: UTF-16, or a NUL. */
 int text_normalize(Slice file, Buffer *to, Error *error);
+
+/* Appends the text as one word of /bin/sh, whatever is in it. */
+int shell_quote(Slice text, Buffer *to);
+
+/* The same, but a word that needs no quotes gets none. It is for commands that people read. */
+int shell_quote_if_needed(const char *word, Buffer *to);

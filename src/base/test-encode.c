@@ -63,6 +63,19 @@ static void test_hexadecimal(void **state) {
         assert_int_equal(buffer_length(&back), 4);
 }
 
+static void test_only_words_that_need_quotes_get_them(void **state) {
+        static const char *const cases[][2] = {
+                {"/srv/shop_rows-1", "/srv/shop_rows-1"}, {"", "''"}, {"~a", "'~a'"}, {"it's $x", "'it'\\''s $x'"}};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_buffer_ Buffer out = BUFFER_INIT;
+
+                assert_int_equal(shell_quote_if_needed(cases[i][0], &out), 0);
+                assert_string_equal(buffer_string(&out), cases[i][1]);
+        }
+}
+
 static void test_utf8_takes_only_the_shortest_form(void **state) {
         static const struct {
                 const char *bytes;
@@ -90,6 +103,7 @@ int main(void) {
                 cmocka_unit_test(test_base64_vectors_of_rfc_4648),
                 cmocka_unit_test(test_bad_base64_is_refused_and_changes_nothing),
                 cmocka_unit_test(test_hexadecimal),
+                cmocka_unit_test(test_only_words_that_need_quotes_get_them),
                 cmocka_unit_test(test_utf8_takes_only_the_shortest_form),
         };
 

@@ -2,16 +2,6 @@
 
 #include <errno.h>
 
-int shell_quote(Slice text, Buffer *to) {
-        (void)buffer_append_byte(to, '\'');
-        for (size_t i = 0; i < text.length; i++)
-                if (text.data[i] == '\'')
-                        (void)buffer_append_string(to, "'\\''");
-                else
-                        (void)buffer_append_byte(to, text.data[i]);
-        return buffer_append_byte(to, '\'');
-}
-
 int shell_add_call(const char *command, const Slice *words, size_t length, Buffer *to) {
         (void)buffer_append_string(to, command);
         for (size_t i = 0; i < length; i++) {

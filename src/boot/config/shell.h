@@ -1,10 +1,7 @@
 #pragma once
 /* Text for /bin/sh, made of what a cloud-config says. */
-#include "base/buffer.h"
+#include "base/encode.h"
 #include "boot/config/node.h"
-
-/* Appends the text as one word, whatever is in it. */
-int shell_quote(Slice text, Buffer *to);
 
 /* Appends a line that calls `command` with each of the words as one argument. */
 int shell_add_call(const char *command, const Slice *words, size_t length, Buffer *to);
