@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "app/copying.h"
 #include "base/encode.h"
 
 json_t *app_container_of(const json_t *files) {
@@ -58,6 +59,8 @@ static int put_file(json_t *flat, json_t *file) {
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
         const char *end;
 
+        if (str_equals(path, APP_BEFORE_COPY))
+                return put(flat, "before_copy", slice_from(""), file);
         if (!str_starts_with(path, "files/"))
                 return 0;
         path += strlen("files/");
@@ -104,6 +107,8 @@ static int flatten(AppSide side, bool with_bundle, json_t *flat) {
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
                 if (put(flat, keys[i][1], slice_from(""), json_object_get(side.record, keys[i][0])) < 0)
                         return -ENOMEM;
+        if (put_members(flat, "copy_", json_object_get(side.record, "copies"), "") < 0)
+                return -ENOMEM;
         return put(flat, "image", slice_from(""), json_object_get(json_object_get(side.record, "image"), "use"))
                        ?: with_bundle ? flatten_bundle(side.files, flat)
                                       : 0;

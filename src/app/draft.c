@@ -266,9 +266,9 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
 
         if (r < 0)
                 return error_prefix(error, r, "choose another name with --name");
-        if (json_object_get(input->project->model, "x-faering"))
-                return compose_refuse(input->project, input->project->model, "x-faering", error,
-                                      "x-faering belongs into a service. Give a template for several another name");
+        r = app_check_top_keys(input->project, error);
+        if (r < 0)
+                return r;
         draft->version = json_pack("{s:i, s:s, s:[], s:{}, s:{}}", "format", APP_FORMAT, "name", input->project->name,
                                    "order", "networks", "services");
         draft->work = json_object();

@@ -29,9 +29,14 @@ int app_add_unnamed_volume(const char *app, const char *service, const char *tar
 /* build.c: reads `image`, `build` and the keys that go with them. */
 int app_draft_image(Drafting *service, Error *error);
 
+/* copying.c: read the keys of that x-faering which begin with copy_ into the object `settings`, and before_copy. */
+int app_read_copy_keys(const ComposeProject *project, const json_t *own, json_t *settings, Error *error);
+int app_read_before_copy(Drafting *service, const json_t *own, Error *error);
+
 /* schedule.c: appends the values of OnCalendar= for a calendar expression of systemd, or for a line of cron. */
 int app_schedule_read(const char *text, json_t *calendars, Error *error);
 
-/* unit-settings.c: read x-faering, and the other keys that become settings of the unit. */
+/* unit-settings.c: read x-faering at the top and in a service, and the other keys that become settings of the unit. */
+int app_check_top_keys(const ComposeProject *project, Error *error);
 int app_draft_own_keys(Drafting *service, Error *error);
 int app_draft_unit(Drafting *service, const json_t *body, Error *error);

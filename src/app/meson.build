@@ -1,5 +1,6 @@
 app_sources = files(
   'build.c',
+  'copying.c',
   'diff.c',
   'draft.c',
   'instance.c',

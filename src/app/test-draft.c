@@ -19,10 +19,11 @@ static void expect(const char *keys, const char *rest, const char *wanted, const
 
         if (draft_bundle(slice_from(text), &project, &draft, &error) == 0) {
                 const json_t *record = json_object_get(json_object_get(draft.version, "services"), "web");
+                _cleanup_free_ char *unit = app_unit_text(NULL, draft.version, "web", false);
 
                 (void)json_object_del(json_object_get(draft.work, "web"), "model");
                 work = json_dumps(json_object_get(draft.work, "web"), JSON_COMPACT);
-                (void)buffer_printf(&all, "%s%s%s", app_text(record, "unit"), app_text(record, "timer"), work);
+                (void)buffer_printf(&all, "%s%s%s", unit, app_text(record, "timer"), work);
         }
         for (size_t i = 0; i < project.warnings.length; i++)
                 (void)buffer_printf(&all, "%s\n", project.warnings.items[i]);
@@ -127,6 +128,64 @@ static void test_keys_become_settings_of_the_unit(void **state) {
                NULL);
 }
 
+static void test_only_units_with_data_get_the_keys_for_copies(void **state) {
+        static const char top[] = "x-faering: {copy_every: 1h, copy_to: [m1, m2]}";
+        static const char *const cases[][4] = {
+                {"tty: true", top, "CopyEvery=1h\nCopyTo=m1 m2\n\n[X-Faering]", NULL},
+                {"x-faering: {copy_every: 5min, copy_keep: 2d}", top, "CopyEvery=5min\nCopyKeep=2d\nCopyTo=", NULL},
+                {"x-faering: {copy_every: never}", top, "CopyTo=", "CopyEvery"},
+                {"tmpfs: /image", top, "compose.yaml:3:13: no service has data", "CopyEvery"},
+                {"tmpfs: /image, x-faering: {copy_pause: 1s}", "", "web has no data, so its copy_pause", "CopyPause"},
+                {"x-faering: {once: true}", top, "CopyEvery=1h\n", NULL},
+                {"x-faering: {once: true}", "  db: {image: x}\nx-faering: {copy_every: 1h}", "Once=", "CopyEvery"},
+                {"tmpfs: /image, network_mode: 'service:db'", "  db: {image: x}\nx-faering: {copy_every: 1h}",
+                 "\nFollowsCopies=", "CopyEvery"},
+                {"x-faering: {copy_every: 60}", "", "compose.yaml:2:31: copy_every: the unit is missing", NULL},
+                {"x-faering: {copy_every: \"1h\\nExecStart=x\"}", "", "copy_every: expected a time", NULL},
+                {"x-faering: {copy_keep: never}", "", "copy_keep: expected a time", NULL},
+                {"x-faering: {copy_every: true}", "", "copy_every must be a time", NULL},
+                {"x-faering: {copy_to: 'm%i'}", "", "copy_to: expected a host name", NULL},
+                {"tty: true", "x-faering: {copy-every: 1h}", "did you mean copy_every", NULL},
+                {"tty: true", "x-faering: {before_copy: sync}", "belongs into the x-faering of a service", NULL},
+                {"x-faering: {before_copy: sync}", "",
+                 "CopyBefore=/bin/sh /run/faering/files/%n/before-copy project.web.%i\n", NULL},
+                {"x-faering: {before_copy: 'a >$SET'}", "", "exec \\\"$1\\\" '/bin/sh' '-c' 'a >set'\\n", NULL},
+                {"x-faering: {before_copy: [sleep, 1]}", "", "exec \\\"$1\\\" 'sleep' '1'\\n", NULL},
+                {"x-faering: {before_copy: []}", "", "before_copy must be a command", NULL},
+                {"x-faering: {before_copy: [a, {b: c}]}", "", "before_copy must be a command", NULL},
+                {"x-faering: {before_copy: a, once: true}", "", "a container that keeps running", NULL},
+                {"tmpfs: /image, x-faering: {before_copy: a}", "", "would never run", NULL},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], cases[i][1], cases[i][2], cases[i][3]);
+}
+
+static void test_an_option_for_copies_holds_until_the_file_changes_that_key(void **state) {
+        static const char *const cases[][2] = {
+                {"x-faering: {copy_every: 1h}", "5min"},
+                {"x-faering: {copy_every: 1h, copy_keep: 1d}", "5min"},
+                {"x-faering: {copy_every: 2h}", "2h"},
+                {"", ""},
+        };
+        json_auto_t *head = json_object(), *options = json_object();
+
+        (void)state;
+        assert_int_equal(app_copying_read_option(APP_COPY_EVERY, "soon", options, NULL), -EINVAL);
+        assert_int_equal(app_copying_read_option(APP_COPY_EVERY, "5min", options, NULL), 0);
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_free_ char *text = str_printf("services: {db: {image: x}}\n%s", cases[i][0]);
+                _cleanup_compose_project_ ComposeProject project = {0};
+                _cleanup_app_draft_ AppDraft draft = {0};
+
+                assert_int_equal(draft_bundle(slice_from(text), &project, &draft, NULL), 0);
+                assert_true(i > 0 || app_copying_remember(head, draft.version, options) == 0);
+                assert_string_equal(app_copying_overall(json_object_get(head, "copies"), draft.version, APP_COPY_EVERY),
+                                    cases[i][1]);
+        }
+}
+
 static void test_a_job_keeps_its_text_until_it_changes(void **state) {
         _cleanup_compose_project_ ComposeProject project = {0};
         _cleanup_app_draft_ AppDraft draft = {0};
@@ -171,6 +230,8 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_each_mount_comes_from_its_place),
                 cmocka_unit_test(test_keys_become_settings_of_the_unit),
+                cmocka_unit_test(test_only_units_with_data_get_the_keys_for_copies),
+                cmocka_unit_test(test_an_option_for_copies_holds_until_the_file_changes_that_key),
                 cmocka_unit_test(test_a_job_keeps_its_text_until_it_changes),
                 cmocka_unit_test(test_names_of_two_applications_differ),
                 cmocka_unit_test(test_a_diff_names_files_and_shows_no_content),

@@ -1,6 +1,6 @@
 #pragma once
 /* For tests: drafts a project of compose/test-disk.h. The ending of a path says what lies there. */
-#include "app/draft.h"
+#include "app/copying.h"
 #include "compose/test-disk.h"
 
 static inline int look_by_name(void *userdata, const char *path, AppSource *ret, Error *error) {
@@ -19,6 +19,7 @@ static inline int look_by_name(void *userdata, const char *path, AppSource *ret,
 static inline int draft_bundle(Slice text, ComposeProject *project, AppDraft *draft, Error *error) {
         const ComposeDisk disk = {read_bundle, &text};
         json_auto_t *image = json_pack("{s:s, s:[s]}", "use", "image", "volumes", "/image/");
+        const json_t *order;
         int r = load_bundle(text, project, error);
 
         r = r
@@ -26,11 +27,11 @@ static inline int draft_bundle(Slice text, ComposeProject *project, AppDraft *dr
                                &(AppInput){
                                        .project = project, .disk = &disk, .look = look_by_name, .home = "/home/user"},
                                draft, error);
-        for (size_t i = 0; r == 0 && i < json_array_size(json_object_get(draft->version, "order")); i++) {
-                const char *service = app_item(json_object_get(draft->version, "order"), i);
-
-                r = app_draft_set_image(draft, service, image, error)
-                            ?: app_draft_finish(draft, service, "b@v", NULL, 1);
-        }
+        order = json_object_get(draft->version, "order");
+        for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
+                r = app_draft_set_image(draft, app_item(order, i), image, error);
+        r = r ?: app_copying_settle(project, draft, error);
+        for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
+                r = app_draft_finish(draft, app_item(order, i), "b@v", NULL, 1);
         return r;
 }

@@ -57,31 +57,45 @@ static int read_machines(Drafting *service, const json_t *own, Error *error) {
         return 0;
 }
 
-int app_draft_own_keys(Drafting *service, Error *error) {
-        static const char *const keys[] = {"machines", "once", "schedule", "shared"};
-        json_t *own = json_object_get(service->model, "x-faering"), *value;
-        const json_t *once = json_object_get(own, "once");
-        Error why = ERROR_NONE;
+/* `node` is a service, or the whole model. */
+static int check_keys(const ComposeProject *project, const json_t *node, Error *error) {
+        static const char *const keys[] = {"copy_every",  "copy_keep", "copy_pause", "copy_to", /* also at the top */
+                                           "before_copy", "machines",  "once",       "schedule", "shared"};
+        json_t *own = json_object_get(node, "x-faering"), *value;
         const char *key;
-        int r;
 
         if (own && !json_is_object(own) && !json_is_null(own))
-                return compose_refuse(service->project, service->model, "x-faering", error,
-                                      "x-faering must be a mapping");
+                return compose_refuse(project, node, "x-faering", error, "x-faering must be a mapping");
         json_object_foreach (own, key, value) {
                 const char *near = suggest_nearest(key, keys, ARRAY_SIZE(keys));
 
                 if (!near || !str_equals(near, key))
-                        return compose_refuse(
-                                service->project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
-                                near ? "did you mean " : "it has machines, once, schedule and shared", near ?: "");
+                        return compose_refuse(project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
+                                              near ? "did you mean "
+                                                   : "it has before_copy, copy_every, copy_keep, copy_pause, copy_to, "
+                                                     "machines, once, schedule and shared",
+                                              near ?: "");
+                if (node == project->model && !str_starts_with(key, "copy_"))
+                        return compose_refuse(project, own, key, error,
+                                              "%s belongs into the x-faering of a service. Give a template for several "
+                                              "services another name",
+                                              key);
         }
-        r = read_list(service, own, "machines", error) ?: read_list(service, own, "shared", error);
-        if (r < 0)
-                return r;
-        r = read_machines(service, own, error);
-        if (r < 0)
-                return r;
+        return 0;
+}
+
+int app_check_top_keys(const ComposeProject *project, Error *error) {
+        json_auto_t *settings = json_object();
+
+        return check_keys(project, project->model, error)
+                       ?: app_read_copy_keys(project, json_object_get(project->model, "x-faering"), settings, error);
+}
+
+static int read_kind(Drafting *service, const json_t *own, Error *error) {
+        const json_t *once = json_object_get(own, "once");
+        Error why = ERROR_NONE;
+        int r;
+
         if (once && !json_is_boolean(once))
                 return compose_refuse(service->project, own, "once", error, "once must be true or false");
         if (json_is_true(once) && json_object_set_new(service->record, "kind", json_string("job")) < 0)
@@ -100,6 +114,25 @@ int app_draft_own_keys(Drafting *service, Error *error) {
         if (r < 0 || json_object_set(service->record, "schedule", json_object_get(own, "schedule")) < 0)
                 return -ENOMEM;
         return json_object_set_new(service->record, "kind", json_string("scheduled")) < 0 ? -ENOMEM : 0;
+}
+
+int app_draft_own_keys(Drafting *service, Error *error) {
+        const json_t *own = json_object_get(service->model, "x-faering");
+        json_auto_t *copies = json_object();
+        int r = check_keys(service->project, service->model, error);
+
+        if (r < 0)
+                return r;
+        r = read_list(service, own, "machines", error) ?: read_list(service, own, "shared", error);
+        if (r < 0)
+                return r;
+        r = read_machines(service, own, error) ?: read_kind(service, own, error);
+        if (r < 0)
+                return r;
+        r = app_read_copy_keys(service->project, own, copies, error) ?: app_read_before_copy(service, own, error);
+        if (r < 0)
+                return r;
+        return json_object_size(copies) > 0 && json_object_set(service->record, "copies", copies) < 0 ? -ENOMEM : 0;
 }
 
 /* ---- restarts ---- */

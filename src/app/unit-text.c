@@ -1,6 +1,7 @@
 /* Writes the unit files of a service. All instances get the same text, so that scaling replaces none of them. */
 #include <errno.h>
 
+#include "app/copying.h"
 #include "app/internal.h"
 
 static void write_each(Buffer *to, const char *before, const json_t *list, const char *after) {
@@ -115,6 +116,9 @@ static void write_service(Buffer *to, const char *app, const char *name, const j
                 (void)buffer_printf(to, "Volume=%s%s%s\n", quote, volume, quote);
         }
         write_each(to, "", json_object_get(unit, "X-Fleet"), "");
+        if (json_object_get(unit, "beforeCopy"))
+                (void)buffer_printf(to, "CopyBefore=/bin/sh /run/faering/files/%%n/" APP_BEFORE_COPY " %s.%%i\n",
+                                    container.text);
         if (str_equals(kind, "job"))
                 (void)buffer_append_string(to, "Once=true\n");
         else if (str_equals(kind, "service") && app_number(record, "healthMsec") > 0)

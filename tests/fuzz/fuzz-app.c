@@ -30,8 +30,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                 return 0;
         }
         json_object_foreach (json_object_get(draft.version, "services"), service, record) {
-                check_unit(project.name, app_unit_name(project.name, service, 1, "service").text,
-                           app_text(record, "unit"), 2);
+                _cleanup_free_ char *text = app_unit_text(NULL, draft.version, service, false);
+
+                check_unit(project.name, app_unit_name(project.name, service, 1, "service").text, text, 2);
                 if (json_object_get(record, "timer"))
                         check_unit(project.name, app_unit_name(project.name, service, 1, "timer").text,
                                    app_text(record, "timer"), 0);

@@ -18,12 +18,13 @@ typedef struct App {
         FleetGroup *group;
         const char *name;
         json_t *head;
-        json_int_t index;     /* of the head in the store; 0: there is none yet */
-        json_t *scale_before; /* the head's "scale" as it was read */
-        json_t *current;      /* the version that was last deployed with success, or NULL */
-        json_t *pending;      /* the version of a deploy that has not ended well, or NULL */
-        json_t *units;        /* name → entry of /faering/v1/instances, for the application's own units */
-        json_t *foreign;      /* name → true, for other units whose names begin alike */
+        json_int_t index;      /* of the head in the store; 0: there is none yet */
+        json_t *scale_before;  /* the head's "scale" as it was read */
+        json_t *copies_before; /* likewise its "copies"; may be NULL */
+        json_t *current;       /* the version that was last deployed with success, or NULL */
+        json_t *pending;       /* the version of a deploy that has not ended well, or NULL */
+        json_t *units;         /* name → entry of /faering/v1/instances, for the application's own units */
+        json_t *foreign;       /* name → true, for other units whose names begin alike */
         json_int_t changes;
         json_t *homes; /* for the plan: new volume → the ID of the machine that has its data; may be NULL */
         char *planned; /* the ID of the machine that the plan has named, or NULL */
@@ -110,6 +111,9 @@ int app_check_present(const App *app, const json_t *version);
 /* The ID of the machine where the application is placed, or NULL. Borrowed until the next look. */
 const char *app_machine(const App *app);
 
+/* The text of a service's unit or timer, with the settings for copies. The caller frees it. */
+int app_text_of(const App *app, const json_t *version, const char *service, bool is_timer, char **ret);
+
 /* The options of a unit file as fleet's API takes them, and its hash. Both results may be NULL. */
 int app_parse_unit(const App *app, const char *text, json_t **ret_options, char *ret_hash);
 
@@ -158,6 +162,23 @@ int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *
 
 /* Appends the phrases of app_diff() for one service. `files` are the entries of the second bundle; NULL: it is stored. */
 int app_compare(App *app, const json_t *from, const json_t *to, const json_t *files, json_t *phrases);
+
+/* ---- copies.c ---- */
+
+/* Whether the switch to the version changes the service's settings for copies; whether it is the first to ask for copies. */
+bool app_copies_change(const App *app, const json_t *version, const char *service);
+bool app_copies_begin(const App *app, const json_t *version);
+
+/* Prints the plan's line about the copies of the version's data, if it has data. */
+void app_describe_copies(const App *app, const json_t *version);
+
+/* Makes a copy if the switch to the version replaces or removes a service whose data is copied, or runs a job. */
+int app_copy_before(App *app, const json_t *version);
+#define APP_NO_COPY_OPTION(no_copy)                                                                                    \
+        {"no-copy", 0, OPTION_SWITCH, NULL, NULL, "do not copy the data before services are replaced", &(no_copy), NULL}
+
+/* Waits some seconds for the first copy, and says where it is or why there is none. */
+void app_report_first_copy(App *app);
 
 /* ---- control.c and run.c ---- */
 

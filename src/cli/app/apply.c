@@ -31,7 +31,8 @@ typedef enum Phase {
 /* One unit. */
 typedef struct Step {
         AppName unit;
-        const char *service, *kind, *text, *desired;
+        const char *service, *kind, *desired;
+        char *text;
         const json_t *record;
         unsigned number;
         char hash[UNIT_HASH_HEX_SIZE];
@@ -55,8 +56,10 @@ typedef struct Applying {
 } Applying;
 
 static void applying_deinit(Applying *run) {
-        for (size_t i = 0; i < run->length; i++)
+        for (size_t i = 0; i < run->length; i++) {
+                free(run->steps[i].text);
                 free(run->steps[i].told);
+        }
         free(run->steps);
         json_decref(run->ready);
 }
@@ -94,12 +97,12 @@ static int add_step(Applying *run, const char *service, unsigned number, bool is
         *step = (Step){.unit = app_unit_name(run->app->name, service, number, is_timer ? "timer" : "service"),
                        .service = service,
                        .kind = is_timer ? "timer" : app_text(record, "kind"),
-                       .text = app_text(record, is_timer ? "timer" : "unit"),
                        .desired = is_scheduled && !is_timer ? "loaded" : "launched",
                        .record = record,
                        .number = number};
         run->width = max_of(run->width, (int)strlen(label_of(run, step).text));
-        return app_parse_unit(run->app, step->text, NULL, step->hash);
+        return app_text_of(run->app, run->change->version, service, is_timer, &step->text)
+                       ?: app_parse_unit(run->app, step->text, NULL, step->hash);
 }
 
 static int list_steps(Applying *run) {

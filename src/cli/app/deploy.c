@@ -1,6 +1,7 @@
 /* "faering deploy": reads the project, makes a version of it, shows the plan, asks, and switches to that version. */
 #include <errno.h>
 
+#include "app/copying.h"
 #include "cli/app/claims.h"
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
@@ -15,7 +16,9 @@ typedef struct Deploy {
         ComposeRequest request;
         char *name;
         StringList scale;
-        bool yes, print, pull;
+        char *copy_options[APP_COPY_KEYS]; /* as they were given, or NULL */
+        json_t *copies;                    /* the same, checked */
+        bool yes, print, pull, no_copy;
         Project project;
         json_t *bundles; /* service → the entries of a bundle that is not stored yet */
         App app;
@@ -32,6 +35,9 @@ static void deploy_deinit(Deploy *deploy) {
         string_list_deinit(&deploy->request.profiles);
         string_list_deinit(&deploy->scale);
         free(deploy->name);
+        for (size_t i = 0; i < APP_COPY_KEYS; i++)
+                free(deploy->copy_options[i]);
+        json_decref(deploy->copies);
 }
 
 /* A job that the interrupted deploy has run already must not run again, so its unit counts as an earlier one, too. */
@@ -193,6 +199,9 @@ static int prepare(Deploy *deploy) {
         code = app_resolve_images(app, &deploy->project.draft, deploy->pull);
         if (code != 0)
                 return code;
+        code = project_settle_copies(app->group, &deploy->project, deploy->copies, app->head);
+        if (code != 0)
+                return code;
         code = takeover_plan(&deploy->takeover);
         if (code != 0)
                 return code;
@@ -213,6 +222,9 @@ static int run(Deploy *deploy) {
         code = takeover_confirm(&deploy->takeover, changes, deploy->yes);
         if (code != 0)
                 return code;
+        code = deploy->no_copy ? 0 : app_copy_before(app, deploy->project.draft.version);
+        if (code != 0)
+                return code;
         code = takeover_copy(&deploy->takeover) ?: seal_all(deploy);
         if (code != 0)
                 return code;
@@ -221,9 +233,22 @@ static int run(Deploy *deploy) {
         return version ? app_switch(app, version, &change) : app_out_of_memory(app);
 }
 
+static int read_copy_options(FleetGroup *group, Deploy *deploy) {
+        for (AppCopyKey key = 0; key < APP_COPY_KEYS; key++) {
+                Error error = {.text = "out of memory"};
+
+                if (deploy->copy_options[key] &&
+                    app_copying_read_option(key, deploy->copy_options[key], deploy->copies, &error) < 0) {
+                        fleet_complain(group, "%s", error.text);
+                        return CLI_USAGE;
+                }
+        }
+        return 0;
+}
+
 int app_verb_deploy(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
-        _cleanup_(deploy_deinit) Deploy deploy = {.bundles = json_object()};
+        _cleanup_(deploy_deinit) Deploy deploy = {.bundles = json_object(), .copies = json_object()};
         const Option options[] = {
                 {"file", 'f', OPTION_LIST, "FILE", NULL, "a Compose file; later ones override earlier ones",
                  &deploy.request.files, NULL},
@@ -236,6 +261,17 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
                  &deploy.request.env_files, NULL},
                 {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run so many instances; the cluster remembers this",
                  &deploy.scale, NULL},
+                {"copy-every", 0, OPTION_STRING, "TIME", NULL,
+                 "copy the data to another machine this often, such as 1h, or never; the cluster remembers this",
+                 &deploy.copy_options[APP_COPY_EVERY], NULL},
+                {"copy-keep", 0, OPTION_STRING, "TIME", NULL, "keep a copy of each day for this long (default: 7d)",
+                 &deploy.copy_options[APP_COPY_KEEP], NULL},
+                {"copy-pause", 0, OPTION_STRING, "TIME", NULL,
+                 "pause the services for a copy at most this long (default: 10s)", &deploy.copy_options[APP_COPY_PAUSE],
+                 NULL},
+                {"copy-to", 0, OPTION_STRING, "MACHINE,…", NULL,
+                 "keep the copies only on these machines; \"\": on any voter", &deploy.copy_options[APP_COPY_TO], NULL},
+                APP_NO_COPY_OPTION(deploy.no_copy),
                 {"pull", 0, OPTION_SWITCH, NULL, NULL, "upgrade the images to what their tags mean now", &deploy.pull,
                  NULL},
                 {"takeover", 0, OPTION_STRING, "FROM", NULL,
@@ -257,14 +293,14 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
         if (arguments.length > 0)
                 string_list_swap(&arguments, &deploy.request.files);
         deploy.request.name = deploy.name;
-        code = project_read(group, &deploy.request, &deploy.project);
+        code = read_copy_options(group, &deploy) ?: project_read(group, &deploy.request, &deploy.project);
         if (code != 0)
                 return code;
         if (project_is_empty(group, &deploy.project) && !deploy.print)
                 return CLI_FAILED;
         if (deploy.print) {
                 project_print_warnings(group, &deploy.project);
-                return project_print(group, &deploy.project, &deploy.scale);
+                return project_print(group, &deploy.project, &deploy.scale, deploy.copies);
         }
         deploy.app = (App){.group = group, .name = deploy.project.compose.name};
         deploy.takeover.app = &deploy.app;

@@ -4,6 +4,7 @@ cli_sources += files(
   'claims.c',
   'collect.c',
   'control.c',
+  'copies.c',
   'deploy.c',
   'engine.c',
   'exec.c',

@@ -1,4 +1,5 @@
 /* Shows what a deploy or a rollback would do: one row for each service, with the machine that fleet would choose. */
+#include "app/copying.h"
 #include "app/diff.h"
 #include "cli/app/app.h"
 #include "cli/fleet/names.h"
@@ -27,7 +28,9 @@ static int add_units(App *app, const json_t *version, const char *service, json_
                 const char *desired = has_timer && !is_timer ? "loaded" : "launched";
                 char hash[UNIT_HASH_HEX_SIZE];
                 json_auto_t *options = NULL;
-                int code = app_parse_unit(app, app_text(record, is_timer ? "timer" : "unit"), &options, hash);
+                _cleanup_free_ char *text = NULL;
+                int code = app_text_of(app, version, service, is_timer, &text)
+                                   ?: app_parse_unit(app, text, &options, hash);
 
                 for (unsigned number = 1; code == 0 && number <= app_replicas(app, version, service); number++) {
                         const AppName unit = app_unit_name(app->name, service, number, is_timer ? "timer" : "service");
@@ -198,12 +201,32 @@ static unsigned count_instances(const App *app, const char *service) {
         return count;
 }
 
+/* The options for copies are no part of a version, but they change units, too. */
+static int compare_copies(App *app, const json_t *version, const char *service, json_t *phrases) {
+        _cleanup_free_ char *old = app_unit_text(app->copies_before, app->current, service, false), *new = NULL;
+        const json_t *from = app_service(app->current, service), *to = app_service(version, service);
+        const int code = old ? app_text_of(app, version, service, false, &new) : app_out_of_memory(app);
+        const char *phrase = NULL;
+
+        if (code != 0)
+                return code;
+        if (app_copies_change(app, version, service) &&
+            (json_object_get(from, "copies") == json_object_get(to, "copies") ||
+             json_equal(json_object_get(from, "copies"), json_object_get(to, "copies"))))
+                phrase = "copies";
+        else if (json_array_size(phrases) == 0 && !str_equals(old, new))
+                phrase = "its unit file";
+        return phrase && app_list_add(phrases, phrase) < 0 ? app_out_of_memory(app) : 0;
+}
+
 static int add_service(App *app, Rows *rows, const json_t *version, const char *service, const json_t *files) {
         const json_t *record = app_service(version, service), *old = app_service(app->current, service);
         const unsigned replicas = app_replicas(app, version, service), before = count_instances(app, service);
         _cleanup_buffer_ Buffer notes = BUFFER_INIT;
         json_auto_t *phrases = json_array();
-        const int code = old ? app_compare(app, old, record, files, phrases) : 0;
+        const int code =
+                old ? app_compare(app, old, record, files, phrases) ?: compare_copies(app, version, service, phrases)
+                    : 0;
         const size_t count = json_array_size(phrases);
 
         if (code != 0)
@@ -325,6 +348,8 @@ int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *
                 printf("All services stop, and move to %s.\n", label.text);
         if (code == 0 && !app_machine(app) && may_find_data(app, version))
                 printf("If another machine has this data already, the application goes there.\n");
+        if (code == 0 && rows.changed > 0)
+                app_describe_copies(app, version);
         if (code == 0 && app->current && app->pending)
                 printf("This continues a change that was interrupted.\n");
         if (code == 0 && app->current && rows.changed > 0 && has_data(version))

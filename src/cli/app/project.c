@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "app/copying.h"
 #include "cli/app/app.h"
 
 /* The file may be a pipe, as with "-f -" or "--env-file <(…)", so this waits for its writer. */
@@ -108,55 +109,79 @@ bool project_is_empty(const FleetGroup *group, const Project *project) {
         return true;
 }
 
-void project_print_warnings(const FleetGroup *group, const Project *project) {
-        for (size_t i = 0; i < project->compose.warnings.length; i++)
+static void print_warnings_from(const FleetGroup *group, const Project *project, size_t first) {
+        for (size_t i = first; i < project->compose.warnings.length; i++)
                 cli_complain(group->program, "warning: %s", project->compose.warnings.items[i]);
 }
 
-static int finish_with_placeholders(Project *project, const char *service, Error *error) {
-        const char *name = app_text(json_object_get(json_object_get(project->draft.work, service), "image"), "name");
-        _cleanup_free_ char *bundle =
-                str_printf("%s@VERSION", app_container_name(project->compose.name, service, 0).text);
-        json_auto_t *image = json_pack("{s:s, s:s}", "name", name, "use", "");
-        int code;
-
-        if (!bundle || !image)
-                return -ENOMEM;
-        code = app_draft_set_image(&project->draft, service, image, error);
-        if (code != 0)
-                return code;
-        return app_draft_finish(&project->draft, service, bundle, NULL, 1);
+void project_print_warnings(const FleetGroup *group, const Project *project) {
+        print_warnings_from(group, project, 0);
 }
 
-int project_print(FleetGroup *group, Project *project, const StringList *scale) {
+int project_settle_copies(FleetGroup *group, Project *project, const json_t *options, json_t *head) {
+        const size_t printed = project->compose.warnings.length;
+        Error error = ERROR_NONE;
+        const int r = app_copying_settle(&project->compose, &project->draft, &error)
+                              ?: app_copying_remember(head, project->draft.version, options);
+
+        if (r < 0)
+                return complain(group, r, &error);
+        print_warnings_from(group, project, printed);
+        if (json_object_size(options) > 0 && !app_is_tied(project->draft.version))
+                cli_complain(group->program, "warning: %s has no data, so there is nothing to copy",
+                             project->compose.name);
+        return 0;
+}
+
+static int set_placeholder_image(Project *project, const char *service, Error *error) {
+        const char *name = app_text(json_object_get(json_object_get(project->draft.work, service), "image"), "name");
+        json_auto_t *image = json_pack("{s:s, s:s}", "name", name, "use", "");
+
+        return image ? app_draft_set_image(&project->draft, service, image, error) : -ENOMEM;
+}
+
+static int print_service(const App *app, Project *project, const char *service) {
+        const json_t *version = project->draft.version;
+        const json_t *image = json_object_get(json_object_get(project->draft.work, service), "image");
+        const char *name = json_object_get(image, "arguments") ? "BUILT" : app_text(image, "name");
+        _cleanup_free_ char *bundle = str_printf("%s@VERSION", app_container_name(app->name, service, 0).text);
+        _cleanup_free_ char *unit = NULL, *timer = NULL;
+        int code;
+
+        if (!bundle || app_draft_finish(&project->draft, service, bundle, NULL, 1) < 0)
+                return app_out_of_memory(app);
+        code = app_text_of(app, version, service, false, &unit) ?: app_text_of(app, version, service, true, &timer);
+        if (code != 0)
+                return code;
+        for (unsigned number = 1; number <= app_replicas(app, version, service); number++) {
+                printf("# %s, with the image %.*s@DIGEST\n%s\n",
+                       app_unit_name(app->name, service, number, "service").text, (int)strcspn(name, "@\r\n"), name,
+                       unit);
+                if (json_object_get(app_service(version, service), "timer"))
+                        printf("# %s\n%s\n", app_unit_name(app->name, service, number, "timer").text, timer);
+        }
+        return 0;
+}
+
+int project_print(FleetGroup *group, Project *project, const StringList *scale, const json_t *copies) {
         _cleanup_app_ App app = {.group = group, .name = project->compose.name, .head = json_pack("{s:{}}", "scale")};
         const json_t *version = project->draft.version, *order = json_object_get(version, "order");
         Error error = ERROR_NONE;
+        int code;
 
         for (size_t i = 0; i < scale->length; i++) {
-                const int code = app_set_scale(&app, version, scale->items[i]);
-
+                code = app_set_scale(&app, version, scale->items[i]);
                 if (code != 0)
                         return code;
         }
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const char *service = app_item(order, i);
-                const json_t *record = app_service(version, service),
-                             *image = json_object_get(json_object_get(project->draft.work, service), "image");
-                const bool is_built = json_object_get(image, "arguments");
-                const int r = finish_with_placeholders(project, service, &error);
+                const int r = set_placeholder_image(project, app_item(order, i), &error);
 
                 if (r < 0)
                         return complain(group, r, &error);
-                for (unsigned number = 1; number <= app_replicas(&app, version, service); number++) {
-                        printf("# %s, with the image %.*s@DIGEST\n%s\n",
-                               app_unit_name(app.name, service, number, "service").text,
-                               (int)strcspn(is_built ? "BUILT" : app_text(image, "name"), "@\r\n"),
-                               is_built ? "BUILT" : app_text(image, "name"), app_text(record, "unit"));
-                        if (json_object_get(record, "timer"))
-                                printf("# %s\n%s\n", app_unit_name(app.name, service, number, "timer").text,
-                                       app_text(record, "timer"));
-                }
         }
-        return CLI_OK;
+        code = project_settle_copies(group, project, copies, app.head);
+        for (size_t i = 0; code == 0 && i < json_array_size(order); i++)
+                code = print_service(&app, project, app_item(order, i));
+        return code;
 }

@@ -22,8 +22,11 @@ bool project_is_empty(const FleetGroup *group, const Project *project);
 
 void project_print_warnings(const FleetGroup *group, const Project *project);
 
-/* Prints the units, with placeholders for what only a cluster knows. `scale` has SERVICE=N. */
-int project_print(FleetGroup *group, Project *project, const StringList *scale);
+/* Once all services have their images: app_copying_settle(), and notes the options for copies in the head. */
+int project_settle_copies(FleetGroup *group, Project *project, const json_t *options, json_t *head);
+
+/* Prints the units, with placeholders for what only a cluster knows. `scale` has SERVICE=N, `copies` the options for copies. */
+int project_print(FleetGroup *group, Project *project, const StringList *scale, const json_t *copies);
 
 /* bundle.c: reads the service's files, and returns the entries of its bundle, which the caller releases. */
 int project_gather(FleetGroup *group, Project *project, const char *service, json_t **ret_files);

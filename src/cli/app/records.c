@@ -9,6 +9,7 @@ void app_deinit(App *app) {
         app_unlock(app);
         json_decref(app->head);
         json_decref(app->scale_before);
+        json_decref(app->copies_before);
         json_decref(app->current);
         json_decref(app->pending);
         json_decref(app->units);
@@ -120,7 +121,8 @@ int app_read(App *app, bool must_exist) {
                 app->head = json_pack("{s:i, s:[], s:[], s:{}, s:{}, s:[], s:{}}", "format", APP_FORMAT, "versions",
                                       "abandoned", "scale", "renamed", "volumes", "networks");
         app->scale_before = json_deep_copy(json_object_get(app->head, "scale"));
-        if (!app->scale_before)
+        app->copies_before = json_deep_copy(json_object_get(app->head, "copies"));
+        if (!app->scale_before || (json_object_get(app->head, "copies") && !app->copies_before))
                 return app_out_of_memory(app);
         if (app_number(app->head, "current") > 0)
                 code = app_read_version(app, app_number(app->head, "current"), &app->current);

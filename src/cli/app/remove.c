@@ -46,6 +46,7 @@ static int forget_versions(App *app) {
             (app->pending && json_array_append(abandoned, json_object_get(app->pending, "number")) < 0) ||
             json_array_clear(versions) < 0 || json_object_update(app->head, reset) < 0)
                 return app_out_of_memory(app);
+        (void)json_object_del(app->head, "copies");
         json_decref(take_ptr(app->current));
         json_decref(take_ptr(app->pending));
         return app_write_head(app) ?: app_collect(app);

@@ -139,7 +139,9 @@ static int go_back(App *app, json_t *scale) {
         int code;
 
         printf("Going back to version %lld\n", number);
-        if (json_object_set(app->head, "scale", scale) < 0)
+        (void)json_object_del(app->head, "copies");
+        if (json_object_set(app->head, "scale", scale) < 0 ||
+            (app->copies_before && json_object_set(app->head, "copies", app->copies_before) < 0))
                 return app_out_of_memory(app);
         code = app_apply(app, &undo);
         if (!undo.is_applied) {
@@ -158,7 +160,10 @@ static int go_back(App *app, json_t *scale) {
 int app_switch(App *app, json_t *version, AppChange *change) {
         json_auto_t *before = json_incref(app->current), *scale = json_incref(app->scale_before);
         const bool is_new = version != app->current || app->pending;
-        const bool is_scaled = !json_equal(scale, json_object_get(app->head, "scale"));
+        const json_t *copies = json_object_get(app->head, "copies");
+        const bool has_options = !json_equal(scale, json_object_get(app->head, "scale")) ||
+                                 (copies && !json_equal(copies, app->copies_before));
+        const bool copies_begin = app_copies_begin(app, version);
         json_auto_t *interrupted = json_incref(app->pending);
         int code;
 
@@ -166,8 +171,8 @@ int app_switch(App *app, json_t *version, AppChange *change) {
         change->earlier = interrupted ?: before;
         change->is_undo =
                 version == before && interrupted && app_number(interrupted, "number") != app_number(version, "number");
-        code = (is_new || is_scaled ? begin(app, version) : 0) ?: app_apply(app, change);
-        if (change->has_failed && before && (version != before || is_scaled))
+        code = (is_new || has_options ? begin(app, version) : 0) ?: app_apply(app, change);
+        if (change->has_failed && before && (version != before || has_options))
                 return go_back(app, scale);
         if (change->has_failed && !before)
                 fleet_complain(
@@ -189,5 +194,7 @@ int app_switch(App *app, json_t *version, AppChange *change) {
                 return CLI_FAILED;
         if (code == 0)
                 print_running(app, version);
+        if (code == 0 && copies_begin)
+                app_report_first_copy(app);
         return code;
 }

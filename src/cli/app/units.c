@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <poll.h>
 
+#include "app/copying.h"
 #include "cli/app/app.h"
 
 enum { WAIT_SEC = 10, SHORT_WAIT_MSEC = 50 };
@@ -133,6 +134,11 @@ const char *app_machine(const App *app) {
                 if (*cli_text(entry, "machine"))
                         return cli_text(entry, "machine");
         return NULL;
+}
+
+int app_text_of(const App *app, const json_t *version, const char *service, bool is_timer, char **ret) {
+        *ret = app_unit_text(json_object_get(app->head, "copies"), version, service, is_timer);
+        return *ret ? 0 : app_out_of_memory(app);
 }
 
 int app_parse_unit(const App *app, const char *text, json_t **ret_options, char *ret_hash) {

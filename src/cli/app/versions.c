@@ -145,7 +145,10 @@ static int choose_target(App *app, const char *named, json_t **ret) {
 
 int app_verb_rollback(void *group, int argc, char **argv) {
         AppChange change = {0};
-        const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &change.yes, NULL}, {0}};
+        bool no_copy = false;
+        const Option options[] = {APP_NO_COPY_OPTION(no_copy),
+                                  {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &change.yes, NULL},
+                                  {0}};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *question = NULL;
         json_auto_t *version = NULL;
@@ -167,5 +170,5 @@ int app_verb_rollback(void *group, int argc, char **argv) {
                 fleet_complain(group, "%s", error.text);
                 return CLI_FAILED;
         }
-        return app_switch(&app, version, &change);
+        return (no_copy ? 0 : app_copy_before(&app, version)) ?: app_switch(&app, version, &change);
 }
