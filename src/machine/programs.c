@@ -242,7 +242,7 @@ static int link_installed_folder(const Gathering *g, Error *error) {
 static int note_missing(const Gathering *g, StringList *missing) {
         static const char *const needed[] = {"faering-init",       "faering-store", "faering-fleet",
                                              "faering-containers", "faering-shim",  "faering-unit-shim",
-                                             "faering-boot"};
+                                             "faering-copy",       "faering-boot"};
         int r = is_there(g, "usr/bin", "faering") ? 0 : string_list_add(missing, "faering");
 
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(needed); i++)
