@@ -158,6 +158,8 @@ static bool is_well(const Registry *registry, const RegistryUnit *unit, const ch
                 return true;
         if (!state || !state->launched || *state->progress || *state->awaits)
                 return false;
+        if (!str_equals(state->hash, registry_unit_hash_on(registry, unit, machine))) /* it is about to be replaced */
+                return false;
         if (str_equals(state->active, "active"))
                 return !*state->health || str_equals(state->health, "passing");
         return str_equals(state->active, "inactive") &&
