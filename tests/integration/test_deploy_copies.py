@@ -1,0 +1,121 @@
+"""What `faering deploy` does about copies, on the three machines of `faering up 3`. src/app has the tests of the keys."""
+import json
+import os
+import re
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from applications import Application, prepare, service
+from fleets import wait_for
+from machines import FAERING, Machines
+from test_sealed import grep_for
+
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+pytestmark = pytest.mark.in_order
+
+SECRET = "correct-horse-battery-staple"
+CHECK = {"test": ["CMD", "test", "-d", "/tmp"], "interval": "100ms"}  # without one, each start takes three seconds
+
+
+@pytest.fixture(scope="module", name="three")
+def three_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
+    with Machines(tmp_path_factory.mktemp("deploy-copies")) as machines:
+        yield prepare(machines)
+
+
+def shop(three: Machines, name: str) -> Application:
+    data = ["rows:/rows"]
+    return Application(three, name, {
+        "db": service(volumes=data, healthcheck=CHECK, environment={"VERSION": "1"}),
+        "migrate": {"image": "bb", "command": ["sh", "-c", "echo migrate >>/rows/log"], "volumes": data, "x-faering": {"once": True}},
+        "web": service(healthcheck=CHECK, environment={"VERSION": "1"}),
+    }, volumes={"rows": {}})
+
+
+def rows(app: Application) -> dict:
+    listed = json.loads(app.machines.sh("m1", "faering volume list -o json"))
+    return next(one for one in listed if one["name"] == f"{app.name}_rows")
+
+
+def made_for_deploys(app: Application) -> list[str]:
+    return [copy["id"] for copy in rows(app)["copies"] if copy["reason"] == "deploy"]
+
+
+def printed(folder: Path, file: dict, *options: str) -> subprocess.CompletedProcess:
+    (folder / "compose.yaml").write_text(json.dumps(file))
+    return subprocess.run([FAERING, "deploy", "--print", "--name", "shop", *options], cwd=folder, capture_output=True, text=True, check=False)
+
+
+def test_print_shows_the_keys_and_bad_options_are_refused(tmp_path: Path) -> None:
+    file = {"x-faering": {"copy_every": "1h", "copy_keep": "2d"}, "volumes": {"rows": {}},
+            "services": {"web": {"image": "x"}, "db": {"image": "x", "volumes": ["rows:/rows"], "x-faering": {"before_copy": f"dump {SECRET}"}}}}
+    text = printed(tmp_path, file, "--copy-every", "5min", "--copy-to", "m2,m3").stdout
+    assert re.findall(r"^Copy.*", text, re.M) == ["CopyBefore=/bin/sh /run/faering/files/%n/before-copy shop.db.%i", "CopyEvery=5min", "CopyKeep=2d",
+                                                  "CopyTo=m2 m3"]
+    assert SECRET not in text and "CopyEvery" not in printed(tmp_path, file, "--copy-every", "never").stdout
+    for option, value, why in (("--copy-every", "60", "the unit is missing"), ("--copy-pause", "1h", "from 100ms to 10min"),
+                               ("--copy-to", "m1\nExecStart=x", "expected a host name")):
+        done = printed(tmp_path, file, option, value)
+        assert done.returncode == 2 and option in done.stderr and why in done.stderr, done.stderr
+    done = printed(tmp_path, {"services": {"web": {"image": "x"}}}, "--copy-every", "1h")
+    assert done.returncode == 0 and "there is nothing to copy" in done.stderr and "Copy" not in done.stdout
+
+
+@needs_root
+def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machines) -> None:
+    with shop(three, "shop") as app:
+        assert "The data has no copy" in app.deploy()
+        starts = app.starts()
+        output = app.deploy("--copy-every", "1h")
+        assert "changed: copies" in output and "The data is copied every 1h" in output and "warning" not in output, output
+        assert f"The first copy is on {rows(app)['copy']['hostname']}.\n" in output and rows(app)["copy"]["hostname"] != app.home()
+        assert [name for name, start in app.starts().items() if start != starts[name]] == ["db.1"]
+
+        app.services["web"]["environment"]["VERSION"] = "2"
+        assert "Copying" not in app.deploy() and rows(app)["copyEverySec"] == 3600
+
+        app.services["migrate"]["command"][2] = "rm /rows/log"
+        (rewind,) = re.findall(r"faering volume rewind .*", app.deploy())
+        assert [rewind] == [f"faering volume rewind shop_rows --to {one}" for one in made_for_deploys(app)]
+        assert app.sh("db", "ls /rows") == ""
+        three.sh("m1", f"{rewind} --yes")
+        wait_for("the row is back", lambda: three.run("m1", "faering", "app", "exec", "shop", "db", "--", "cat", "/rows/log").stdout == "migrate\n")
+
+        assert "faering volume rewind" in app.app("rollback", "1", "--yes")
+        assert rows(app)["copyEverySec"] == 3600 and len(made_for_deploys(app)) == 2
+        assert "The data is no longer copied" in app.deploy("--copy-every", "never", "--no-copy")
+        assert rows(app)["copyEverySec"] == 0 and len(made_for_deploys(app)) == 2
+
+
+@needs_root
+def test_before_copy_runs_in_the_container_and_stays_secret(three: Machines) -> None:
+    with shop(three, "dump") as app:
+        del app.services["migrate"], app.services["web"]
+        app.file["x-faering"] = {"copy_every": "1h"}
+        app.services["db"]["x-faering"] = {"before_copy": f"echo \"it's\" 100%n $$VERSION {SECRET} >/rows/dump"}
+        output = app.deploy()
+        copy = rows(app)["copy"]
+        assert three.sh(copy["hostname"], f"cat /var/lib/faering/fleet/copies/{copy['id']}/data/dump_rows/dump") == f"it's 100%n 1 {SECRET}\n"
+
+        app.services["db"]["x-faering"] = {"before_copy": ["false"], "copy_keep": "1d"}
+        output += app.deploy() + app.app("diff")
+        assert "  db: before_copy\n" in output and "  db: copy_keep (new)\n" in output and SECRET not in output
+        assert three.sh("m1", grep_for(SECRET, "/var/lib/faering/store")) == ""
+        three.sh("m1", "faering volume copy dump_rows")
+        wait_for("the failure is reported", lambda: "the command before the copy" in rows(app)["copyProblem"])
+
+
+@needs_root
+def test_a_deploy_stops_if_its_copy_cannot_be_made(three: Machines) -> None:
+    with shop(three, "stuck") as app:
+        del app.services["migrate"], app.services["web"]
+        output = app.deploy("--copy-every", "1h", "--copy-to", "nowhere")
+        assert "warning: the data has no copy yet" in output and "nowhere" in output
+        app.services["db"]["environment"]["VERSION"] = "2"
+        done = app.try_deploy()
+        assert done.returncode == 1 and "nothing was changed. --no-copy" in done.stderr, done.stderr
+        assert app.sh("db", "echo $VERSION") == "1" and len(json.loads(app.app("versions", "--json"))) == 1
+        app.deploy("--no-copy")
+        assert app.sh("db", "echo $VERSION") == "2"
