@@ -13,9 +13,9 @@
 typedef struct Run {
         Process process;
         uv_loop_t loop;
-        uv_timer_t timer;
+        uv_timer_t timer, ticker;
+        const RunProgram *program;
         int exec_r, code, status;
-        unsigned seconds;
         bool timed_out;
 } Run;
 
@@ -24,12 +24,17 @@ static void on_executed(Process *process, int r, ProcessStep step) {
         ((Run *)process->owner)->exec_r = r;
 }
 
+static void close_timers(Run *run) {
+        uv_close((uv_handle_t *)&run->timer, NULL);
+        uv_close((uv_handle_t *)&run->ticker, NULL);
+}
+
 static void on_exited(Process *process, int code, int status) {
         Run *run = process->owner;
 
         run->code = code;
         run->status = status;
-        uv_close((uv_handle_t *)&run->timer, NULL);
+        close_timers(run);
         process_close(process);
 }
 
@@ -42,6 +47,12 @@ static void on_time(uv_timer_t *timer) {
 
         run->timed_out = true;
         (void)process_kill(&run->process, SIGKILL);
+}
+
+static void on_tick(uv_timer_t *timer) {
+        const Run *run = timer->data;
+
+        run->program->tick(run->program->userdata);
 }
 
 static int find_program(const char *name, char **ret) {
@@ -92,7 +103,7 @@ static int judge(const Run *run, const char *name, const char *said, Error *erro
                 return error_set_errno(error, run->exec_r, "cannot run %s", name);
         if (run->timed_out)
                 return error_set(error, -ETIMEDOUT, "%s took longer than %u seconds and was killed", name,
-                                 run->seconds);
+                                 run->program->seconds);
         if (run->code != CLD_EXITED)
                 return error_set(error, -EIO, "%s was killed by signal %d", name, run->status);
         if (run->status != 0)
@@ -100,45 +111,52 @@ static int judge(const Run *run, const char *name, const char *said, Error *erro
         return 0;
 }
 
-static int run_to_end(Run *run, const char *path, const char *const *argv, const int fds[3], Error *error) {
+static int run_to_end(Run *run, const char *path, const int fds[3], Error *error) {
         static const ProcessEvents events = {on_executed, on_exited, on_closed};
         static const char *const environment[] = {SEARCH_PATH, "LC_ALL=C", NULL};
+        const RunProgram *program = run->program;
+        const uint64_t tick_msec = (uint64_t)program->tick_seconds * 1000;
         const ProcessOptions options = {.path = path,
-                                        .argv = argv,
-                                        .environment = environment,
+                                        .argv = program->argv,
+                                        .environment = program->environment ?: environment,
+                                        .directory = program->directory,
                                         .fds = {fds[0], fds[1], fds[2]},
-                                        .parent_death_signal = SIGKILL};
+                                        .parent_death_signal = program->stop_signal ?: SIGKILL};
         int r = uv_loop_init(&run->loop);
 
         if (r < 0)
                 return r;
         (void)uv_timer_init(&run->loop, &run->timer);
-        run->timer.data = run;
-        (void)uv_timer_start(&run->timer, on_time, (uint64_t)run->seconds * 1000, 0);
+        (void)uv_timer_init(&run->loop, &run->ticker);
+        run->timer.data = run->ticker.data = run;
+        (void)uv_timer_start(&run->timer, on_time, (uint64_t)program->seconds * 1000, 0);
+        if (program->tick)
+                (void)uv_timer_start(&run->ticker, on_tick, tick_msec, tick_msec);
         r = process_spawn(&run->process, &run->loop, NULL, &options, &events, run, error);
         if (r < 0)
-                uv_close((uv_handle_t *)&run->timer, NULL);
+                close_timers(run);
         (void)uv_run(&run->loop, UV_RUN_DEFAULT);
         (void)uv_loop_close(&run->loop);
         return r;
 }
 
 /* Starts it and waits; `out` and `err` get what it says. */
-static int run(const char *const *argv, Slice input, int out, int err, unsigned seconds, Error *error) {
+static int run(const RunProgram *program, int out, int err, Error *error) {
+        const char *const *argv = program->argv;
         _cleanup_free_ char *path = NULL;
         _cleanup_close_ int in = -1;
         char said[RUN_PROGRAM_OUTPUT_MAX];
-        Run one = {.seconds = seconds};
-        int r = find_program(argv[0], &path);
+        Run one = {.program = program};
+        int r = find_program(program->path ?: argv[0], &path);
 
         if (r == -ENOENT)
                 return error_set(error, r, "program %s not found; install the package that contains it",
                                  argv[0]);
         if (r >= 0)
-                r = make_input(input, &in);
+                r = make_input(program->input, &in);
         if (r < 0)
                 return error_set_errno(error, r, "cannot run %s", argv[0]);
-        r = run_to_end(&one, path, argv, (const int[3]){in, out, err}, error);
+        r = run_to_end(&one, path, (const int[3]){in, out, err}, error);
         if (r < 0)
                 return r;
         take_output(err, said);
@@ -154,7 +172,7 @@ int run_program_within(const char *const *argv, Slice input, unsigned seconds, E
 
         if (both < 0)
                 return error_set_errno(error, -errno, "cannot run %s", argv[0]);
-        return run(argv, input, both, both, seconds, error);
+        return run(&(RunProgram){.argv = argv, .input = input, .seconds = seconds}, both, both, error);
 }
 
 static int read_all(int fd, size_t max, Buffer *to) {
@@ -182,11 +200,24 @@ int run_program_output(const char *const *argv, Slice input, size_t max, Buffer 
 
         if (out < 0 || err < 0)
                 return error_set_errno(error, -errno, "cannot run %s", argv[0]);
-        r = run(argv, input, out, err, RUN_PROGRAM_SECONDS, error);
+        r = run(&(RunProgram){.argv = argv, .input = input, .seconds = RUN_PROGRAM_SECONDS}, out, err, error);
         if (r < 0)
                 return r;
         r = read_all(out, max, to);
         return r < 0 ? error_set_errno(error, r, "cannot read the output of %s", argv[0]) : 0;
+}
+
+int run_program_with(const RunProgram *program, Buffer *to, Error *error) {
+        _cleanup_close_ int out = to ? memfd_create("output", MFD_CLOEXEC) : -1, err = memfd_create("errors", MFD_CLOEXEC);
+        int r;
+
+        if ((to && out < 0) || err < 0)
+                return error_set_errno(error, -errno, "cannot run %s", program->argv[0]);
+        r = run(program, to ? out : program->out, err, error);
+        if (r < 0 || !to)
+                return r;
+        r = read_all(out, SIZE_MAX, to);
+        return r < 0 ? error_set_errno(error, r, "cannot read the output of %s", program->argv[0]) : 0;
 }
 
 bool run_program_is_there(const char *name) {

@@ -20,4 +20,23 @@ int run_program_within(const char *const *argv, Slice input, unsigned seconds, E
 /* The same; appends what it wrote to its standard output, at most `max` bytes (-EMSGSIZE). */
 int run_program_output(const char *const *argv, Slice input, size_t max, Buffer *to, Error *error);
 
+/* For a program that needs more than the functions above give it. All is borrowed. */
+typedef struct RunProgram {
+        const char *const *argv;
+        const char *path;               /* NULL: argv[0] is looked for */
+        const char *const *environment; /* ends with NULL. NULL: only PATH and LC_ALL */
+        const char *directory;          /* NULL: / */
+        Slice input;
+        int out;          /* gets its standard output; -1: nothing does */
+        unsigned seconds; /* the time limit */
+        int stop_signal;  /* what it gets if this process ends first; 0: SIGKILL */
+        /* Is called every `tick_seconds` while the program runs. May be NULL. */
+        void (*tick)(void *userdata);
+        void *userdata;
+        unsigned tick_seconds;
+} RunProgram;
+
+/* Returns as run_program() does. With `to`, the output is appended to that instead of going to `out`, up to its limit. */
+int run_program_with(const RunProgram *program, Buffer *to, Error *error);
+
 bool run_program_is_there(const char *name);
