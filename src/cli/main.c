@@ -13,6 +13,7 @@
 #include "cli/fleet/fleet.h"
 #include "cli/host/host.h"
 #include "cli/machine/machine.h"
+#include "cli/offsite/offsite.h"
 #include "cli/status/status.h"
 #include "cli/store/store.h"
 #include "cli/store/verbs.h"
@@ -67,6 +68,8 @@ static const TopCommand commands[] = {
          backup_main, NULL, false},
         {"restore", PROGRAM, NULL, "start a cluster on this machine from such a backup",
          backup_main, NULL, false},
+        {"offsite", "faering offsite", NULL, "keep the data and the cluster's backup in a restic repository",
+         offsite_group_main, offsite_verbs, false},
         {"cert", "faering cert", NULL, "create, list and revoke the certificates of clients",
          cert_group_main, cert_verbs, false},
         {"local", "faering local", NULL, "try a cluster of test machines on this computer",

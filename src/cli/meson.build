@@ -15,6 +15,7 @@ subdir('files')
 subdir('fleet')
 subdir('host')
 subdir('machine')
+subdir('offsite')
 subdir('status')
 subdir('store')
 subdir('volume')
@@ -37,3 +38,5 @@ unit_tests += [{'folder': 'cli/fleet', 'dependencies': [cli_dep], 'names': ['cop
 fuzzers += [{'name': 'moment', 'dependencies': [cli_dep]}]
 unit_tests += [{'folder': 'cli/status', 'dependencies': [cli_dep], 'names': ['report']}]
 unit_tests += [{'folder': 'cli/files', 'dependencies': [cli_dep], 'names': ['gather']}]
+unit_tests += [{'folder': 'cli/offsite', 'dependencies': [cli_dep], 'names': ['offsite']}]
+fuzzers += [{'name': 'offsite', 'dependencies': [cli_dep]}]

@@ -6,6 +6,7 @@
 #include "cli/backup/record.h"
 #include "cli/context/context.h"
 #include "cli/fleet/fleet.h"
+#include "cli/offsite/notes.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/roster.h"
 
@@ -205,6 +206,8 @@ int facts_gather(json_t *host, json_t **ret, Error *error) {
         }
         if (host || status.voters_answering > 0)
                 add_backup(system, facts);
+        if (host || status.voters_answering > 0) /* a store that does not answer has been reported */
+                (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system));
         *ret = take_ptr(facts);
         return 0;
 }

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 
 #include "cli/backup/record.h"
+#include "cli/offsite/notes.h"
 #include "cli/request.h"
 #include "cli/status/amounts.h"
 #include "cli/status/judge.h"
@@ -304,6 +305,8 @@ static void judge_all(Judge *judge) {
         judge_unfinished(judge);
         judge_versions(judge);
         judge_backup(judge);
+        judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), number(judge->facts, "now"),
+                                             judge->problems, judge->notes) < 0;
 }
 
 json_t *report_make(const json_t *facts) {

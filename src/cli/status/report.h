@@ -10,6 +10,7 @@
  *     volumes     the answer of /faering/v1/volumes
  *     usage       the answers of /faering/v1/usage, by the machine's ID
  *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
+ *     offsite     the notes of cli/offsite/notes.h
  */
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,0 +1,134 @@
+/*
+ * Images that were built or loaded are in no registry, so a restored application could not start without them. Those of the
+ * applications' current versions are saved as one archive, whenever their set has changed.
+ */
+#include "cli/app/images.h"
+
+#include <errno.h>
+
+#include "cli/offsite/offsite.h"
+#include "cli/offsite/snapshots.h"
+
+static int add_images(FleetGroup *group, const char *name, const json_t *head, StringList *images, Error *error) {
+        const json_int_t number = app_number(head, "current") ?: app_number(head, "pending");
+        App app = {.group = group, .name = name};
+        json_auto_t *version = NULL;
+        const json_t *record;
+        const char *service;
+        const int r = number > 0 ? offsite_from_fleet(app_read_version(&app, number, &version), error) : 0;
+
+        json_object_foreach (json_object_get(version, "services"), service, record) {
+                const char *use = app_text(json_object_get(record, "image"), "use");
+
+                if (str_starts_with(use, APP_REPOSITORY ":") && !string_list_contains(images, use) &&
+                    string_list_add(images, use) < 0)
+                        return -ENOMEM;
+        }
+        return r;
+}
+
+/* A tag has the image's ID in it, so the digest of the tags stands for the content. */
+static int list_images(FleetGroup *group, StringList *images, char digest[static APP_DIGEST_TEXT], Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        json_auto_t *heads = NULL;
+        const json_t *head;
+        const char *name;
+        int r = offsite_from_fleet(app_read_heads(group, &heads), error);
+
+        if (r < 0)
+                return r;
+        json_object_foreach (heads, name, head) {
+                r = add_images(group, name, head, images, error);
+                if (r < 0)
+                        return r;
+        }
+        string_list_sort(images);
+        for (size_t i = 0; i < images->length; i++)
+                (void)buffer_printf(&text, "%s\n", images->items[i]);
+        return buffer_failed(&text) ?: app_digest(buffer_text(&text), digest);
+}
+
+/* Fetches the image from another machine unless this one has it. */
+static int provide(const Restic *restic, const char *image, Error *error) {
+        if (restic_run_faering(restic, (const char *const[]){"containers", "inspect", image, NULL}, NULL, NULL) == 0)
+                return 0;
+        return restic_run_faering(restic, (const char *const[]){"containers", "pull", image, NULL}, NULL, error);
+}
+
+int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *directory, char **ret_digest,
+                        Error *error) {
+        _cleanup_string_list_ StringList images = {0}, words = {0};
+        json_auto_t *snapshot = NULL;
+        char digest[APP_DIGEST_TEXT];
+        int r = list_images(offsite->group, &images, digest, error);
+
+        if (r < 0 || images.length == 0)
+                return r;
+        *ret_digest = strdup(digest);
+        snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", cli_text(offsite->settings, "cluster"), "kind",
+                             "images", "at", (json_int_t)offsite_now(), "images", digest);
+        if (!*ret_digest || !snapshot || string_list_add(&words, "containers") < 0 ||
+            string_list_add(&words, "save") < 0 ||
+            string_list_take(&words, str_printf("--output=%s/" OFFSITE_IMAGES_FILE, directory)) < 0 ||
+            string_list_add_all(&words, &images) < 0)
+                return -ENOMEM;
+        if (snapshots_find(snapshots, "images", digest, INT64_MAX))
+                return 0;
+        for (size_t i = 0; i < images.length; i++) {
+                r = provide(&offsite->restic, images.items[i], error);
+                if (r < 0)
+                        return r;
+        }
+        r = restic_run_faering(&offsite->restic, (const char *const *)words.items, NULL, error);
+        if (r < 0)
+                return r;
+        r = restic_save(&offsite->restic, snapshot, directory,
+                        (const char *const[]){"--force", OFFSITE_IMAGES_FILE, NULL}, error);
+        if (r == 0)
+                printf("Saved %zu built image%s\n", images.length, images.length == 1 ? "" : "s");
+        return r;
+}
+
+static size_t count_missing(const Restic *restic, const StringList *images, bool tells) {
+        size_t count = 0;
+
+        for (size_t i = 0; i < images->length; i++) {
+                if (provide(restic, images->items[i], NULL) == 0)
+                        continue;
+                count++;
+                if (tells)
+                        cli_complain("faering offsite",
+                                     "warning: the repository lacks the image %s. Deploy its application again",
+                                     images->items[i]);
+        }
+        return count;
+}
+
+int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char *directory, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/" OFFSITE_IMAGES_FILE, directory);
+        _cleanup_string_list_ StringList images = {0};
+        char digest[APP_DIGEST_TEXT];
+        const json_t *snapshot;
+        size_t missing;
+        int r = path ? list_images(offsite->group, &images, digest, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        missing = count_missing(&offsite->restic, &images, false);
+        if (missing == 0)
+                return 0;
+        snapshot = snapshots_find(snapshots, "images", digest, INT64_MAX)
+                           ?: snapshots_find(snapshots, "images", NULL, INT64_MAX);
+        if (snapshot) {
+                r = restic_restore(&offsite->restic, cli_text(snapshot, "id"), directory, error)
+                            ?: restic_run_faering(&offsite->restic,
+                                                  (const char *const[]){"containers", "load", "--input", path, NULL},
+                                                  NULL, error);
+                if (r < 0)
+                        return error_prefix(error, r, "cannot restore the built images");
+        }
+        missing -= min_of(missing, count_missing(&offsite->restic, &images, true));
+        if (missing > 0)
+                printf("Restored %zu built image%s.\n", missing, missing == 1 ? "" : "s");
+        return 0;
+}

@@ -1,0 +1,13 @@
+cli_sources += files(
+  'images.c',
+  'notes.c',
+  'restic.c',
+  'restore.c',
+  'save.c',
+  'serve.c',
+  'set.c',
+  'settings.c',
+  'show.c',
+  'snapshots.c',
+  'verbs.c',
+)

@@ -1,0 +1,210 @@
+/* Reads the notes that the machines write about their runs, and judges them for "faering status" and "offsite show". */
+#include "cli/offsite/notes.h"
+
+#include <errno.h>
+
+#include "cli/fleet/copies.h"
+#include "cli/offsite/settings.h"
+#include "cluster/rules/keys.h"
+#include "cluster/rules/text.h"
+
+enum { RETRY_SEC = 600, GRACE_SEC = 900 };
+
+/* Numbers are cut to a range in which sums do not overflow. */
+static int64_t number(const json_t *object, const char *key) {
+        return min_of(max_of((int64_t)json_integer_value(json_object_get(object, key)), (int64_t)0), INT64_MAX / 4);
+}
+
+/* ---- reading ---- */
+
+static int add_to(json_t *notes, const char *member, Slice key, json_t *value) {
+        if (!json_object_get(notes, member) && json_object_set_new(notes, member, json_object()) < 0)
+                return -ENOMEM;
+        return json_object_setn_nocheck(json_object_get(notes, member), key.data, key.length, value) < 0 ? -ENOMEM : 0;
+}
+
+int offsite_notes_add(json_t *notes, const char *path, const char *value) {
+        static const char *const members[][2] = {
+                {OFFSITE_SETTINGS_KEY, "settings"}, {OFFSITE_REQUEST_KEY, "request"}, {OFFSITE_CLUSTER_KEY, "cluster"}};
+        json_auto_t *json = json_loads(value, 0, NULL) ?: json_object();
+        Slice id;
+
+        if (str_equals(path, OFFSITE_TURN_KEY) || str_equals(path, OFFSITE_PRUNING_KEY))
+                return json_object_set_new(notes, strrchr(path, '/') + 1, json_true()) < 0 ? -ENOMEM : 0;
+        for (size_t i = 0; i < ARRAY_SIZE(members); i++)
+                if (str_equals(path, members[i][0]))
+                        return json_object_set(notes, members[i][1], json) < 0 ? -ENOMEM : 0;
+        if (!str_starts_with(path, OFFSITE_MACHINE_KEYS "/"))
+                return 0;
+        id.data = path + strlen(OFFSITE_MACHINE_KEYS "/");
+        id.length = strcspn(id.data, "/");
+        if (str_equals(id.data + id.length, "/" OFFSITE_NOTE_NAME))
+                return add_to(notes, "machines", id, json);
+        return str_equals(id.data + id.length, "/" OFFSITE_BUSY_NAME) ? add_to(notes, "busy", id, json_true()) : 0;
+}
+
+static int add_directory(System *system, const char *key, Freshness freshness, json_t *notes, Error *error) {
+        _cleanup_keys_ Keys keys = {0};
+        const int r = system_get(system, STORE_HERE, key, freshness, &keys, error);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < keys.paths.length; i++)
+                if (offsite_notes_add(notes, keys.paths.items[i], keys.values.items[i]) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error *error) {
+        json_auto_t *notes = json_object();
+        int r = notes ? add_directory(system, OFFSITE_KEYS, freshness, notes, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        r = json_object_get(notes, "settings") ? add_directory(system, OFFSITE_MACHINE_KEYS, freshness, notes, error)
+                                               : 0;
+        if (r < 0)
+                return r;
+        *ret = take_ptr(notes);
+        return 0;
+}
+
+json_t *offsite_notes_peek(System *system) {
+        json_auto_t *notes = NULL;
+
+        return offsite_notes_read(system, READ_LOCAL, &notes, NULL) == 0 && json_object_get(notes, "settings")
+                       ? take_ptr(notes)
+                       : NULL;
+}
+
+/* ---- the schedule ---- */
+
+static bool is_current(const json_t *request, const json_t *note) {
+        return note && str_equals(json_text(note, "settings"), json_text(request, "settings"));
+}
+
+bool offsite_has_answered(const json_t *request, const json_t *note) {
+        return is_current(request, note) && number(note, "request") >= number(request, "request");
+}
+
+int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, int64_t now) {
+        const int64_t pause = *json_text(note, "failure") ? min_of(every, (int64_t)RETRY_SEC) : every;
+
+        /* A note from the far future is of a clock that was wrong. */
+        if (!offsite_has_answered(request, note) || number(note, "began") > now + every)
+                return now;
+        return number(note, "began") + pause;
+}
+
+/* ---- judging ---- */
+
+typedef struct Judging {
+        const json_t *notes, *request;
+        int64_t now, every;
+        json_t *problems;
+        bool lacks_memory;
+} Judging;
+
+/* Takes `text` and `next`. */
+static void add_problem(Judging *judging, const char *subject, json_t *text, json_t *next) {
+        judging->lacks_memory |=
+                json_array_append_new(judging->problems, json_pack("{s:s, s:s, s:o, s:o}", "kind", "offsite", "subject",
+                                                                   subject, "text", text, "next", next)) < 0;
+}
+
+static CopiesText span_since(const Judging *judging, int64_t time) {
+        return copies_span((uint64_t)max_of(judging->now - time, (int64_t)0));
+}
+
+/* `what` is "the cluster's backup", or "the copies on m2". */
+static void judge_note(Judging *judging, const json_t *note, const char *what, const char *machine, bool is_busy) {
+        const int64_t time = is_current(judging->request, note) ? number(note, "time") : 0;
+        const int64_t since = time ?: number(judging->request, "since");
+
+        if (is_current(judging->request, note) && *json_text(note, "failure")) {
+                add_problem(judging, json_text(note, "machine"),
+                            json_sprintf("The last off-site run for %s has failed on %s: %s.", what,
+                                         json_text(note, "machine"), json_text(note, "failure")),
+                            json_string("Correct that. \"faering offsite run\" tries again at once."));
+                return;
+        }
+        if (judging->now - since <= judging->every + max_of(judging->every / 2, (int64_t)GRACE_SEC))
+                return;
+        add_problem(judging, machine,
+                    json_sprintf("The off-site run for %s is overdue: none has %s for %s, and one is due every %s.",
+                                 what, is_busy ? "ended" : "been made", span_since(judging, since).text,
+                                 copies_span((uint64_t)judging->every).text),
+                    json_string(is_busy ? "It is under way. If runs always take that long, give \"faering offsite "
+                                          "set\" a longer --every."
+                                        : "\"faering fleet status " OFFSITE_UNIT "\" says why. If you want no off-site "
+                                          "copies, run \"faering offsite off\"."));
+}
+
+static void judge_machine(Judging *judging, const char *id, const char *name) {
+        _cleanup_free_ char *what = str_printf("the copies on %s", name);
+
+        judging->lacks_memory |= !what;
+        judge_note(judging, json_object_get(json_object_get(judging->notes, "machines"), id), what ?: "", name,
+                   json_object_get(json_object_get(judging->notes, "busy"), id));
+}
+
+static void judge_machines(Judging *judging, const json_t *cluster) {
+        json_t *holders = json_object_get(cluster, "holders"), *value;
+        const char *id, *name;
+
+        json_object_foreach (holders, id, value)
+                judge_machine(judging, id, json_string_value(value) ?: id);
+        /* A machine may have got its first copy since the voter has looked. */
+        json_object_foreach (json_object_get(judging->notes, "machines"), id, value)
+                if (!json_object_get(holders, id) && *json_text(value, "failure") &&
+                    judging->now - number(value, "began") <= judging->every)
+                        judge_machine(judging, id, json_text(value, "machine"));
+        json_object_foreach (json_object_get(cluster, "untrusted"), name, value) {
+                _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
+
+                copies_join(value, &volumes);
+                add_problem(
+                        judging, name,
+                        json_sprintf("The copies of %s are not saved off-site: they are on %s, which gets no secrets.",
+                                     text_of(&volumes), name),
+                        json_sprintf("Keep them on a voter, or run \"faering machine allow-secrets %s\", which lets "
+                                     "it read and change the whole repository. Then run \"faering offsite run\".",
+                                     name));
+        }
+}
+
+int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks) {
+        const json_t *settings = json_object_get(notes, "settings"), *request = json_object_get(notes, "request");
+        const json_t *cluster = json_object_get(notes, "cluster");
+        Judging judging = {notes, request, now, number(settings, "every"), problems, false};
+        _cleanup_buffer_ Buffer uncopied = BUFFER_INIT;
+        const size_t before = json_array_size(problems);
+
+        if (!settings)
+                return 0;
+        if (number(settings, "format") != OFFSITE_FORMAT)
+                return json_array_append_new(remarks, json_string("This release cannot read " OFFSITE_SETTINGS_KEY
+                                                                  ", so the state of off-site saving is not known.")) <
+                                       0
+                               ? -ENOMEM
+                               : 0;
+        if (!request) {
+                add_problem(&judging, "", json_string("Off-site saving is paused, because this cluster was restored."),
+                            json_string("When the data is back, \"faering offsite run\" resumes it."));
+                return judging.lacks_memory ? -ENOMEM : 0;
+        }
+        judge_note(&judging, cluster, "the cluster's backup", "", json_object_get(notes, "turn"));
+        cluster = is_current(request, cluster) ? cluster : NULL;
+        judge_machines(&judging, cluster);
+        if (json_array_size(problems) == before && number(cluster, "time") > 0)
+                judging.lacks_memory |=
+                        json_array_append_new(remarks,
+                                              json_sprintf("The last off-site run was %s ago.",
+                                                           span_since(&judging, number(cluster, "time")).text)) < 0;
+        copies_join(json_object_get(cluster, "uncopied"), &uncopied);
+        if (buffer_length(&uncopied) > 0)
+                judging.lacks_memory |=
+                        json_array_append_new(remarks, json_sprintf("Not saved off-site, for lack of a copy: %s.",
+                                                                    text_of(&uncopied))) < 0;
+        return judging.lacks_memory ? -ENOMEM : 0;
+}

@@ -1,0 +1,47 @@
+#pragma once
+/*
+ * What the store says about off-site saving (docs/formats/offsite.md), and what follows from that. The notes are one
+ * object, in which each member may be missing:
+ *
+ *     settings, request, cluster   the values of those keys
+ *     turn, pruning                true while that key exists
+ *     machines                     machine's ID → its note
+ *     busy                         machine's ID → true
+ */
+#include <jansson.h>
+
+#include "cluster/rules/system.h"
+
+#define OFFSITE_KEYS "/_faering/offsite"
+#define OFFSITE_SETTINGS_KEY OFFSITE_KEYS "/settings"
+#define OFFSITE_REQUEST_KEY OFFSITE_KEYS "/state/request"
+#define OFFSITE_CLUSTER_KEY OFFSITE_KEYS "/state/cluster"
+#define OFFSITE_TURN_KEY OFFSITE_KEYS "/state/turn"
+#define OFFSITE_PRUNING_KEY OFFSITE_KEYS "/state/pruning"
+
+/* A worker may write only below its own ID in this directory. */
+#define OFFSITE_MACHINE_KEYS "/_faering/states"
+#define OFFSITE_NOTE_NAME "offsite"
+#define OFFSITE_BUSY_NAME "offsite-busy"
+
+#define OFFSITE_UNIT "faering-offsite.service"
+
+/* The caller releases the notes. Without "settings", off-site saving is off. */
+int offsite_notes_read(System *system, Freshness freshness, json_t **ret, Error *error);
+
+/* The same from the nearest store. NULL: it is off, or the store does not answer. */
+json_t *offsite_notes_peek(System *system);
+
+/* ---- pure ---- */
+
+/* Adds one key of the store. -ENOMEM. */
+int offsite_notes_add(json_t *notes, const char *path, const char *value);
+
+/* Whether the note is of a run with the present settings that began after the latest request. */
+bool offsite_has_answered(const json_t *request, const json_t *note);
+
+/* When the next run is due, in seconds since 1970. `note` may be NULL. */
+int64_t offsite_due(const json_t *request, const json_t *note, int64_t every, int64_t now);
+
+/* Appends what needs attention to `problems`, as docs/status.md has them, and other sentences to `remarks`. -ENOMEM. */
+int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *remarks);

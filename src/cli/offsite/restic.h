@@ -1,0 +1,50 @@
+#pragma once
+/* Runs restic: the installed program, or else a container. Errors come with `error`, which has no secret. */
+#include <jansson.h>
+
+#include "base/buffer.h"
+#include "base/error.h"
+#include "base/str.h"
+
+/* Only root can enter it. It has restic's cache, and files on their way to or from the repository. */
+#define OFFSITE_DIRECTORY "/var/lib/faering/offsite"
+#define OFFSITE_CONTAINER "faering-offsite"
+
+enum { RESTIC_TICK_SEC = 20 };
+
+/* All is borrowed. */
+typedef struct Restic {
+        const json_t *variables;
+        const char *image;
+        bool is_service;              /* it has a cache, and its container has a name */
+        void (*tick)(void *userdata); /* is called every RESTIC_TICK_SEC while a program runs; may be NULL */
+        void *userdata;
+} Restic;
+
+/* Where a program's output goes. Zeroed: nowhere. */
+typedef struct ResticOutput {
+        Buffer *buffer;
+        const int *fd;
+} ResticOutput;
+
+/* `arguments` ends with NULL. `directory` may be NULL; restic starts there, and may write to it only for "restore". */
+int restic_run(const Restic *restic, const char *const *arguments, const char *directory, ResticOutput output,
+               Error *error);
+
+/* Runs "faering ARGUMENTS…" on this machine, with the same ticks. `input` may be NULL. */
+int restic_run_faering(const Restic *restic, const char *const *arguments, const char *input, Error *error);
+
+/* Makes sure that the repository opens, and creates it if there is none. 1: it was created. */
+int restic_provide_repository(const Restic *restic, Error *error);
+
+/* Our snapshots, as snapshots.h has them. `cluster` NULL: those of all clusters. */
+int restic_snapshots(const Restic *restic, const char *cluster, json_t **ret, Error *error);
+
+/* Saves the files in `directory` as such a snapshot. `more` are further arguments, and the names of the files. */
+int restic_save(const Restic *restic, const json_t *snapshot, const char *directory, const char *const *more,
+                Error *error);
+
+int restic_forget(const Restic *restic, const StringList *ids, bool prune, Error *error);
+
+/* Restores a snapshot into the directory, and reads the files again to verify them. */
+int restic_restore(const Restic *restic, const char *id, const char *directory, Error *error);

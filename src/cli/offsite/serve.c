@@ -1,0 +1,319 @@
+/*
+ * The service on each machine that may have secrets. It sleeps until a run is due or the store has a new request.
+ *
+ * restic lets machines save side by side, but pruning needs the repository for itself, and version 0.14 fails instead of
+ * waiting. So a machine says that it is busy and then looks whether a voter prunes, and that voter says so and then waits
+ * until no machine is busy. These keys only spare failures: restic's own locks keep the repository sound.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+
+#include "app/names.h"
+#include "base/encode.h"
+#include "cli/offsite/offsite.h"
+#include "cli/offsite/settings.h"
+#include "cli/offsite/snapshots.h"
+#include "cluster/rules/keys.h"
+#include "cluster/rules/self.h"
+#include "os/file.h"
+
+enum {
+        HOLD_SEC = 3 * RESTIC_TICK_SEC, /* how long a key outlasts its machine */
+        AWAY_SEC = 10,                  /* the pause while the store does not answer */
+        SLEEP_MAX_SEC = 600,            /* the clock may be set meanwhile */
+        PRUNE_EVERY_SEC = 24 * 3600,
+        PRUNE_WAIT_SEC = 600,
+        PRUNE_MAX = 5000, /* snapshots at a time, for the length of the command line */
+        NOTE_SEC = 7 * 24 * 3600,
+        HELD_MAX = 2,
+};
+
+typedef struct Server {
+        Offsite offsite;
+        char id[MACHINE_ID_MAX], name[HOST_TEXT_MAX];
+        Key note_key, busy_key;
+        const char *held[HELD_MAX]; /* the keys that are renewed while restic runs */
+        size_t n_held;
+} Server;
+
+static int wake_fd = -1;
+
+static int on_changed(const Keys *keys, Error *error) {
+        (void)keys;
+        return eventfd_write(wake_fd, 1) < 0 ? error_set_errno(error, -errno, "cannot wake the service") : 0;
+}
+
+static void sleep_until_changed(int64_t seconds) {
+        struct pollfd wanted = {.fd = wake_fd, .events = POLLIN};
+        eventfd_t count;
+
+        cli_flush();
+        if (poll(&wanted, 1, (int)min_of(max_of(seconds, (int64_t)0), (int64_t)SLEEP_MAX_SEC) * 1000) > 0)
+                (void)eventfd_read(wake_fd, &count);
+}
+
+/* ---- keys that say who is at work ---- */
+
+/* -EEXIST: another machine has it. This machine's own is taken again after a restart. */
+static int hold(Server *server, const char *key, Error *error) {
+        System *system = server->offsite.system;
+        int r = system_swap(system, STORE_HERE, key, NULL, server->id, HOLD_SEC, error);
+
+        if (r == -EEXIST)
+                r = system_swap(system, STORE_HERE, key, server->id, server->id, HOLD_SEC, error);
+        if (r < 0)
+                return r;
+        server->held[server->n_held++] = key;
+        return 0;
+}
+
+/* Gives up the key that was taken last. If the store does not answer, it expires. */
+static void release(Server *server) {
+        (void)system_clear(server->offsite.system, STORE_HERE, server->held[--server->n_held], NULL);
+}
+
+static void renew(void *userdata) {
+        const Server *server = userdata;
+
+        for (size_t i = 0; i < server->n_held; i++)
+                (void)system_set(server->offsite.system, STORE_HERE, server->held[i], server->id, HOLD_SEC, NULL);
+}
+
+/* ---- notes ---- */
+
+/* A note for the run that begins now. It keeps what the last one with these settings knew. */
+static json_t *begin_note(const Server *server, const json_t *last) {
+        const json_t *request = json_object_get(server->offsite.notes, "request");
+        json_auto_t *note = str_equals(cli_text(last, "settings"), cli_text(request, "settings")) ? json_deep_copy(last)
+                                                                                                  : json_object();
+
+        (void)json_object_del(note, "failure");
+        if (json_object_update_new(note, json_pack("{s:s, s:I, s:I, s:s}", "settings", cli_text(request, "settings"),
+                                                   "request", app_number(request, "request"), "began",
+                                                   (json_int_t)offsite_now(), "machine", server->name)) < 0)
+                return NULL;
+        return take_ptr(note);
+}
+
+static int note_failure(json_t *note, int r, const Error *error) {
+        _cleanup_free_ char *text =
+                strdup(r == -ENOMEM   ? "out of memory"
+                       : *error->text ? error->text
+                                      : "fleet did not answer; the log of " OFFSITE_UNIT " says more");
+
+        if (!text)
+                return -ENOMEM;
+        for (size_t i = 0, length = strlen(text); i < length; i += utf8_sequence_length(text + i, length - i))
+                if (utf8_sequence_length(text + i, length - i) == 0) /* a file's name, or the text was cut */
+                        text[i] = '?';
+        if (str_ends_with(text, "."))
+                text[strlen(text) - 1] = '\0';
+        cli_complain("faering offsite", "%s", text);
+        return json_object_set_new(note, "failure", json_string(text)) < 0 ? -ENOMEM : 0;
+}
+
+static int note_result(json_t *note, int r, const Error *error) {
+        if (r < 0)
+                return note_failure(note, r, error);
+        return json_object_set(note, "time", json_object_get(note, "began")) < 0 ? -ENOMEM : 0;
+}
+
+/* ---- the two parts of a run ---- */
+
+static int run_copies(Server *server, Error *error) {
+        Offsite *offsite = &server->offsite;
+        const json_int_t ttl = NOTE_SEC + 2 * app_number(offsite->settings, "every");
+        json_auto_t *note =
+                begin_note(server, json_object_get(json_object_get(offsite->notes, "machines"), server->id));
+        Error failure = ERROR_NONE;
+        int r = note ? offsite_read_notes(offsite, READ_QUORUM, false, error) : -ENOMEM;
+
+        if (r < 0 || json_object_get(offsite->notes, "pruning"))
+                return r;
+        r = note_result(note, offsite_save_copies(offsite, server->id, note, &failure), &failure);
+        return r ?: offsite_put(offsite->system, server->note_key.text, json_incref(note), (unsigned)ttl, error);
+}
+
+/* -EBUSY: machines still save, so the next run tries again. */
+static int prune_when_idle(Server *server, const StringList *ids, Error *error) {
+        const Usec end = clock_monotonic() + PRUNE_WAIT_SEC * USEC_PER_SEC;
+        Offsite *offsite = &server->offsite;
+        Usec renewed = clock_monotonic();
+
+        while (clock_monotonic() < end) {
+                const int r = offsite_read_notes(offsite, READ_QUORUM, false, error);
+
+                if (r < 0)
+                        return r;
+                if (json_object_size(json_object_get(offsite->notes, "busy")) == 0)
+                        return restic_forget(&offsite->restic, ids, true, error);
+                system_sleep(offsite->system, USEC_PER_SEC);
+                if (clock_monotonic() > renewed + RESTIC_TICK_SEC * USEC_PER_SEC) {
+                        renew(server);
+                        renewed = clock_monotonic();
+                }
+        }
+        return -EBUSY;
+}
+
+static int prune(Server *server, json_t *note, Error *error) {
+        Offsite *offsite = &server->offsite;
+        _cleanup_string_list_ StringList ids = {0};
+        json_auto_t *snapshots = NULL;
+        const int64_t now = offsite_now();
+        int r;
+
+        if (llabs(now - app_number(note, "pruned")) < PRUNE_EVERY_SEC)
+                return 0;
+        r = restic_snapshots(&offsite->restic, cli_text(offsite->settings, "cluster"), &snapshots, error)
+                    ?: snapshots_expired(snapshots, now, app_number(offsite->settings, "keep"), &ids);
+        if (r < 0 || ids.length == 0)
+                return r;
+        while (ids.length > PRUNE_MAX)
+                free(take_ptr(ids.items[--ids.length]));
+        r = hold(server, OFFSITE_PRUNING_KEY, error);
+        if (r < 0)
+                return r == -EEXIST ? 0 : r;
+        r = prune_when_idle(server, &ids, error);
+        release(server);
+        if (r < 0)
+                return r == -EBUSY ? 0
+                                   : error_prefix(error, r, "the backup is saved, but old snapshots are not removed");
+        printf("Removed %zu old snapshot%s\n", ids.length, ids.length == 1 ? "" : "s");
+        return json_object_set_new(note, "pruned", json_integer(now)) < 0 ? -ENOMEM : 0;
+}
+
+static int64_t due(const Server *server, const json_t *note) {
+        return offsite_due(json_object_get(server->offsite.notes, "request"), note,
+                           app_number(server->offsite.settings, "every"), offsite_now());
+}
+
+/* After "set", the service with the earlier settings runs until fleet has replaced it. After a restore there is no request. */
+static bool is_wanted(const Server *server) {
+        return str_equals(cli_text(json_object_get(server->offsite.notes, "request"), "settings"),
+                          cli_text(server->offsite.settings, "id"));
+}
+
+static int run_cluster(Server *server, Error *error) {
+        Offsite *offsite = &server->offsite;
+        json_auto_t *note = NULL;
+        Error failure = ERROR_NONE;
+        int r = offsite_read_notes(offsite, READ_QUORUM, false, error);
+
+        /* Another voter may have finished just before this one got the turn. */
+        if (r < 0 || !is_wanted(server) || due(server, json_object_get(offsite->notes, "cluster")) > offsite_now())
+                return r;
+        note = begin_note(server, json_object_get(offsite->notes, "cluster"));
+        if (!note)
+                return -ENOMEM;
+        r = offsite_survey(offsite, note, &failure) ?: offsite_save_cluster(offsite, &failure);
+        r = note_result(note, r ?: prune(server, note, &failure), &failure);
+        return r ?: offsite_put(offsite->system, OFFSITE_CLUSTER_KEY, json_incref(note), 0, error);
+}
+
+/* ---- the loop ---- */
+
+static int run_holding(Server *server, const char *key, int (*run)(Server *, Error *), Error *error) {
+        int r = hold(server, key, error);
+
+        if (r < 0)
+                return r == -EEXIST ? 0 : r;
+        r = run(server, error);
+        release(server);
+        return r;
+}
+
+/* A cluster that was set up by hand has no roles, and each machine with secrets may make the backup. */
+static bool is_voter(const Server *server) {
+        _cleanup_self_ Self self = {0};
+
+        return self_read(server->offsite.system, &self, NULL) < 0 || self.own.role != MACHINE_WORKER;
+}
+
+/* Does one thing that is due. *ret_pause: the seconds until the next look, unless the store changes before. */
+static int step(Server *server, int64_t *ret_pause, Error *error) {
+        const int r = offsite_read_notes(&server->offsite, READ_QUORUM, false, error);
+        const json_t *notes = server->offsite.notes;
+        int64_t copies, cluster;
+
+        *ret_pause = SLEEP_MAX_SEC;
+        if (r < 0 || !is_wanted(server))
+                return r;
+        copies = due(server, json_object_get(json_object_get(notes, "machines"), server->id)) - offsite_now();
+        cluster = is_voter(server) ? due(server, json_object_get(notes, "cluster")) - offsite_now() : SLEEP_MAX_SEC;
+        *ret_pause = 0;
+        if (copies <= 0 && !json_object_get(notes, "pruning"))
+                return run_holding(server, server->busy_key.text, run_copies, error);
+        if (cluster <= 0 && !json_object_get(notes, "turn"))
+                return run_holding(server, OFFSITE_TURN_KEY, run_cluster, error);
+        *ret_pause = min_of(copies > 0 ? copies : HOLD_SEC, cluster > 0 ? cluster : HOLD_SEC);
+        return 0;
+}
+
+/* The keys that this machine held before a restart would make the others wait until they expire. */
+static void release_earlier(Server *server) {
+        const char *const keys[] = {server->busy_key.text, OFFSITE_PRUNING_KEY, OFFSITE_TURN_KEY};
+
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+                _cleanup_keys_ Keys found = {0};
+
+                if (system_get(server->offsite.system, STORE_HERE, keys[i], READ_QUORUM, &found, NULL) == 0 &&
+                    found.values.length > 0 && str_equals(found.values.items[0], server->id))
+                        (void)system_clear(server->offsite.system, STORE_HERE, keys[i], NULL);
+        }
+}
+
+static int prepare(Server *server, const char *directory, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/" OFFSITE_SETTINGS_FILE, directory);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        Offsite *offsite = &server->offsite;
+        char full[HOST_TEXT_MAX];
+        Key own;
+        int r;
+
+        offsite->system = system_new(&(SystemConfig){0});
+        if (!path || !offsite->system)
+                return -ENOMEM;
+        r = file_read(path, FILE_SMALL_MAX, &text, error)
+                    ?: offsite_settings_parse(buffer_text(&text), &offsite->settings, error);
+        if (r < 0)
+                return r;
+        r = self_read_id(offsite->system, server->id, error) ?: file_make_folder(OFFSITE_DIRECTORY, 0700, error);
+        if (r < 0)
+                return r;
+        (void)system_host_name(offsite->system, server->name, full);
+        own = key_in(OFFSITE_MACHINE_KEYS, server->id);
+        server->note_key = key_in(own.text, OFFSITE_NOTE_NAME);
+        server->busy_key = key_in(own.text, OFFSITE_BUSY_NAME);
+        offsite->restic = (Restic){.is_service = true, .tick = renew, .userdata = server};
+        offsite_prepare_restic(offsite);
+        wake_fd = eventfd(0, EFD_CLOEXEC);
+        if (wake_fd < 0)
+                return error_set_errno(error, -errno, "cannot wait for the store");
+        return system_follow(offsite->system, OFFSITE_KEYS, on_changed, error);
+}
+
+int offsite_serve(FleetGroup *group, const char *directory, Error *error) {
+        Server server = {.offsite.group = group};
+        bool has_complained = false;
+        int r = prepare(&server, directory, error);
+
+        if (r < 0) {
+                offsite_deinit(&server.offsite);
+                return r;
+        }
+        release_earlier(&server);
+        for (;;) {
+                int64_t pause;
+
+                r = step(&server, &pause, error);
+                if (r < 0 && !has_complained)
+                        (void)offsite_end(group, error_prefix(error, r, "waiting for the store"), error);
+                has_complained = r < 0;
+                if (r < 0)
+                        system_sleep(server.offsite.system, AWAY_SEC * USEC_PER_SEC);
+                else
+                        sleep_until_changed(pause);
+        }
+}

@@ -1,0 +1,285 @@
+/* "faering offsite set" and "off": the bundles, the unit that runs on every machine with secrets, and the keys in the store. */
+#include <errno.h>
+
+#include "base/encode.h"
+#include "base/random.h"
+#include "cli/app/app.h"
+#include "cli/backup/backup.h"
+#include "cli/confirm.h"
+#include "cli/context/saved.h"
+#include "cli/files/files.h"
+#include "cli/files/gather.h"
+#include "cli/fleet/copies.h"
+#include "cli/offsite/offsite.h"
+#include "cli/offsite/settings.h"
+#include "cluster/rules/self.h"
+#include "unitfile/value.h"
+
+enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX = 50 * 366 * DAY };
+
+/* restic removes its lock in the repository after SIGINT. */
+#define UNIT_TEXT                                                                                                      \
+        "[Unit]\nDescription=Saves copies and the cluster's backup off-site\n"                                         \
+        "After=faering-containers.service docker.service\nStartLimitIntervalSec=0\n\n"                                 \
+        "[Service]\nExecStart=faering offsite run --serve /run/faering/files/%%n\n"                                    \
+        "ExecStopPost=-/bin/sh -c \"timeout 10 faering containers rm --force " OFFSITE_CONTAINER                       \
+        " >/dev/null 2>&1\"\n"                                                                                         \
+        "KillSignal=SIGINT\nRestart=always\nRestartSec=10s\nNice=10\n\n"                                               \
+        "[X-Fleet]\nGlobal=true\nFiles=%s\n"
+
+/* ---- bundles ---- */
+
+static int seal(FleetGroup *group, const char *name, const char *path, Slice content, char **ret, Error *error) {
+        json_auto_t *bundle = json_pack("{s:i, s:[]}", "format", 1, "files");
+        FilesGathered gathered = {.files = json_object_get(bundle, "files")};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int r = bundle ? files_gather_text(&gathered, content, path, 0600, 0, 0, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        r = offsite_from_fleet(files_request(group, &(FilesRequest){"POST", "files", name, bundle}, &answer), error);
+        if (r < 0)
+                return r;
+        *ret = str_printf("%s@%s", name, cli_text(answer.json, "version"));
+        return *ret ? 0 : -ENOMEM;
+}
+
+/* Removes our bundles that the settings do not name. `settings` may be NULL. */
+static int remove_bundles(FleetGroup *group, const json_t *settings, Error *error) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = files_request(group, &(FilesRequest){.method = "GET", .resource = "files"}, &answer);
+        const json_t *bundle;
+        size_t i;
+
+        json_array_foreach (json_object_get(answer.json, "files"), i, bundle) {
+                const char *name = cli_text(bundle, "name");
+                _cleanup_free_ char *whole = str_printf("%s@%s", name, cli_text(bundle, "version"));
+
+                if (!whole)
+                        return -ENOMEM;
+                if ((str_equals(name, OFFSITE_BUNDLE) || str_equals(name, OFFSITE_PASSPHRASE_BUNDLE)) &&
+                    !str_equals(whole, cli_text(settings, "bundle")) &&
+                    !str_equals(whole, cli_text(settings, "passphrase")))
+                        code |= files_request(group, &(FilesRequest){"DELETE", "files", whole, NULL}, NULL);
+        }
+        return offsite_from_fleet(code, error);
+}
+
+/* ---- set ---- */
+
+typedef struct Setting {
+        Offsite offsite;
+        char *every, *keep, *image, *passphrase_file;
+        Buffer passphrase; /* empty: the sealed one stays */
+        bool is_paused;    /* after a restore; only "run" ends that */
+} Setting;
+
+static void setting_deinit(Setting *setting) {
+        offsite_deinit(&setting->offsite);
+        free(setting->every);
+        free(setting->keep);
+        free(setting->image);
+        free(setting->passphrase_file);
+        passphrase_deinit(&setting->passphrase);
+}
+
+/* Leaves *seconds alone without a text. */
+static bool read_span(const char *text, json_int_t least, json_int_t most, json_int_t *seconds) {
+        Usec span;
+
+        if (!text)
+                return true;
+        if (!text[strspn(text, "0123456789.")] || value_parse_span(slice_from(text), &span) < 0)
+                return false;
+        *seconds = (json_int_t)(span / USEC_PER_SEC);
+        return *seconds >= least && *seconds <= most;
+}
+
+/* The name under which restic lists the snapshots. It outlasts a restore, which may give the cluster another one. */
+static int name_cluster(Offsite *offsite, char **ret, Error *error) {
+        const char *name = cli_text(json_object_get(offsite->notes, "settings"), "cluster");
+        char id[MACHINE_ID_MAX] = "";
+        _cleanup_self_ Self self = {0};
+        Context *context;
+        int r = context_selected(&context, error);
+
+        if (r < 0)
+                return r;
+        if (context && offsite_local_path(offsite->restic.variables))
+                return error_set(error, -EINVAL,
+                                 "the repository is a directory of the cluster's machines, so run this on a voter");
+        if (!*name && context)
+                name = context->cluster;
+        if (!*name && self_read(offsite->system, &self, NULL) == 0)
+                name = self.cluster;
+        r = *name ? 0 : self_read_id(offsite->system, id, error);
+        if (r < 0)
+                return r;
+        *ret = *name ? strdup(name) : str_printf("%.8s", id);
+        return *ret ? 0 : -ENOMEM;
+}
+
+static int start_unit(FleetGroup *group, const char *bundle, Error *error) {
+        const App app = {.group = group, .name = "off-site saving"};
+        _cleanup_free_ char *text = str_printf(UNIT_TEXT, bundle);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_auto_t *options = NULL, *body = NULL;
+
+        if (!text || app_parse_unit(&app, text, &options, NULL) != 0)
+                return -ENOMEM;
+        body = json_pack("{s:s, s:O}", "desiredState", "launched", "options", options);
+        return body ? offsite_from_fleet(app_request(group, "PUT", body, &answer, "/fleet/v1/units/" OFFSITE_UNIT),
+                                         error)
+                    : -ENOMEM;
+}
+
+/* Takes `record`, the part of the settings that is no secret. The machines begin when the request names its ID. */
+static int store_settings(Setting *setting, json_t *record, Error *error) {
+        Offsite *offsite = &setting->offsite;
+        const char *earlier = cli_text(json_object_get(offsite->notes, "settings"), "passphrase");
+        _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL;
+        json_auto_t *owned = record;
+        int r = buffer_length(&setting->passphrase) == 0
+                        ? 0
+                        : seal(offsite->group, OFFSITE_PASSPHRASE_BUNDLE, OFFSITE_PASSPHRASE_FILE,
+                               buffer_slice(&setting->passphrase), &passphrase, error);
+
+        if (r < 0)
+                return r;
+        if (json_object_set_new(record, "passphrase", json_string(passphrase ?: earlier)) < 0 ||
+            json_object_update(offsite->settings, record) < 0 || !(text = json_dumps(offsite->settings, JSON_COMPACT)))
+                return -ENOMEM;
+        r = seal(offsite->group, OFFSITE_BUNDLE, OFFSITE_SETTINGS_FILE, slice_from(text), &bundle, error);
+        if (r < 0)
+                return r;
+        r = start_unit(offsite->group, bundle, error);
+        if (r < 0)
+                return r;
+        if (json_object_set_new(record, "bundle", json_string(bundle)) < 0 ||
+            json_object_set(offsite->notes, "settings", record) < 0)
+                return -ENOMEM;
+        r = offsite_put(offsite->system, OFFSITE_SETTINGS_KEY, json_incref(record), 0, error);
+        if (r < 0)
+                return r;
+        return (setting->is_paused ? 0 : offsite_request_run(offsite, error))
+                       ?: remove_bundles(offsite->group, record, error);
+}
+
+static int set(Setting *setting, const char *env_file, json_int_t every, json_int_t keep, Error *error) {
+        Offsite *offsite = &setting->offsite;
+        _cleanup_free_ char *cluster = NULL, *repository = NULL, *id = NULL;
+        const json_t *before;
+        uint64_t random;
+        int r = offsite_load_settings(offsite, env_file, setting->image, error)
+                        ?: offsite_read_notes(offsite, READ_QUORUM, false, error);
+
+        if (r < 0)
+                return r;
+        before = json_object_get(offsite->notes, "settings");
+        setting->is_paused = before && !json_object_get(offsite->notes, "request");
+        every = every ?: app_number(before, "every") ?: HOUR;
+        keep = keep ?: app_number(before, "keep") ?: 30 * DAY;
+        if (!setting->image && *cli_text(before, "image") &&
+            json_object_set(offsite->settings, "image", json_object_get(before, "image")) < 0)
+                return -ENOMEM;
+        offsite_prepare_restic(offsite);
+        r = name_cluster(offsite, &cluster, error);
+        if (r < 0)
+                return r;
+        r = setting->passphrase_file || !*cli_text(before, "passphrase")
+                    ? passphrase_get(setting->passphrase_file, true, &setting->passphrase, error)
+                    : 0;
+        if (r < 0)
+                return r;
+        r = restic_provide_repository(&offsite->restic, error);
+        if (r < 0)
+                return error_prefix(error, r, "nothing was changed");
+        random_secret(&random, sizeof(random));
+        id = str_printf("%016llx", (unsigned long long)random);
+        repository =
+                offsite_redact(offsite->restic.variables, cli_text(offsite->restic.variables, "RESTIC_REPOSITORY"));
+        if (!id || !repository)
+                return -ENOMEM;
+        printf("%s the repository %s.\n", r > 0 ? "Created" : "Opened", repository);
+        r = store_settings(setting,
+                           json_pack("{s:i, s:s, s:s, s:I, s:I, s:s}", "format", OFFSITE_FORMAT, "id", id, "cluster",
+                                     cluster, "every", every, "keep", keep, "image",
+                                     cli_text(offsite->settings, "image")),
+                           error);
+        if (r < 0)
+                return r;
+        printf("The cluster saves there %severy %s, and keeps a snapshot of each day for %s.\n"
+               "Keep %s and the passphrase outside the cluster: nothing can be restored without them.\n",
+               setting->is_paused ? "" : "now and ", copies_span((uint64_t)every).text,
+               copies_span((uint64_t)keep).text, env_file);
+        if (setting->is_paused)
+                printf("It is paused until you run \"faering offsite run\".\n");
+        return 0;
+}
+
+int offsite_verb_set(void *group, int argc, char **argv) {
+        _cleanup_(setting_deinit) Setting setting = {.offsite.group = group};
+        const Option options[] = {
+                {"every", 0, OPTION_STRING, "TIME", NULL, "save this often (default: as before, or 1h)", &setting.every,
+                 NULL},
+                {"keep", 0, OPTION_STRING, "TIME", NULL,
+                 "keep a snapshot of each day for this long (default: as before, or 30d)", &setting.keep, NULL},
+                {"passphrase-file", 0, OPTION_STRING, "FILE", "FAERING_BACKUP_PASSPHRASE_FILE",
+                 "read the passphrase for the cluster's backup from the first line of FILE instead of the terminal",
+                 &setting.passphrase_file, NULL},
+                OFFSITE_IMAGE_OPTION(setting.image),
+                {0},
+        };
+        _cleanup_string_list_ StringList arguments = {0};
+        json_int_t every = 0, keep = 0;
+        Error error = ERROR_NONE;
+        const int code = files_parse(group, &(FilesUsage){options, 1, 1}, argc, argv, &arguments);
+
+        if (code != 0)
+                return max_of(code, 0);
+        if (!read_span(setting.every, MINUTE, EVERY_MAX, &every)) {
+                fleet_complain(group, "--every \"%s\": expected a time from 1min to 31d, such as 6h", setting.every);
+                return CLI_USAGE;
+        }
+        if (!read_span(setting.keep, DAY, KEEP_MAX, &keep)) {
+                fleet_complain(group, "--keep \"%s\": expected a time from 1d to 50y, such as 90d", setting.keep);
+                return CLI_USAGE;
+        }
+        return offsite_end(group, set(&setting, arguments.items[0], every, keep, &error), &error);
+}
+
+/* ---- off ---- */
+
+/* The settings go last, so that a command that was interrupted can be repeated. */
+static int turn_off(Offsite *offsite, bool yes, Error *error) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int r = offsite_read_notes(offsite, READ_QUORUM, true, error);
+
+        if (r < 0)
+                return r;
+        r = cli_confirm("The cluster stops saving off-site, and forgets the repository's password and the backup's "
+                        "passphrase. The repository stays as it is.",
+                        yes, error);
+        if (r < 0)
+                return r;
+        r = offsite_from_fleet(app_request(offsite->group, "DELETE", NULL, &answer, "/fleet/v1/units/" OFFSITE_UNIT),
+                               error);
+        if (r < 0)
+                return r;
+        r = remove_bundles(offsite->group, NULL, error)
+                    ?: system_clear(offsite->system, STORE_HERE, OFFSITE_KEYS, error);
+        if (r == 0)
+                printf("Off-site saving is off.\n");
+        return r;
+}
+
+int offsite_verb_off(void *group, int argc, char **argv) {
+        bool yes = false;
+        const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_offsite_ Offsite offsite = {.group = group};
+        Error error = ERROR_NONE;
+        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+
+        return code != 0 ? max_of(code, 0) : offsite_end(group, turn_off(&offsite, yes, &error), &error);
+}

@@ -1,0 +1,38 @@
+#pragma once
+/*
+ * Our snapshots in a restic repository: their tags, the choice of one, and which are kept. Pure.
+ *
+ * A snapshot is an object with "id", "cluster", "kind" ("backup", "images" or "copy") and "at", in seconds since 1970. A
+ * copy also has "copy", its ID, and "volumes", an object whose keys are their names. The other kinds may have "images",
+ * the digest of a set of images.
+ */
+#include <jansson.h>
+
+#include "base/error.h"
+#include "base/str.h"
+
+#define SNAPSHOT_TAG "faering"
+
+/* Appends the arguments of "restic backup" that give a new snapshot these members, but for "id". -ENOMEM. */
+int snapshot_describe(const json_t *snapshot, StringList *arguments);
+
+/* Reads what "restic snapshots --json" prints into an array, the newest first. Other snapshots are left out. -EBADMSG. */
+int snapshots_parse(Slice text, json_t **ret, Error *error);
+
+/* Leaves only the snapshots of that cluster in the array. */
+void snapshots_of_cluster(json_t *snapshots, const char *cluster);
+
+/*
+ * The newest snapshot of that kind at or before the time `at`, or NULL. Borrowed. `name` may be NULL; it is a volume of a
+ * copy, or the digest of images.
+ */
+json_t *snapshots_find(const json_t *snapshots, const char *kind, const char *name, int64_t at);
+
+/*
+ * Appends the IDs of the snapshots that are no longer kept. Of the backup and of each volume, these stay: the newest three,
+ * the last of each hour for a day, and the last of each day for `keep` seconds. Images stay with their backups. -ENOMEM.
+ */
+int snapshots_expired(const json_t *snapshots, int64_t now, int64_t keep, StringList *ids);
+
+/* Whether the ID of a copy is fit to be the name of a directory. */
+bool snapshot_copy_is_valid(const char *id);

@@ -1,0 +1,222 @@
+/* The pure parts of off-site saving: its variables, its snapshots and their retention, its schedule, and its verdicts. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cli/offsite/notes.h"
+#include "cli/offsite/settings.h"
+#include "cli/offsite/snapshots.h"
+#include "cluster/rules/text.h"
+
+enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 20000 * DAY + 12 * HOUR };
+
+static void test_bad_variables_are_refused_without_their_values(void **state) {
+        static const char *const cases[][2] = {
+                {"", "lacks a line such as RESTIC_REPOSITORY="},
+                {"RESTIC_REPOSITORY=/srv\nRESTIC_PASSWORD=", "lacks a line such as RESTIC_PASSWORD="},
+                {"RESTIC_REPOSITORY=srv/a:b\nRESTIC_PASSWORD=hush", "absolute path"},
+                {"RESTIC_REPOSITORY=local:srv\nRESTIC_PASSWORD=hush", "absolute path"},
+                {"RESTIC_PASSWORD='hush'", "RESTIC_PASSWORD is in quotes"},
+                {"RESTIC_PASSWORD_FILE=/hush", "give the value itself as RESTIC_PASSWORD"},
+                {"hush", "NAME=VALUE"},
+                {"export RESTIC_PASSWORD=\"hush\"", "line 1: it is written for a shell"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_t *variables = NULL;
+                Error error = ERROR_NONE;
+
+                if (offsite_variables_parse(slice_from(cases[i][0]), &variables, &error) != -EINVAL ||
+                    !strstr(error.text, cases[i][1]) || strstr(error.text, "hush"))
+                        fail_msg("%s: %s", cases[i][0], error.text);
+        }
+}
+
+static void test_secrets_are_taken_out_of_messages(void **state) {
+        static const char file[] = "RESTIC_REPOSITORY=rest:https://me:p@ss@host:80/a\r\nRESTIC_PASSWORD=a \"b\" $c\r\n"
+                                   "AWS_SECRET_ACCESS_KEY=hush\r\nAWS_DEFAULT_REGION=eu\r\n";
+        json_auto_t *variables = NULL;
+        _cleanup_free_ char *text = NULL;
+
+        (void)state;
+        assert_int_equal(offsite_variables_parse(slice_from(file), &variables, NULL), 0);
+        assert_null(offsite_local_path(variables));
+        text = offsite_redact(variables, "https://me:p@ss@host:80/a in eu: hush, a \"b\" $c");
+        assert_string_equal(text, "https://me:***@host:80/a in eu: ***, ***");
+}
+
+/* ---- snapshots ---- */
+
+/* Adds what restic would list after it has saved such a snapshot. Its ID is its place in `listed`. */
+static void save(json_t *listed, const char *kind, int64_t at, const char *name, const char *second) {
+        const bool is_copy = str_equals(kind, "copy");
+        json_auto_t *snapshot =
+                json_pack("{s:s, s:s, s:I, s:s, s:s, s:{}}", "cluster", "c", "kind", kind, "at", (json_int_t)at, "copy",
+                          is_copy ? "1-a" : "", "images", is_copy ? "" : name, "volumes");
+        _cleanup_string_list_ StringList arguments = {0};
+        json_t *tags = json_array();
+
+        assert_true(!is_copy || json_object_set(json_object_get(snapshot, "volumes"), name, json_true()) == 0);
+        assert_true(!second || json_object_set(json_object_get(snapshot, "volumes"), second, json_true()) == 0);
+        assert_int_equal(snapshot_describe(snapshot, &arguments), 0);
+        for (size_t i = 1; i < arguments.length; i++) {
+                assert_null(strpbrk(arguments.items[i], ", "));
+                assert_int_equal(json_array_append_new(tags, json_string(arguments.items[i] + strlen("--tag="))), 0);
+        }
+        assert_int_equal(json_array_append_new(listed, json_pack("{s:o, s:s, s:o}", "id",
+                                                                 json_sprintf("%064zu", json_array_size(listed)),
+                                                                 "hostname", "c", "tags", tags)),
+                         0);
+}
+
+static json_t *parse(const json_t *listed) {
+        _cleanup_free_ char *text = json_dumps(listed, 0);
+        json_t *snapshots = NULL;
+
+        assert_int_equal(snapshots_parse(slice_from(text), &snapshots, NULL), 0);
+        return snapshots;
+}
+
+static void expect_expired(const json_t *listed, int64_t now, const char *wanted) {
+        json_auto_t *snapshots = parse(listed);
+        _cleanup_string_list_ StringList ids = {0};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        assert_int_equal(snapshots_expired(snapshots, now, 7 * (int64_t)DAY, &ids), 0);
+        string_list_sort(&ids);
+        for (size_t i = 0; i < ids.length; i++)
+                (void)buffer_printf(&text, "%s%ld", i > 0 ? " " : "", strtol(ids.items[i], NULL, 10));
+        assert_string_equal(text_of(&text), wanted);
+}
+
+static void test_a_snapshot_is_found_by_its_volume_and_time(void **state) {
+        json_auto_t *listed = json_pack("[{s:s, s:[s]}]", "id", "of somebody else", "tags", "faering"),
+                    *snapshots = NULL;
+
+        (void)state;
+        save(listed, "copy", 30, "/srv/a, b%", NULL);
+        save(listed, "copy", 10, "/srv/a, b%", NULL);
+        save(listed, "copy", 20, "other", NULL);
+        snapshots = parse(listed);
+        assert_int_equal(json_array_size(snapshots), 3);
+        assert_int_equal(json_count(snapshots_find(snapshots, "copy", "/srv/a, b%", INT64_MAX), "at"), 30);
+        assert_int_equal(json_count(snapshots_find(snapshots, "copy", "/srv/a, b%", 29), "at"), 10);
+        assert_null(snapshots_find(snapshots, "copy", "other", 19));
+        assert_false(snapshot_copy_is_valid("..") || snapshot_copy_is_valid("a/b") || snapshot_copy_is_valid(""));
+}
+
+static void test_hours_are_kept_for_a_day_and_days_for_the_set_time(void **state) {
+        static const int64_t ages[] = {9 * DAY, 3 * DAY + HOUR, 3 * DAY, 2 * HOUR + 2, 2 * HOUR + 1, 4, 3, 2, 1};
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(ages); i++)
+                save(listed, "backup", NOW - ages[i], "", NULL);
+        expect_expired(listed, NOW, "0 1 3 5");
+        expect_expired(listed, NOW + 1000 * DAY, "0 1 2 3 4 5"); /* the newest three outlast a wrong clock */
+}
+
+static void test_a_copy_stays_for_each_of_its_volumes(void **state) {
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        save(listed, "copy", NOW - 99 * DAY, "db", NULL);
+        save(listed, "copy", NOW - 98 * DAY, "db", "dropped");
+        for (int i = 3; i > 0; i--)
+                save(listed, "copy", NOW - i, "db", "added");
+        expect_expired(listed, NOW, "0");
+}
+
+static void test_images_stay_as_long_as_a_backup_needs_them(void **state) {
+        json_auto_t *listed = json_array();
+
+        (void)state;
+        save(listed, "images", NOW - 99 * DAY, "old", NULL);
+        save(listed, "backup", NOW - 99 * DAY, "old", NULL);
+        save(listed, "images", NOW - 98 * DAY, "needed", NULL);
+        save(listed, "images", NOW - 9, "newest", NULL);
+        for (int i = 3; i > 0; i--)
+                save(listed, "backup", NOW - i, "needed", NULL);
+        expect_expired(listed, NOW, "0 1");
+}
+
+/* ---- notes ---- */
+
+static void test_a_run_is_due_by_request_schedule_or_failure(void **state) {
+        static const struct {
+                const char *note;
+                int64_t due;
+        } cases[] = {
+                {"null", 5000},
+                {"{\"settings\":\"old\",\"request\":9,\"began\":4000}", 5000},
+                {"{\"settings\":\"s\",\"request\":1,\"began\":4000}", 5000},
+                {"{\"settings\":\"s\",\"request\":2,\"began\":4000}", 7600},
+                {"{\"settings\":\"s\",\"request\":2,\"began\":4900,\"failure\":\"x\"}", 5500},
+                {"{\"settings\":\"s\",\"request\":2,\"began\":99999}", 5000},
+        };
+        json_auto_t *request = json_pack("{s:s, s:i}", "settings", "s", "request", 2);
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *note = json_loads(cases[i].note, 0, NULL);
+
+                assert_int_equal(offsite_due(request, note, HOUR, 5000), cases[i].due);
+        }
+}
+
+#define GOOD "{\"settings\":\"s\",\"machine\":\"m1\",\"time\":9000,\"began\":9000"
+#define M2_KEY OFFSITE_MACHINE_KEYS "/id2/" OFFSITE_NOTE_NAME
+
+static void test_what_needs_attention(void **state) {
+        static const struct {
+                const char *cluster, *m2, *wanted;
+                size_t problems;
+        } cases[] = {
+                {GOOD "}", NULL, "The last off-site run was 16 min ago", 0},
+                {GOOD ",\"uncopied\":[\"a\",\"b\"]}", NULL, "for lack of a copy: a, b", 0},
+                {NULL, NULL, "for the cluster's backup is overdue", 1},
+                {GOOD ",\"failure\":\"no space\"}", NULL, "has failed on m1: no space.", 1},
+                {GOOD ",\"holders\":{\"id2\":\"m2\"}}", NULL, "for the copies on m2 is overdue", 1},
+                {GOOD ",\"holders\":{\"id2\":\"m2\"}}", GOOD "}", "The last off-site run", 0},
+                {GOOD "}", GOOD ",\"failure\":\"denied\"}", "denied", 1},
+                {GOOD "}", "{\"settings\":\"s\",\"began\":1,\"failure\":\"of a removed machine\"}", "The last", 0},
+                {GOOD ",\"untrusted\":{\"w1\":[\"db\"]}}", NULL, "copies of db are not saved off-site: they are on w1",
+                 1},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *notes = json_object(), *verdict = json_pack("[[], []]");
+                _cleanup_free_ char *text = NULL;
+
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_SETTINGS_KEY, "{\"format\":1,\"every\":3600}"), 0);
+                assert_int_equal(offsite_notes_add(notes, OFFSITE_REQUEST_KEY, "{\"settings\":\"s\",\"since\":1}"), 0);
+                assert_true(!cases[i].cluster || offsite_notes_add(notes, OFFSITE_CLUSTER_KEY, cases[i].cluster) == 0);
+                assert_true(!cases[i].m2 || offsite_notes_add(notes, M2_KEY, cases[i].m2) == 0);
+                assert_int_equal(offsite_judge(notes, 10000, json_array_get(verdict, 0), json_array_get(verdict, 1)),
+                                 0);
+                text = json_dumps(verdict, 0);
+                if (!strstr(text, cases[i].wanted) || json_array_size(json_array_get(verdict, 0)) != cases[i].problems)
+                        fail_msg("case %zu: %s", i, text);
+        }
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_bad_variables_are_refused_without_their_values),
+                cmocka_unit_test(test_secrets_are_taken_out_of_messages),
+                cmocka_unit_test(test_a_snapshot_is_found_by_its_volume_and_time),
+                cmocka_unit_test(test_hours_are_kept_for_a_day_and_days_for_the_set_time),
+                cmocka_unit_test(test_a_copy_stays_for_each_of_its_volumes),
+                cmocka_unit_test(test_images_stay_as_long_as_a_backup_needs_them),
+                cmocka_unit_test(test_a_run_is_due_by_request_schedule_or_failure),
+                cmocka_unit_test(test_what_needs_attention),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,172 @@
+/* The table of verbs, and what they share: the notes in the store, and the sealed settings. */
+#include <errno.h>
+
+#include "app/names.h"
+#include "base/encode.h"
+#include "cli/context/context.h"
+#include "cli/files/files.h"
+#include "cli/offsite/offsite.h"
+#include "cli/offsite/settings.h"
+#include "os/file.h"
+
+const Verb offsite_verbs[] = {
+        {"set", "FILE", "save to the restic repository that the variables in FILE name", offsite_verb_set,
+         "set offsite.env --every 6h"},
+        {"show", "", "show the settings, and when each machine last saved", offsite_verb_show, "show"},
+        {"run", "", "save now, and wait for all machines", offsite_verb_run, "run"},
+        {"list", "", "list what the repository has", offsite_verb_list, "list"},
+        {"fetch", "FILE", "write the cluster's backup from the repository to FILE; needs no cluster",
+         offsite_verb_fetch, "fetch cluster.backup --env-file offsite.env"},
+        {"restore", "[VOLUME…]", "bring copies and built images back from the repository to this machine",
+         offsite_verb_restore, "restore"},
+        {"off", "", "stop saving, and forget the settings; the repository stays", offsite_verb_off, "off"},
+        {0},
+};
+
+int offsite_group_main(const char *program, int argc, char **argv) {
+        return fleet_group_main_of(offsite_verbs,
+                                   "Keeps the copies of volumes and the cluster's backup in a restic repository.",
+                                   program, argc, argv);
+}
+
+void offsite_deinit(Offsite *offsite) {
+        (void)system_free(offsite->system);
+        json_decref(offsite->notes);
+        json_decref(offsite->settings);
+}
+
+int offsite_from_fleet(int code, Error *error) {
+        return code == 0 ? 0 : error_set(error, -EREMOTE, "%s", "");
+}
+
+int offsite_end(const FleetGroup *group, int r, const Error *error) {
+        if (r < 0 && r != -EREMOTE)
+                fleet_complain(group, "%s", *error->text && r != -ENOMEM ? error->text : strerror(-r));
+        return r < 0 ? CLI_FAILED : CLI_OK;
+}
+
+/* ---- the store ---- */
+
+/* The store is that of this machine or of the context, so fleet must be, too. */
+static int open_store(Offsite *offsite, Error *error) {
+        const FleetGroup *group = offsite->group;
+        Context *context;
+        const int r = context_selected(&context, error);
+
+        if (r < 0)
+                return r;
+        if (group->ssh.tunnel || (!context && group->endpoint_text && !str_starts_with(group->endpoint_text, "unix:")))
+                return error_set(
+                        error, -EINVAL,
+                        "this needs the cluster's store, which --tunnel and --endpoint do not reach: run it on a "
+                        "machine of the cluster, or with a context");
+        return context_selected_system(&offsite->system, error);
+}
+
+int offsite_read_notes(Offsite *offsite, Freshness freshness, bool must_be_on, Error *error) {
+        const json_t *settings;
+        int r = offsite->system ? 0 : open_store(offsite, error);
+
+        if (r < 0)
+                return r;
+        json_decref(take_ptr(offsite->notes));
+        r = offsite_notes_read(offsite->system, freshness, &offsite->notes, error);
+        if (r < 0)
+                return r;
+        settings = json_object_get(offsite->notes, "settings");
+        if (app_number(settings, "format") > OFFSITE_FORMAT)
+                return error_set(error, -ENOTSUP,
+                                 OFFSITE_SETTINGS_KEY " has format %lld, and this release reads format %d",
+                                 (long long)app_number(settings, "format"), OFFSITE_FORMAT);
+        if (must_be_on && !settings)
+                return error_set(error, -ENOENT,
+                                 "this cluster has no off-site repository; \"faering offsite set\" gives it one");
+        return 0;
+}
+
+int offsite_put(System *system, const char *key, json_t *value, unsigned ttl, Error *error) {
+        _cleanup_free_ char *text = value ? json_dumps(value, JSON_COMPACT) : NULL;
+
+        json_decref(value);
+        return text ? system_set(system, STORE_HERE, key, text, ttl, error) : -ENOMEM;
+}
+
+int offsite_request_run(Offsite *offsite, Error *error) {
+        const json_t *before = json_object_get(offsite->notes, "request");
+        const char *id = cli_text(json_object_get(offsite->notes, "settings"), "id");
+        const json_int_t since =
+                str_equals(cli_text(before, "settings"), id) ? app_number(before, "since") : offsite_now();
+        const json_int_t number = max_of(app_number(before, "request") + 1, (json_int_t)clock_wall());
+
+        return offsite_put(offsite->system, OFFSITE_REQUEST_KEY,
+                           json_pack("{s:s, s:I, s:I}", "settings", id, "request", number, "since", since), 0, error)
+                       ?: offsite_read_notes(offsite, READ_QUORUM, true, error);
+}
+
+/* ---- the sealed settings ---- */
+
+int offsite_unseal(FleetGroup *group, const char *bundle, const char *path, Buffer *to, Error *error) {
+        _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const int r =
+                target ? offsite_from_fleet(fleet_request_any(group, "GET", target, NULL, &answer), error) : -ENOMEM;
+        const json_t *file = json_array_get(json_object_get(answer.json, "files"), 0);
+
+        if (r < 0)
+                return r;
+        if (answer.status == 404)
+                return error_set(error, -ENOENT, "the bundle %s was removed; run \"faering offsite set\" again",
+                                 bundle);
+        if (!str_equals(cli_text(file, "path"), path) ||
+            decode_base64(to, BASE64_STANDARD, slice_from(cli_text(file, "data"))) < 0)
+                return error_set(error, -EACCES, "cannot open the bundle %s: %s", bundle,
+                                 answer.status == 200 ? "it has other content"
+                                                      : cli_text(json_object_get(answer.json, "error"), "message"));
+        return 0;
+}
+
+void offsite_prepare_restic(Offsite *offsite) {
+        const char *image = cli_text(offsite->settings, "image");
+
+        offsite->restic.variables = json_object_get(offsite->settings, "variables");
+        offsite->restic.image = *image ? image : OFFSITE_IMAGE_DEFAULT;
+}
+
+static int read_env_file(const char *path, json_t **ret, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        json_t *variables = NULL;
+        int r = file_read(path, FILE_SMALL_MAX, &text, error);
+
+        if (r < 0)
+                return r;
+        r = offsite_variables_parse(buffer_text(&text), &variables, error);
+        if (r < 0)
+                return error_prefix(error, r, "%s", path);
+        *ret = json_pack("{s:o}", "variables", variables);
+        return *ret ? 0 : -ENOMEM;
+}
+
+static int unseal_settings(Offsite *offsite, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        int r = offsite->notes ? 0 : offsite_read_notes(offsite, READ_LOCAL, true, error);
+
+        if (r < 0)
+                return error_prefix(error, r, "give --env-file, since the cluster's settings cannot be had");
+        r = offsite_unseal(offsite->group, cli_text(json_object_get(offsite->notes, "settings"), "bundle"),
+                           OFFSITE_SETTINGS_FILE, &text, error);
+        return r ?: offsite_settings_parse(buffer_text(&text), &offsite->settings, error);
+}
+
+int offsite_load_settings(Offsite *offsite, const char *env_file, const char *image, Error *error) {
+        int r;
+
+        if (image && (!*image || *image == '-' || !utf8_is_valid(slice_from(image))))
+                return error_set(error, -EINVAL, "--image needs the name of an image, such as " OFFSITE_IMAGE_DEFAULT);
+        r = env_file ? read_env_file(env_file, &offsite->settings, error) : unseal_settings(offsite, error);
+        if (r < 0)
+                return r;
+        if (image && json_object_set_new(offsite->settings, "image", json_string(image)) < 0)
+                return -ENOMEM;
+        offsite_prepare_restic(offsite);
+        return 0;
+}
