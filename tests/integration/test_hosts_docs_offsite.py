@@ -1,0 +1,155 @@
+"""The page about off-site saving does what it says; pages.py tells how it is read. The other tests go on with the restored cluster.
+
+m1 and m2 are the cluster that is lost. m2 and m3 lack restic, as the host image does, and run Debian's program in a container.
+"""
+import json
+import re
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from hosts import Host, Hosts, needs_hosts, wait_until
+from pages import Command, HostsReader
+
+pytestmark = [needs_hosts, pytest.mark.skipif(not shutil.which("restic"), reason="needs restic"), pytest.mark.in_order]
+
+PASSWORD = "use-a-long-random-password"
+RESTIC = f"RESTIC_PASSWORD={PASSWORD} restic --no-cache -r /mnt/offsite/shop"
+SHOP = """
+x-faering: {copy_every: 1h}
+services:
+  db:
+    build: {dockerfile_inline: "FROM scratch\\nCOPY busybox /bin/sh\\nCOPY busybox /bin/sleep"}
+    command: [sh, -c, "trap exit TERM; sleep 86400 & wait"]
+    volumes: [rows:/rows]
+    healthcheck: {test: [CMD, sleep, "0"], interval: 100ms}
+volumes:
+  rows:
+"""
+ROWS = "/var/lib/faering/containers/volumes/shop_rows/_data"
+FILL = f"""cd {ROWS}; echo row >table; ln table twin; ln -s /etc/passwd link; mkfifo pipe; truncate -s 1M sparse; chown 70:71 table; chmod 2750 table
+python3 -c "import os; os.setxattr('table', 'user.a', b'1'); os.setxattr('table', 'trusted.b', b'2')" """
+LOOK = f"""cd {ROWS}; stat -c '%N %F %u:%g %a %h %s %y' table twin link pipe sparse; cat table
+python3 -c "import os; print(sorted((name, os.getxattr('table', name)) for name in os.listxattr('table')))" """
+# It stands in for the image of Docker Hub, which the hosts cannot reach.
+INTO_CONTAINER = """mkdir -p /tmp/restic/tmp; cp --parents -L /usr/bin/restic $(ldd /usr/bin/restic | grep -o '/[^ ]*') /tmp/restic
+tar -C /tmp/restic -c . | docker import - restic/restic:0.18.0; rm -r /tmp/restic /usr/bin/restic"""
+
+
+def volumes(host: Host) -> dict[str, dict]:
+    return {one["name"]: one for one in json.loads(host.ok("faering", "volume", "list", "-o", "json"))}
+
+
+def snapshots(host: Host, kind: str) -> list[dict]:
+    return [one for one in json.loads(host.ok("faering", "offsite", "list", "-o", "json")) if one["kind"] == kind]
+
+
+def problems(host: Host) -> list[str]:
+    return [one["text"] for one in json.loads(host.ok("faering", "status", "-o", "json"))["problems"] if one["kind"] == "offsite"]
+
+
+class Survivor(HostsReader):
+    """The old machines die when the page turns to a new one."""
+
+    def type(self, command: Command) -> None:
+        for host in self.hosts.hosts[:2] if command.machine == "m3" else ():
+            if host.leader:
+                host.pull_plug()
+        if "offsite run --yes" in command.text:
+            assert problems(self.hosts[2]) == ["Off-site saving is paused, because this cluster was restored."]
+        super().type(command)
+
+
+@pytest.fixture(scope="module", name="hosts")
+def hosts_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Hosts]:
+    folder = tmp_path_factory.mktemp("offsite")
+    (folder / "elsewhere").mkdir()
+    with Hosts(folder, 4, binds={"/mnt/offsite": folder / "elsewhere"}) as hosts:
+        yield hosts
+    shutil.rmtree(folder / "elsewhere")
+
+
+def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
+    reader = Survivor(hosts)
+    first, second, new = hosts.hosts[:3]
+    hosts.power_on()
+    for host in (first, new):
+        host.write("/srv/passphrase", "open sesame\n")
+    second.sh(re.findall(r"faering cluster join .*", first.ok("faering", "cluster", "init"))[0])
+    new.sh("systemctl start faering-containers")
+    for host in (second, new):
+        host.sh(INTO_CONTAINER)
+    wait_until("both are up", lambda: first.run("faering", "machine", "list").stdout.count(" up ") == 2)
+    first.write("/srv/shop/compose.yaml", SHOP)
+    first.sh("cd /srv/shop; cp $(command -v busybox) .; faering deploy --yes")
+    home = first if volumes(first)["shop_rows"]["hostname"] == "m1" else second
+    home.sh(FILL)
+    before = home.sh(LOOK)
+    first.ok("faering", "volume", "copy", "shop_rows")
+
+    reader.follow("offsite")
+    assert new.sh(LOOK) == before
+    assert problems(new) == [] and new.sh("docker ps -aq -f ancestor=restic/restic:0.18.0") == ""
+    assert PASSWORD not in new.sh("faering store ls --recursive /_faering/offsite | xargs -n1 faering store get 2>&1 || true; journalctl")
+
+
+def test_a_failure_needs_attention_and_bad_settings_change_nothing(hosts: Hosts) -> None:
+    host, repository = hosts[3], hosts.binds["/mnt/offsite"] / "shop"
+    host.write("/root/wrong.env", "RESTIC_REPOSITORY=/mnt/offsite/shop\nRESTIC_PASSWORD=guessed\n")
+    done = host.run("faering", "offsite", "set", "/root/wrong.env")
+    assert done.returncode == 1 and "nothing was changed" in done.stderr and "wrong password" in done.stderr, done.stderr
+    assert host.run("faering", "offsite", "set", "/root/wrong.env", "--every", "5").returncode == 2
+
+    (repository / "config").rename(repository / "away")
+    done = host.run("faering", "offsite", "run")
+    assert done.returncode == 1 and "has failed on" in done.stderr and "config" in done.stderr, done.stderr
+    assert problems(host) and host.run("faering", "status", "--check").returncode == 1
+    (repository / "away").rename(repository / "config")
+    host.ok("faering", "offsite", "run")
+    assert problems(host) == []
+
+
+@pytest.mark.full
+def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
+    home, host = hosts[2], hosts[3]
+    host.sh(f"{RESTIC} backup /etc/hostname")
+    (old,) = snapshots(host, "copy")[:1]
+    home.sh(f"echo mistake >{ROWS}/table; faering volume copy shop_rows")
+    for copy in volumes(host)["shop_rows"]["copies"]:
+        if copy["id"] == old["copy"]:
+            host.ok("faering", "volume", "discard", copy["id"], "--yes")
+    host.sh("faering store rm /_faering/offsite/state/cluster; faering offsite run")  # it has the time of the last pruning
+    assert len(snapshots(host, "backup")) <= 5 and len(snapshots(host, "images")) == 1 and "/etc/hostname" in host.sh(f"{RESTIC} snapshots")
+    host.sh(f"{RESTIC} check --read-data")
+
+    at = host.sh(f"date -d @{old['at']} '+%F %T'").strip()
+    (rewind,) = re.findall(r"faering volume rewind .*", host.ok("faering", "offsite", "restore", "shop_rows", "--at", at))
+    host.sh(f"{rewind} --yes")
+    assert home.read(f"{ROWS}/table") == "row\n"
+
+
+@pytest.mark.full
+def test_a_worker_saves_only_with_secrets_and_never_gets_the_passphrase(hosts: Hosts) -> None:
+    voter, worker = hosts[2], hosts.add()
+    worker.power_on()
+    worker.sh(re.findall(r"faering cluster join .*", voter.ok("faering", "cluster", "token", "--worker"))[0])
+    voter.write("/root/notes.service", "[Service]\nExecStart=/bin/sh -c 'echo note >/srv/notes/a; exec sleep infinity'\n"
+                f"[X-Fleet]\nMachineName=m3\nVolume=/srv/notes\nCopyEvery=1h\nCopyTo={worker.name}\n")
+    voter.ok("faering", "fleet", "start", "--yes", "/root/notes.service")
+    wait_until("the worker has a copy", lambda: volumes(voter)["/srv/notes"]["copy"])
+    done = voter.run("faering", "offsite", "run")
+    assert done.returncode == 1 and problems(voter) == [
+        f"The copies of /srv/notes are not saved off-site: they are on {worker.name}, which gets no secrets."], done
+    voter.sh(f"faering machine allow-secrets {worker.name}; faering offsite run")
+    assert any("/srv/notes" in one["volumes"] for one in snapshots(voter, "copy"))
+    assert worker.run("grep", "-r", "open sesame", "/run/faering/files").returncode == 1
+
+
+def test_off_leaves_only_the_repository(hosts: Hosts) -> None:
+    host = hosts[3]
+    assert host.run("faering", "offsite", "off").returncode == 1
+    host.ok("faering", "offsite", "off", "--yes")
+    assert "offsite" not in host.sh("faering files list; faering fleet list-unit-files") and problems(host) == []
+    assert json.loads(host.ok("faering", "offsite", "show", "--json"))["on"] is False
+    assert Path(hosts.binds["/mnt/offsite"], "shop/config").exists()
