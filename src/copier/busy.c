@@ -28,7 +28,7 @@ void busy_deinit(Busy *busy) {
 }
 
 /* A line is "START-END rw-s OFFSET DEVICE INODE PATH". */
-static bool read_mapping(const char *line, Mapping *mapping) {
+bool mapping_read(const char *line, Mapping *mapping) {
         char *at;
 
         mapping->start = strtoull(line, &at, 16);
@@ -59,7 +59,7 @@ static int read_mappings(Busy *busy, pid_t pid) {
         while (r == 0 && getline(&line, &size, maps) > 0) {
                 Mapping mapping = {.pid = pid};
 
-                if (!read_mapping(line, &mapping))
+                if (!mapping_read(line, &mapping))
                         continue;
                 r = index_add(&busy->mapped, mapping.inode)
                             ?: array_reserve(&busy->mappings, &busy->capacity, busy->n_mappings + 1);

@@ -29,5 +29,8 @@ void busy_deinit(Busy *busy);
 /* Whether any later change of the file will also change its ctime. Pure. */
 bool busy_is_settled(const Busy *busy, const struct stat *file);
 
+/* Reads a line of /proc/PID/maps. False unless that is a shared, writable mapping of a file. */
+bool mapping_read(const char *line, Mapping *mapping);
+
 /* Whether the mapping is of this very file. */
 bool mapping_is_of(const Mapping *mapping, const struct stat *file);

@@ -1,5 +1,6 @@
 #pragma once
 /* A set of 64-bit numbers: the digests of the files that a copy is known to have, or inodes. */
+#include "base/cleanup.h"
 #include "base/error.h"
 
 typedef struct Index {

@@ -22,3 +22,5 @@ libcopier = static_library('copier',
 copier_dep = declare_dependency(link_with: libcopier, dependencies: copier_dependencies)
 faering_copy = executable('faering-copy', 'main.c', implicit_include_directories: false, include_directories: source_root,
                           dependencies: [copier_dep], install: true, install_dir: get_option('libexecdir') / 'faering')
+unit_tests += [{'folder': 'copier', 'dependencies': [copier_dep], 'names': ['busy']}]
+fuzzers += [{'name': 'copier-lines', 'dependencies': [copier_dep]}]

@@ -61,17 +61,25 @@ typedef struct Progress {
 } Progress;
 
 /* Each line of --info=progress2 begins with a carriage return and the bytes so far. */
-static void on_progress(void *userdata, Slice text) {
+uint64_t rsync_read_progress(Slice text) {
         const char *at = memrchr(text.data, '\r', text.length), *end = text.data + text.length;
-        Progress *progress = userdata;
         uint64_t bytes = 0;
 
-        if (!at || clock_monotonic() < progress->told + PROGRESS_MSEC * USEC_PER_MSEC)
-                return;
+        if (!at)
+                return 0;
         for (at++; at < end && *at == ' ';)
                 at++;
         for (; at < end && *at >= '0' && *at <= '9'; at++)
                 bytes = bytes * 10 + (uint64_t)(*at - '0');
+        return bytes;
+}
+
+static void on_progress(void *userdata, Slice text) {
+        const uint64_t bytes = rsync_read_progress(text);
+        Progress *progress = userdata;
+
+        if (bytes == 0 || clock_monotonic() < progress->told + PROGRESS_MSEC * USEC_PER_MSEC)
+                return;
         progress->told = clock_monotonic();
         job_tell(json_pack("{sI,sI}", "bytes", (json_int_t)min_of(bytes, progress->total), "total",
                            (json_int_t)progress->total));
@@ -132,7 +140,7 @@ int rsync_note_options(json_t *request, int argc, char **argv, Error *error) {
 /* ---- receiving ---- */
 
 /* As in "-lHogDtpAXrSe.iLsfxCIvu". What follows the "e" is its argument. */
-static bool are_options_harmless(const char *word) {
+bool rsync_options_are_harmless(const char *word) {
         const char *rest = word[0] == '-' ? word + 1 + strspn(word + 1, LETTERS_ALLOWED) : "";
 
         return strlen(word) < LETTERS_MAX && rest[0] == 'e' && rest[1] != '\0';
@@ -142,7 +150,7 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
                   int (*watch)(void *userdata, Error *error), void *userdata, Error *error) {
         Arguments arguments = {0};
 
-        if (!are_options_harmless(field_text(request, "options")))
+        if (!rsync_options_are_harmless(field_text(request, "options")))
                 return error_set(error, -EINVAL, "the sender's rsync asks for options that are not allowed");
         if (chdir(folder) < 0)
                 return error_set_errno(error, -errno, "cannot enter %s", folder);

@@ -29,3 +29,9 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
 
 /* Copies a file or a directory to a new name, with or without fleet's own attributes. */
 int rsync_locally(const char *from, const char *to, bool with_marks, Error *error);
+
+/* The bytes that the last progress line in a piece of rsync's output names; 0: there is none. Pure. */
+uint64_t rsync_read_progress(Slice text);
+
+/* Whether the receiver may pass on a sender's word of one-letter options. Pure. */
+bool rsync_options_are_harmless(const char *word);

@@ -92,6 +92,21 @@ static void test_half_a_copy_is_never_adopted(void **state) {
         assert_int_equal(volume_judge(&volume).kind, VERDICT_LOST);
 }
 
+static void test_a_new_home_marks_only_the_whole_data_of_its_transfer(void **state) {
+        const VolumeRecord arriving = {VOLUME_ARRIVING, "a", 7, ""}, adopting = {VOLUME_ADOPTING, "a", 8, ""};
+        VolumeFinding found = {.content = VOLUME_DATA};
+
+        (void)state;
+        assert_int_equal(volume_duty(&arriving, "", "a", &found), VOLUME_DUTY_NONE);
+        found.incoming = 7;
+        assert_int_equal(volume_duty(&arriving, "", "a", &found), VOLUME_DUTY_NONE);
+        assert_int_equal(volume_duty(&adopting, "", "a", &found), VOLUME_DUTY_NONE);
+        found.whole = true;
+        assert_int_equal(volume_duty(&arriving, "", "a", &found), VOLUME_DUTY_MARK);
+        found.incoming = 6;
+        assert_int_equal(volume_duty(&arriving, "", "a", &found), VOLUME_DUTY_NONE);
+}
+
 static void test_a_home_marks_one_disk_only(void **state) {
         const VolumeRecord creating = {VOLUME_CREATING, "a", 3, ""};
 
@@ -142,6 +157,7 @@ int main(void) {
                 cmocka_unit_test(test_later_data_that_turns_up_stops_the_units_until_a_person_chooses),
                 cmocka_unit_test(test_a_removed_volume_starts_empty_also_after_a_restore),
                 cmocka_unit_test(test_half_a_copy_is_never_adopted),
+                cmocka_unit_test(test_a_new_home_marks_only_the_whole_data_of_its_transfer),
                 cmocka_unit_test(test_a_home_marks_one_disk_only),
                 cmocka_unit_test(test_a_record_that_is_not_understood_is_not_a_new_volume),
                 cmocka_unit_test(test_each_verdict_has_words_that_name_the_volume),
