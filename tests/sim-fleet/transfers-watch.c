@@ -174,7 +174,6 @@ void transfers_watch_unit(Machine *machine, const char *name, const SupervisorSt
         if (runs || (truth->running[machine->index] & bit))
                 write_rows(machine);
         truth->running[machine->index] = (truth->running[machine->index] & ~bit) | (runs ? bit : 0);
-        truth->excused[machine->index] &= writes(machine);
 }
 
 void transfers_watch_power_off(Machine *machine) {
@@ -184,8 +183,8 @@ void transfers_watch_power_off(Machine *machine) {
         machine->world->truth->excused[machine->index] = false;
 }
 
-void transfers_watch_excuse(Machine *machine) {
-        machine->world->truth->excused[machine->index] = true;
+void transfers_watch_excuse(Machine *machine, bool excused) {
+        machine->world->truth->excused[machine->index] = excused;
 }
 
 /* ---- at last ---- */

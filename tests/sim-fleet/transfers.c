@@ -70,7 +70,7 @@ static int order_once(World *world, TransferKind kind, char id[static COPY_ID_SI
         world_tell(world, api, "takes the order %s: %s to %.4s", transfer.id, transfer_kind_names[kind], transfer.to);
         world_count(world, COUNT_VOLUME_ORDERS);
         if (kind == TRANSFER_RECOVER && home->up)
-                transfers_watch_excuse(home);
+                transfers_watch_excuse(home, true);
         memcpy(id, transfer.id, strlen(transfer.id) + 1);
         return registry_put_transfer(api->registry, &transfer, NULL, NULL);
 }
@@ -128,7 +128,6 @@ static void bring_back(Machine *machine) {
         machine_start_daemon(machine);
 }
 
-/* The units may have lost their data's home for good. Then a person recovers it, as "faering status" advises. */
 static void settle(World *world) {
         const Usec end = world->now + TIME_TO_SETTLE;
         char why[VIOLATION_MAX / 2];
@@ -140,6 +139,8 @@ static void settle(World *world) {
         for (; !world->failed && !transfers_are_settled(world, why, sizeof(why)); pass(world, USEC_PER_SEC))
                 if (world->now > end)
                         world_violate(world, "after the faults: %s", why);
+        for (size_t i = 0; i < world->plan.machines; i++)
+                transfers_watch_excuse(&world->machines[i], false);
 }
 
 static void meddle(World *world, const char *id) {

@@ -42,8 +42,8 @@ void transfers_watch_disks(World *world);
 /* A machine deletes its data, since the volumes have that generation elsewhere. */
 void transfers_watch_drop(Machine *machine, uint64_t generation);
 
-/* A person has wrongly confirmed that the machine is off. That excuses it until its units have stopped. */
-void transfers_watch_excuse(Machine *machine);
+/* A person has wrongly confirmed that the machine is off. It may run units until it has heard of the recovery. */
+void transfers_watch_excuse(Machine *machine, bool excused);
 
 /* As end_is_reached(). */
 bool transfers_are_settled(World *world, char *ret, size_t size);
