@@ -41,15 +41,17 @@ static int add_holder(const JobView *view, const RegistryMachine *machine, bool 
                                                machine->record.logs ?: "", "named", named, "hasCopy", has_copy));
 }
 
-static json_t *list_holders(const JobView *view, const CopyGroup *group, const char *chosen) {
+/* `or_home`: the copy need not outlive its home. */
+static json_t *list_holders(const JobView *view, const CopyGroup *group, const char *chosen, bool or_home) {
         const RegistryNote *latest = registry_best_copy(view->registry, group->volumes.items[0], false);
         json_auto_t *holders = json_array();
 
         map_foreach (registry_machines(view->registry), entry) {
                 const RegistryMachine *machine = entry->value;
+                const bool is_home = str_equals(machine->id, view->machine);
 
                 if (!machine->present || machine->record.applications < APPLICATIONS_KEYS ||
-                    !(*chosen ? str_equals(machine->id, chosen) : suits(view, group, machine)))
+                    !(*chosen ? str_equals(machine->id, chosen) : suits(view, group, machine) || (or_home && is_home)))
                         continue;
                 if (add_holder(view, machine, *chosen || group->to.length > 0,
                                latest && str_equals(latest->machine, machine->id), holders) < 0)
@@ -95,10 +97,11 @@ static int add_units(const JobView *view, const CopyGroup *group, json_t *job) {
 /* Takes `volumes`. */
 static json_t *copy_job(const JobView *view, const CopyGroup *group, json_t *volumes, const char *holder,
                         CopyReason reason) {
-        json_auto_t *job = json_pack("{ss,so,so,ss,sI,sI,s[],s[],s{}}", "do", "send", "volumes", volumes, "holders",
-                                     list_holders(view, group, holder), "reason", copy_reason_names[reason], "keepSec",
-                                     (json_int_t)(group->keep / USEC_PER_SEC), "pauseMsec",
-                                     (json_int_t)(group->pause / USEC_PER_MSEC), "units", "affected", "hooks");
+        json_auto_t *job =
+                json_pack("{ss,so,so,ss,sI,sI,s[],s[],s{}}", "do", "send", "volumes", volumes, "holders",
+                          list_holders(view, group, holder, reason == COPY_EXPORT), "reason", copy_reason_names[reason],
+                          "keepSec", (json_int_t)(group->keep / USEC_PER_SEC), "pauseMsec",
+                          (json_int_t)(group->pause / USEC_PER_MSEC), "units", "affected", "hooks");
 
         return !job || add_units(view, group, job) < 0 || explain_holders(group, holder, job) < 0 ? NULL
                                                                                                   : take_ptr(job);
@@ -179,9 +182,9 @@ static json_t *sending_job(const JobView *view, const RegistryTransfer *known) {
         if (transfer->kind == TRANSFER_COPY)
                 return copy_job(view, &group, generations_before(transfer), transfer->to, transfer->reason);
         job = json_pack("{ss,so,so,ss,ss,sI,sI,sb}", "do", "send", "volumes", generations_before(transfer), "holders",
-                        list_holders(view, &group, transfer->to), "copy", transfer->copy, "transfer", transfer->id,
-                        "generation", (json_int_t)transfer->generation, "asked", (json_int_t)known->index, "final",
-                        transfer->step == STEP_FINISHING);
+                        list_holders(view, &group, transfer->to, false), "copy", transfer->copy, "transfer",
+                        transfer->id, "generation", (json_int_t)transfer->generation, "asked", (json_int_t)known->index,
+                        "final", transfer->step == STEP_FINISHING);
         return explain_holders(&group, transfer->to, job) < 0 ? NULL : take_ptr(job);
 }
 
