@@ -83,12 +83,17 @@ bool copies_is_leftover(const json_t *copy) {
         return str_equals(cli_text(copy, "reason"), "replaced") || str_equals(cli_text(copy, "reason"), "set-aside");
 }
 
+bool copies_is_regular(const json_t *copy) {
+        return !copies_is_leftover(copy) && !str_equals(cli_text(copy, "reason"), "export") &&
+               !str_equals(cli_text(copy, "reason"), "import");
+}
+
 json_t *copies_spare(const json_t *volume, const StringList *lost) {
         json_t *copy;
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
-                if (!copies_is_leftover(copy) && cli_flag(copy, "present") &&
+                if (copies_is_regular(copy) && cli_flag(copy, "present") &&
                     !str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")) &&
                     !string_list_contains(lost, cli_text(copy, "machine")))
                         return copy;
@@ -100,7 +105,7 @@ bool copies_depend_on(const json_t *volume, const StringList *machines) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
-                if (!copies_is_leftover(copy) && string_list_contains(machines, cli_text(copy, "machine")))
+                if (copies_is_regular(copy) && string_list_contains(machines, cli_text(copy, "machine")))
                         return !copies_spare(volume, machines);
         return false;
 }
@@ -137,7 +142,7 @@ int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t *
         if (r < 0)
                 return r;
         json_array_foreach (copies, i, copy) {
-                if (copies_is_leftover(copy))
+                if (!copies_is_regular(copy))
                         continue;
                 if (second_of(copy) <= last) {
                         *ret_copy = copy;
@@ -153,7 +158,8 @@ int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t *
                         name, format_time(last).text, copies_time(oldest).text, name);
         if (json_array_size(copies) > 0)
                 return error_set(error, -ENOENT,
-                                 "the copies of volume %s only hold data that was replaced or set aside. To use one, "
+                                 "the copies of volume %s only hold data that was replaced, set aside, exported or "
+                                 "imported. To use one, "
                                  "give its ID from \"faering volume copies %s\"",
                                  name, name);
         return error_set(error, -ENOENT, "volume %s has no copy", name);

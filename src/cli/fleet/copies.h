@@ -34,6 +34,9 @@ void copies_join(const json_t *names, Buffer *to);
 /* Whether it holds data that was replaced or set aside, and so is no part of the volume's history. */
 bool copies_is_leftover(const json_t *copy);
 
+/* Whether it is neither that, nor the temporary copy of an export or an import. */
+bool copies_is_regular(const json_t *copy);
+
 /* The volume's newest copy that could be used if its home and the machines `lost` (IDs) were gone, or NULL. Borrowed. */
 json_t *copies_spare(const json_t *volume, const StringList *lost);
 
@@ -45,6 +48,6 @@ json_t *copies_find(const json_t *copies, const char *id);
 
 /*
  * The copy of a volume that `when` means: the one with that ID, or the newest at or before that time (see moment.h) that is
- * no leftover. Borrowed. -EINVAL with `error`: it is neither an ID nor a time. -ENOENT with `error`: there is none.
+ * regular. Borrowed. -EINVAL with `error`: it is neither an ID nor a time. -ENOENT with `error`: there is none.
  */
 int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t **ret_copy, Error *error);

@@ -125,7 +125,7 @@ static bool has_other_copy(const json_t *volume, const json_t *doomed) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
-                if (!str_equals(cli_text(copy, "id"), cli_text(doomed, "id")) && !copies_is_leftover(copy))
+                if (!str_equals(cli_text(copy, "id"), cli_text(doomed, "id")) && copies_is_regular(copy))
                         return true;
         return false;
 }

@@ -32,7 +32,7 @@ static void name_newer_copy(const json_t *volume, const json_t *chosen, Buffer *
         json_array_foreach (json_object_get(volume, "copies"), i, copy) {
                 if (copy == chosen)
                         return;
-                if (copies_is_leftover(copy) || cli_flag(copy, "present") ||
+                if (!copies_is_regular(copy) || cli_flag(copy, "present") ||
                     str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")))
                         continue;
                 (void)buffer_printf(facts, "\n%s has a newer copy, %s old, but is away.", fleet_place_label(copy).text,
