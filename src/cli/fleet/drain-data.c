@@ -1,10 +1,12 @@
 /* Each step begins with a new look at the volumes and keeps nothing of its own, so a repeated command simply continues. */
 #include "cli/fleet/drain-data.h"
 
+#include "cli/context/context.h"
 #include "cli/fleet/copies.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
+#include "cluster/rules/roster.h"
 
 #define USAGE_TIMEOUT (3 * USEC_PER_SEC)
 
@@ -32,10 +34,30 @@ static json_int_t ask_free_space(FleetGroup *group, const char *id) {
         return least;
 }
 
-/* The machines that take data without being named, the one with the most free space first. */
-static int list_targets(FleetGroup *group, json_t *targets) {
+/* fleet knows only what machines say of themselves, and a worker is not trusted with that. */
+static int read_roster(FleetGroup *group, Roster *ret) {
+        _cleanup_(system_freep) System *system = NULL;
+        Error error = ERROR_NONE;
+
+        if (context_selected_system(&system, &error) >= 0 &&
+            roster_read(system, STORE_HERE, READ_QUORUM, ret, &error) >= 0)
+                return 0;
+        fleet_complain(group, "cannot tell which machines are workers: %s. Name the machine with --to", error.text);
+        return CLI_FAILED;
+}
+
+static bool is_worker(const Roster *roster, const char *id) {
+        roster_foreach (machine, roster)
+                if (!machine->member && str_equals(machine->id, id))
+                        return true;
+        return false;
+}
+
+int drain_list_targets(FleetGroup *group, json_t *targets) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        int code = fleet_request_own(group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
+        _cleanup_roster_ Roster roster = {0};
+        int code = read_roster(group, &roster)
+                           ?: fleet_request_own(group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
         json_t *machine;
         size_t i;
 
@@ -44,7 +66,7 @@ static int list_targets(FleetGroup *group, json_t *targets) {
                 json_int_t room;
 
                 if (!str_equals(cli_text(machine, "state"), "active") || cli_flag(machine, "rebooting") ||
-                    cli_flag(machine, "worker"))
+                    is_worker(&roster, cli_text(machine, "id")))
                         continue;
                 room = ask_free_space(group, cli_text(machine, "id"));
                 while (at > 0 && json_integer_value(json_object_get(json_array_get(targets, at - 1), "free")) < room)
@@ -59,7 +81,7 @@ static int list_targets(FleetGroup *group, json_t *targets) {
 static int order_move(FleetGroup *group, const json_t *volume, const char *named, json_t **ret_transfer) {
         json_auto_t *targets = named ? json_pack("[{s:s}]", "id", named) : json_array();
         _cleanup_buffer_ Buffer reasons = BUFFER_INIT;
-        int code = named ? 0 : list_targets(group, targets);
+        int code = named ? 0 : drain_list_targets(group, targets);
         const json_t *target;
         size_t i;
 
@@ -172,7 +194,7 @@ static int copy_group(FleetGroup *group, const json_t *volume, const StringList 
         (void)target;
         if (!needs_one || !str_equals(cli_text(volume, "state"), "ready") || !try_once(volume, tried))
                 return -1;
-        code = list_targets(group, targets);
+        code = drain_list_targets(group, targets);
         if (code != 0)
                 return code;
         /* With one machine left there is nowhere to put it, which drain_print_left() says. */

@@ -2,6 +2,9 @@
 /* The part of "drain --with-data" that deals with volumes. `machines` are IDs. Functions return 0 or the exit code, told. */
 #include "cli/fleet/fleet.h"
 
+/* Appends {"id":…} of the machines that take data without being named, the one with the most free space first. */
+int drain_list_targets(FleetGroup *group, json_t *targets);
+
 /* Moves all volumes off those machines, which must be cordoned. `target` is an ID, or NULL for a choice for each group. After a
  * failure it goes on with the other groups. */
 int drain_move_volumes(FleetGroup *group, const StringList *machines, const char *target);
