@@ -5,11 +5,11 @@
 #include <limits.h>
 #include <locale.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "base/map.h"
 #include "copier/archive-internal.h"
 #include "copier/archive.h"
-#include "os/file.h"
 
 enum { BLOCK = 128 * 1024 };
 
@@ -21,6 +21,7 @@ typedef struct FirstName {
 
 typedef struct Packing {
         Archive *archive;
+        ArchiveWrite write;
         int fd;
         int failure; /* of writing to `fd` */
         Map names;   /* FirstName */
@@ -33,7 +34,7 @@ static la_ssize_t on_write(Archive *archive, void *userdata, const void *bytes, 
 
         (void)archive;
         if (packing->failure == 0)
-                packing->failure = file_write_all(packing->fd, (Slice){bytes, length});
+                packing->failure = packing->write(packing->fd, (Slice){bytes, length});
         return packing->failure < 0 ? -1 : (la_ssize_t)length;
 }
 
@@ -196,10 +197,11 @@ static int pack(Packing *packing, const char *path, const char *file_name) {
         return archive_write_close(packing->archive) != ARCHIVE_OK || packing->failure < 0 ? write_failed(packing) : 0;
 }
 
-int archive_pack(const char *path, const char *file_name, int fd, Error *error) {
+int archive_pack(const char *path, const char *file_name, ArchiveWrite write, int fd, Error *error) {
         /* In the C locale, libarchive marks each name beyond ASCII as binary, and GNU tar warns of that mark. */
         locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0), before = uselocale(utf8);
-        Packing packing = {.archive = archive_write_new(), .fd = fd, .block = calloc(1, BLOCK), .error = error};
+        Packing packing = {
+                .archive = archive_write_new(), .write = write, .fd = fd, .block = calloc(1, BLOCK), .error = error};
         int r = pack(&packing, path, file_name);
 
         (void)archive_write_free(packing.archive);

@@ -7,18 +7,17 @@
 #include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 
 #include "base/array.h"
 #include "base/str.h"
 #include "copier/archive-internal.h"
 #include "copier/archive.h"
+#include "os/file.h"
 
 enum {
         ROOM_STEP = 1 << 20, /* bytes between two looks at the free space */
         ENTRY_COST = 8192,   /* what an entry counts as */
-        FILES_RESERVE = 1024,
-        PATH_SPARE = 256, /* the tree must still be within PATH_MAX below a longer name */
+        PATH_SPARE = 256,    /* the tree must still be within PATH_MAX below a longer name */
         FOLDERS_MAX = 1 << 20,
 };
 
@@ -29,19 +28,15 @@ typedef struct Unpacking {
         ArchiveEntry **folders;
         size_t n_folders, capacity;
         uint64_t entries, bytes;
-        uint64_t allowed; /* bytes that may be written without another look */
+        char first[PATH_MAX]; /* where the first entry is */
+        uint64_t allowed;     /* bytes that may be written without another look */
         Error *error;
 } Unpacking;
 
 static int claim_room(Unpacking *unpacking, uint64_t bytes) {
-        struct statvfs disk;
-
         if (unpacking->allowed < bytes) {
                 unpacking->allowed = max_of(bytes, (uint64_t)ROOM_STEP);
-                if (statvfs(unpacking->spec->path, &disk) < 0)
-                        return error_set_errno(unpacking->error, -errno, "cannot find the free space");
-                if ((uint64_t)disk.f_bavail * disk.f_frsize < unpacking->spec->reserve + unpacking->allowed ||
-                    (disk.f_files > 0 && disk.f_favail < FILES_RESERVE))
+                if (unpacking->spec->room(unpacking->spec->path) < unpacking->allowed)
                         return error_set(unpacking->error, -ENOSPC, "the rest of the archive would fill the disk");
         }
         unpacking->allowed -= bytes;
@@ -236,19 +231,23 @@ static int finish_folders(const Unpacking *unpacking) {
         return 0;
 }
 
-/* Puts the only file in the place of the directory, if it has the volume's own name. */
-static int lift_file(const Unpacking *unpacking) {
-        const char *path = unpacking->spec->path;
-        _cleanup_free_ char *file = str_printf("%s/%s", path, unpacking->spec->file_name),
-                            *aside = str_printf("%s~", path);
+/* Whether the archive, which has ended, stands for a volume that is one file. */
+static bool is_one_file(const Unpacking *unpacking) {
+        const ArchiveUnpack *spec = unpacking->spec;
+        const char *name = unpacking->first + strlen(spec->path) + 1;
         struct stat info;
 
-        if (!file || !aside)
-                return error_set_errno(unpacking->error, -ENOMEM, "cannot unpack");
-        if (lstat(file, &info) < 0 || !S_ISREG(info.st_mode))
-                return 0;
-        if (renameat2(AT_FDCWD, file, AT_FDCWD, aside, RENAME_NOREPLACE) < 0 || rmdir(path) < 0 ||
-            rename(aside, path) < 0)
+        return unpacking->entries == 1 && lstat(unpacking->first, &info) == 0 && S_ISREG(info.st_mode) &&
+               (spec->must_be_file || (spec->file_name && str_equals(name, spec->file_name)));
+}
+
+/* Puts the only file in the place of the directory. */
+static int lift_file(const Unpacking *unpacking) {
+        const char *path = unpacking->spec->path;
+        _cleanup_free_ char *aside = str_printf("%s~", path);
+
+        if (!aside || renameat2(AT_FDCWD, unpacking->first, AT_FDCWD, aside, RENAME_NOREPLACE) < 0 ||
+            file_remove_tree(path, NULL) < 0 || rename(aside, path) < 0)
                 return error_set_errno(unpacking->error, -errno, "cannot move the file to %s", path);
         return 0;
 }
@@ -267,12 +266,16 @@ static int unpack_all(Unpacking *unpacking) {
                 r = put_entry(unpacking, name, entry);
                 if (r < 0)
                         return error_prefix(unpacking->error, r, "cannot unpack \"%.200s\"", name);
-                unpacking->entries++;
+                if (unpacking->entries++ == 0)
+                        (void)resolve(unpacking, name, unpacking->first);
         }
         if (r < 0)
                 return r;
-        if (unpacking->entries == 1 && unpacking->n_folders == 0 && unpacking->spec->file_name)
+        if (is_one_file(unpacking))
                 return lift_file(unpacking);
+        if (unpacking->spec->must_be_file)
+                return error_set(unpacking->error, -EBADMSG,
+                                 "the volume is a file, so the archive must have one file and nothing else");
         return finish_folders(unpacking);
 }
 

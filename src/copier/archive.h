@@ -4,15 +4,20 @@
  * Blocks. Nothing else may change the files meanwhile. fleet's own marks are left out in both directions.
  */
 #include "base/error.h"
+#include "base/str.h"
+
+/* Writes all of `bytes`, or returns -errno. file_write_all() is one. */
+typedef int (*ArchiveWrite)(int fd, Slice bytes);
 
 /* Writes a pax archive of the directory `path`, whose entries begin with "./", or of the file `path`, which is called
  * `file_name` in it. Sockets are left out. After a failure the archive has no end mark. */
-int archive_pack(const char *path, const char *file_name, int fd, Error *error);
+int archive_pack(const char *path, const char *file_name, ArchiveWrite write, int fd, Error *error);
 
 typedef struct ArchiveUnpack {
         const char *path;      /* does not exist yet */
         const char *file_name; /* an archive with only a file of this name makes `path` that file; may be NULL */
-        uint64_t reserve;      /* bytes of the file system that must stay free */
+        bool must_be_file;     /* the archive must have only one file, of any name */
+        uint64_t (*room)(const char *path); /* the bytes that may still be written; asked again and again */
 } ArchiveUnpack;
 
 /*

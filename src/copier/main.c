@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/prctl.h>
 
+#include "copier/archive-job.h"
 #include "copier/clear.h"
 #include "copier/intake.h"
 #include "copier/link.h"
@@ -43,8 +44,14 @@ static int do_job(Job *job, Error *error) {
                 const char *name;
                 int (*run)(Job *job, Error *error);
         } kinds[] = {
-                {"send", send_run},     {"intake", serve_intake},  {"aside", clear_set_aside},     {"drop", clear_drop},
-                {"sweep", clear_sweep}, {"delete", delete_copies}, {"thaw", end_abandoned_pauses},
+                {"send", send_run},
+                {"intake", serve_intake},
+                {"aside", clear_set_aside},
+                {"drop", clear_drop},
+                {"sweep", clear_sweep},
+                {"delete", delete_copies},
+                {"thaw", end_abandoned_pauses},
+                {"archive", archive_job_run},
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)

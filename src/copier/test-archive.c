@@ -30,6 +30,13 @@ static const char acl[] = "\2\0\0\0"
 
 static char folder[64];
 static Error error;
+static bool must_be_file;
+static uint64_t room = UINT64_MAX;
+
+static uint64_t find_room(const char *path) {
+        (void)path;
+        return room;
+}
 
 static void sh(const char *script) {
         _cleanup_free_ char *line = str_printf("set -e; %s", script);
@@ -52,25 +59,25 @@ static int leave(void **state) {
 static int pack(const char *path, const char *to) {
         _cleanup_close_ int fd = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
-        return archive_pack(path, "app.db", fd, &error);
+        return archive_pack(path, "app.db", file_write_all, fd, &error);
 }
 
 /* Into "out". */
-static int unpack_with(const char *archive, uint64_t reserve) {
+static int try_unpack(const char *archive) {
         _cleanup_close_ int fd = open(archive, O_RDONLY | O_CLOEXEC);
         uint64_t bytes;
 
         assert_int_equal(file_remove_tree("out", NULL), 0);
-        return archive_unpack(fd, &(ArchiveUnpack){"out", "app.db", reserve}, &bytes, &error);
+        return archive_unpack(fd, &(ArchiveUnpack){"out", "app.db", must_be_file, find_room}, &bytes, &error);
 }
 
 static void unpack(const char *archive) {
-        if (unpack_with(archive, 0) < 0)
+        if (try_unpack(archive) < 0)
                 fail_msg("%s: %s", archive, error.text);
 }
 
 static void refuse(const char *archive, const char *text) {
-        if (unpack_with(archive, 0) >= 0 || !strstr(error.text, text))
+        if (try_unpack(archive) >= 0 || !strstr(error.text, text))
                 fail_msg("%s: wanted \"%s\", got \"%s\"", archive, text, error.text);
         error = ERROR_NONE;
 }
@@ -162,7 +169,12 @@ static void test_a_single_file_is_a_volume_too(void **state) {
         sh("cmp file out/file; mkdir in; cp file in/app.db");
         assert_int_equal(pack("in", "a.tar"), 0);
         unpack("a.tar");
-        sh("cmp file out/app.db");
+        sh("cmp file out/app.db; tar -cf b.tar in/app.db");
+        must_be_file = true;
+        refuse("a.tar", "the volume is a file");
+        unpack("b.tar");
+        sh("cmp file out");
+        must_be_file = false;
 }
 
 static void test_an_archive_that_is_cut_anywhere_is_refused(void **state) {
@@ -208,7 +220,9 @@ static void test_nothing_is_written_outside(void **state) {
 static void test_the_reserve_stays_free(void **state) {
         (void)state;
         sh("touch file; tar -cf a.tar file");
-        assert_int_equal(unpack_with("a.tar", UINT64_MAX / 2), -ENOSPC);
+        room = 1000;
+        refuse("a.tar", "would fill the disk");
+        room = UINT64_MAX;
 }
 
 static void test_a_failed_pack_has_no_end_mark(void **state) {
@@ -221,7 +235,7 @@ static void test_a_failed_pack_has_no_end_mark(void **state) {
         (void)signal(SIGPIPE, SIG_IGN);
         assert_int_equal(pipe(ends), 0);
         (void)close(ends[0]);
-        assert_int_equal(archive_pack("in", "", ends[1], &error), -EPIPE);
+        assert_int_equal(archive_pack("in", "", file_write_all, ends[1], &error), -EPIPE);
         (void)close(ends[1]);
 }
 

@@ -7,6 +7,11 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 
+static uint64_t find_room(const char *path) {
+        (void)path;
+        return UINT64_MAX;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         _cleanup_close_ int archive = memfd_create("volume", MFD_CLOEXEC);
         char folder[] = "/dev/shm/fuzz-volume-XXXXXX", root[sizeof(folder) + 8];
@@ -22,10 +27,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         else
                 write_archive(archive, (Slice){(const char *)bytes, length});
         (void)lseek(archive, 0, SEEK_SET);
-        if (archive_unpack(archive, &(ArchiveUnpack){root, "a", 0}, &size, &error) < 0)
+        if (archive_unpack(archive, &(ArchiveUnpack){.path = root, .file_name = "a", .room = find_room}, &size,
+                           &error) < 0)
                 assert(*error.text);
         else if (bytes[0] != 'A') /* a header can claim a hole of any size */
-                assert(archive_pack(root, "a", archive, &error) == 0);
+                assert(archive_pack(root, "a", file_write_all, archive, &error) == 0);
         assert(file_remove_tree(root, NULL) == 0);
         assert(rmdir(folder) == 0); /* nothing else is in it */
         return 0;

@@ -1,4 +1,6 @@
 cli_sources += files(
+  'archive-link.c',
+  'archive.c',
   'command.c',
   'copies.c',
   'list.c',

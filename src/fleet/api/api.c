@@ -244,6 +244,7 @@ static const Route routes[] = {
         {"/faering/v1", "engine", fleet_engine_tunnel_handle, false, true},
         {"/faering/v1", "image-servers", fleet_image_servers_handle, false, false},
         {"/faering/v1", "changes", fleet_changes_handle, false, false},
+        {"/faering/v1", "copy-archive", fleet_copy_archive_handle, false, true},
         {"/faering/v1", "copy-intake", fleet_copy_intake_handle, false, true},
         {"/faering/v1", "done", fleet_done_handle, false, false},
         {"/faering/v1", "instances", fleet_instances_handle, false, false},

@@ -29,6 +29,7 @@ static const struct {
         {HTTP_METHOD_PUT, false, "/faering/v1/application-versions/", 3 * MIB, PLAN_VALUES},
         {HTTP_METHOD_POST, false, "/faering/v1/files/", 10 * MIB, UNIT_VALUES},
         {HTTP_METHOD_POST, false, "/faering/v1/plan", UNIT_BYTES, PLAN_VALUES},
+        {HTTP_METHOD_POST, true, "/faering/v1/copy-archive", MIB, UNIT_VALUES},
         {HTTP_METHOD_POST, true, "/faering/v1/copy-intake", MIB, UNIT_VALUES},
         {HTTP_METHOD_POST, true, "/faering/v1/verify", UNIT_BYTES, VERIFY_VALUES},
 };

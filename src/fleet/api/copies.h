@@ -11,5 +11,8 @@ int fleet_write_lone_copies(JsonWriter *json, const Registry *registry);
 int fleet_write_transfers(JsonWriter *json, const Registry *registry, const char *volume);
 void fleet_transfers_handle(FleetApi *api, HttpRequest *request, const char *path);
 
+/* copy-archive.c: export and import. */
+void fleet_copy_archive_handle(FleetApi *api, HttpRequest *request, const char *path);
+
 /* copy-intake.c: where another machine sends its data. */
 void fleet_copy_intake_handle(FleetApi *api, HttpRequest *request, const char *path);

@@ -5,6 +5,7 @@ fleet_api_sources = files(
   'changes.c',
   'conditions.c',
   'copies.c',
+  'copy-archive.c',
   'copy-intake.c',
   'discovery.c',
   'engine-tunnel.c',

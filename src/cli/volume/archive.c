@@ -1,0 +1,344 @@
+/*
+ * export and import. Both go by way of a stored copy: it is consistent while a slow reader takes its time, and the
+ * volume is not touched before all of an archive has arrived. A copy that is left behind goes within a day.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/fleet/drain-data.h"
+#include "cli/volume/archive-link.h"
+#include "cli/volume/volume.h"
+#include "os/file.h"
+
+enum { LISTED_SEC = 15, LOOK_MSEC = 50 };
+
+/* Waits until the cluster knows a copy that a machine has just stored, and gives the plan of the order. */
+static int await_listed(FleetGroup *group, const json_t *order, json_t **ret_plan) {
+        const Usec end = clock_monotonic() + LISTED_SEC * USEC_PER_SEC;
+
+        for (;; (void)usleep(LOOK_MSEC * 1000)) {
+                Error refusal = ERROR_NONE;
+                int code = fleet_transfer_check(group, order, ret_plan, &refusal);
+
+                if (code != 0 || *ret_plan)
+                        return code;
+                if (clock_monotonic() >= end) {
+                        fleet_complain(group, "%s", refusal.text);
+                        return CLI_FAILED;
+                }
+        }
+}
+
+static json_t *discard_order(const char *copy) {
+        return json_pack("{s:s, s:s}", "kind", "discard", "copy", copy);
+}
+
+/* A failure is told, but spoils nothing. */
+static void discard(FleetGroup *group, const char *copy) {
+        json_auto_t *order = discard_order(copy), *plan = NULL, *transfer = NULL;
+
+        if (await_listed(group, order, &plan) != 0 || fleet_transfer_order(group, order, &transfer) != 0)
+                fleet_complain(group, "warning: the temporary copy %s stays for up to a day", copy);
+}
+
+/* ---- export ---- */
+
+/* A file gets its name only when it is complete. */
+static char partial[PATH_MAX];
+
+static void on_signal(int number) {
+        (void)unlink(partial);
+        (void)signal(number, SIG_DFL);
+        (void)raise(number);
+}
+
+static int open_output(FleetGroup *group, const char *path, int *ret_fd) {
+        static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+        struct stat info;
+
+        if (!path) {
+                *ret_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
+        } else if (lstat(path, &info) == 0 && !S_ISREG(info.st_mode)) {
+                *ret_fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOCTTY, 0600);
+        } else {
+                (void)snprintf(partial, sizeof(partial), "%s.XXXXXX", path);
+                *ret_fd = mkostemp(partial, O_CLOEXEC);
+                for (size_t i = 0; *ret_fd >= 0 && i < ARRAY_SIZE(signals); i++)
+                        if (signal(signals[i], on_signal) == SIG_IGN)
+                                (void)signal(signals[i], SIG_IGN);
+        }
+        if (*ret_fd < 0) {
+                fleet_complain(group, "cannot write to %s: %m", path ?: "standard output");
+                return CLI_FAILED;
+        }
+        if (!isatty(*ret_fd))
+                return 0;
+        fleet_complain(group, "an archive is not written to a terminal; add -o FILE, or redirect the output");
+        return CLI_USAGE;
+}
+
+static int finish_output(FleetGroup *group, const char *path, int fd, int code) {
+        if (!*partial)
+                return code;
+        if (code == 0 && (fsync(fd) < 0 || rename(partial, path) < 0)) {
+                fleet_complain(group, "cannot write to %s: %m", path);
+                code = CLI_FAILED;
+        }
+        if (code == 0)
+                (void)file_sync_names(path, NULL); /* not all file systems can */
+        else
+                (void)unlink(partial);
+        return code;
+}
+
+static int download(FleetGroup *group, const char *name, const char *machine, const char *copy, int fd,
+                    const char *path) {
+        json_auto_t *request = json_pack("{s:s, s:s, s:s}", "do", "pack", "volume", name, "copy", copy);
+
+        return archive_download(group, machine, request, fd, path ?: "standard output");
+}
+
+static int export_stored(FleetGroup *group, const json_t *volume, const char *when, int fd, const char *path) {
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        json_t *copy = NULL;
+        int code = volume_choose_copy(group, volume, when, &copy);
+
+        if (code != 0)
+                return code;
+        volume_name_copy(copy, &facts);
+        (void)buffer_append_byte(&facts, '.');
+        volume_warn_of_copy(copy, &facts);
+        (void)fprintf(stderr, "Exporting %s\n", buffer_string(&facts) ?: "");
+        return download(group, cli_text(volume, "name"), cli_text(copy, "machine"), cli_text(copy, "id"), fd, path);
+}
+
+static int export_present(FleetGroup *group, const json_t *volume, int fd, const char *path) {
+        const char *name = cli_text(volume, "name");
+        json_auto_t *order =
+                json_pack("{s:s, s:s, s:s, s:b}", "kind", "copy", "name", name, "reason", "export", "only", 1);
+        json_auto_t *transfer = NULL;
+        int code = fleet_transfer_run(group, order, &transfer);
+
+        if (code != 0 && json_array_size(json_object_get(volume, "copies")) > 0)
+                fleet_complain(group, "--from exports an earlier copy; see \"%s copies %s\"", group->program, name);
+        if (code != 0)
+                return code;
+        if (*cli_text(transfer, "problem"))
+                fleet_complain(group, "warning: %s", cli_text(transfer, "problem"));
+        code = download(group, name, cli_text(transfer, "to"), cli_text(transfer, "copy"), fd, path);
+        discard(group, cli_text(transfer, "copy"));
+        return code;
+}
+
+int volume_verb_export(void *group, int argc, char **argv) {
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_free_ char *when = NULL, *output = NULL;
+        const Option options[] = {
+                {"from", 0, OPTION_STRING, "TIME", NULL,
+                 "export a copy that is kept: its ID, or a time such as \"2026-12-26 14:00\", yesterday or latest",
+                 &when, NULL},
+                {"output", 'o', OPTION_STRING, "FILE", NULL, "write to this file (default: standard output)", &output,
+                 NULL},
+                {0}};
+        _cleanup_close_ int fd = -1;
+        int code = volume_command_parse(group, "export", options, 1, 1, argc, argv, &command);
+        const char *path = output && !str_equals(output, "-") ? output : NULL;
+
+        if (code != 0)
+                return max_of(code, 0);
+        code = volume_command_find_copies(group, &command) ?: open_output(group, path, &fd);
+        if (code != 0)
+                return code;
+        code = when ? export_stored(group, command.volume, when, fd, path)
+                    : export_present(group, command.volume, fd, path);
+        return finish_output(group, path, fd, code);
+}
+
+/* ---- import ---- */
+
+static int open_input(FleetGroup *group, const char *path, int *ret_fd) {
+        struct stat info;
+
+        *ret_fd = path ? open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY) : fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
+        if (*ret_fd < 0 || fstat(*ret_fd, &info) < 0) {
+                fleet_complain(group, "cannot read %s: %m", path ?: "standard input");
+                return CLI_FAILED;
+        }
+        if (S_ISDIR(info.st_mode)) {
+                fleet_complain(group, "%s is a directory; pipe \"tar -C DIRECTORY -c .\" into this command",
+                               path ?: "standard input");
+                return CLI_FAILED;
+        }
+        if (!isatty(*ret_fd))
+                return 0;
+        fleet_complain(group, "an archive is not read from a terminal; name a file, or redirect the input");
+        return CLI_USAGE;
+}
+
+/* Sets the order's "machine", unless --to has. */
+static int choose_machine(FleetGroup *group, const json_t *volume, json_t *order) {
+        json_auto_t *targets = json_array();
+        const char *machine = cli_text(volume, "machine");
+        int code;
+
+        if (str_equals(cli_text(volume, "state"), "away")) {
+                fleet_complain(group,
+                               "volume %s is on %s, which is away. Bring that machine back, or give the volume up "
+                               "with \"%s abandon\"",
+                               cli_text(volume, "name"), fleet_place_label(volume).text, group->program);
+                return CLI_FAILED;
+        }
+        if (*cli_text(order, "machine"))
+                return 0;
+        code = *machine ? 0 : drain_list_targets(group, targets);
+        if (code != 0)
+                return code;
+        if (!*machine)
+                machine = cli_text(json_array_get(targets, 0), "id");
+        if (*machine)
+                return json_object_set_new(order, "machine", json_string(machine)) < 0 ? CLI_FAILED : 0;
+        fleet_complain(group, "all machines are cordoned, off, or workers; name one with --to");
+        return CLI_FAILED;
+}
+
+/* Lists the volumes that the archive replaces: this one, and those inside it. Refuses what the rewind would refuse
+ * only after the upload. */
+static int list_replaced(FleetGroup *group, const VolumeCommand *command, const char *machine, json_t *names) {
+        const char *name = command->arguments.items[0], *home = cli_text(command->volume, "machine");
+        const json_t *other, *under_way = fleet_transfer_of(command->volume, NULL);
+        size_t i;
+
+        if (under_way && !str_equals(cli_text(under_way, "kind"), "copy") &&
+            !str_equals(cli_text(under_way, "kind"), "discard")) {
+                fleet_complain(group, "a %s of volume %s is under way. Wait for its end, or run \"%s cancel %s\"",
+                               cli_text(under_way, "kind"), name, group->program, name);
+                return CLI_FAILED;
+        }
+        (void)json_array_append_new(names, json_string(name));
+        json_array_foreach (json_object_get(command->all, "volumes"), i, other) {
+                const char *its = cli_text(other, "name"), *its_home = cli_text(other, "machine");
+
+                if (str_equals(its, name) || !(str_equals(its_home, machine) || str_equals(its_home, home)))
+                        continue;
+                if (volume_contains(its, name)) {
+                        fleet_complain(group, "%s lies inside volume %s, and cannot be replaced alone", name, its);
+                        return CLI_FAILED;
+                }
+                if (volume_contains(name, its))
+                        (void)json_array_append_new(names, json_string(its));
+        }
+        if (*home && !str_equals(home, machine) &&
+            json_array_size(json_object_get(command->volume, "group")) > json_array_size(names)) {
+                fleet_complain(group,
+                               "volume %s must stay with the others of its group on %s. Import it there, and then use "
+                               "\"%s move\"",
+                               name, fleet_place_label(command->volume).text, group->program);
+                return CLI_FAILED;
+        }
+        return 0;
+}
+
+/* A machine can have files of a volume that fleet does not know yet. If it has none, nothing is asked. */
+static int confirm_import(FleetGroup *group, const VolumeCommand *command, const char *machine, const json_t *names) {
+        const char *name = command->arguments.items[0], *home = cli_text(command->volume, "machine");
+        json_auto_t *request = json_pack("{s:s, s:s}", "do", "look", "volume", name), *found = NULL;
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+        int code = archive_ask(group, machine, request, &found);
+
+        if (code != 0 || (!command->volume && !cli_flag(found, "hasFiles")))
+                return code;
+        (void)buffer_append_string(&facts, "This replaces all files of ");
+        volume_name_several(names, &facts);
+        (void)buffer_printf(&facts, " on %s with those of the archive.", fleet_machine_label(machine).text);
+        if (cli_flag(found, "hasFiles"))
+                (void)buffer_append_string(&facts, "\nWhat is there now is kept as a copy.");
+        if (*home && !str_equals(home, machine))
+                (void)buffer_printf(&facts, "\nThe data on %s stays there, and is no longer used.",
+                                    fleet_place_label(command->volume).text);
+        volume_name_units(command->all, names, "stop meanwhile", &facts);
+        return fleet_ask_user(group, &facts, command->yes);
+}
+
+static int put_in_place(FleetGroup *group, const json_t *order) {
+        const char *name = cli_text(order, "name"), *copy = cli_text(order, "copy");
+        json_auto_t *listed = discard_order(copy), *plan = NULL, *checked = NULL, *transfer = NULL, *all = NULL;
+        _cleanup_free_ char *replaced = NULL;
+        int code = await_listed(group, listed, &plan) ?: volume_order_check(group, order, &checked);
+
+        if (*cli_text(checked, "cannotRun"))
+                fleet_complain(group, "warning: %s", cli_text(checked, "cannotRun"));
+        code = code ?: fleet_transfer_run(group, order, &transfer);
+        if (code != 0) {
+                fleet_complain(group, "the archive's files stay for up to a day as the copy %s", copy);
+                return code;
+        }
+        discard(group, copy);
+        code = volume_wait_ready(group, json_object_get(transfer, "volumes")) ?: fleet_get_volumes(group, &all);
+        if (code != 0)
+                return code;
+        printf("Imported %s on %s\n", name, fleet_machine_label(cli_text(order, "machine")).text);
+        replaced = str_printf("%s-replaced", cli_text(transfer, "id"));
+        if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
+                printf("To undo this: %s rewind %s --to %s\n", group->program, name, replaced);
+        return 0;
+}
+
+static int import(FleetGroup *group, const VolumeCommand *command, char *target, int fd, const char *path) {
+        const char *name = command->arguments.items[0];
+        json_auto_t *order = json_pack("{s:s, s:s, s:b}", "kind", "rewind", "name", name, "only", 1);
+        json_auto_t *names = json_array(), *request = NULL, *result = NULL;
+        int code = volume_order_machine(group, target, order) ?: choose_machine(group, command->volume, order);
+        const char *machine = cli_text(order, "machine");
+
+        code = code ?: list_replaced(group, command, machine, names) ?: confirm_import(group, command, machine, names);
+        if (code != 0)
+                return code;
+        request = json_pack("{s:s, s:s, s:O}", "do", "unpack", "volume", name, "volumes", names);
+        code = archive_upload(group, machine, request, fd, path ?: "standard input", &result);
+        if (code != 0) {
+                fleet_complain(group, "nothing was changed");
+                return code;
+        }
+        if (json_object_set(order, "copy", json_object_get(result, "copy")) < 0)
+                return CLI_FAILED;
+        return put_in_place(group, order);
+}
+
+int volume_verb_import(void *group, int argc, char **argv) {
+        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_free_ char *target = NULL;
+        const Option options[] = {
+                {"to", 0, OPTION_STRING, "MACHINE", NULL,
+                 "the volume's home (default: its present one, or the voter with the most free space)", &target, NULL},
+                VOLUME_YES_OPTION(command),
+                {0}};
+        Error error = ERROR_NONE;
+        _cleanup_close_ int fd = -1;
+        int code = volume_command_parse(group, "import", options, 1, 2, argc, argv, &command);
+        const char *path;
+        char *name;
+
+        if (code != 0)
+                return max_of(code, 0);
+        name = command.arguments.items[0];
+        path = command.arguments.length > 1 && !str_equals(command.arguments.items[1], "-") ? command.arguments.items[1]
+                                                                                            : NULL;
+        volume_name_normalize(name);
+        if (volume_name_check(name, &error) < 0) {
+                fleet_complain(group, "\"%s\" cannot be a volume: %s", name, error.text);
+                return CLI_USAGE;
+        }
+        code = open_input(group, path, &fd) ?: fleet_get_volumes(group, &command.all);
+        if (code != 0)
+                return code;
+        command.volume = fleet_find_volume(command.all, name);
+        if (command.volume && !json_object_get(command.volume, "copies")) {
+                fleet_complain(group, COPIES_UNKNOWN);
+                return CLI_FAILED;
+        }
+        return import(group, &command, target, fd, path);
+}
