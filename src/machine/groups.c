@@ -2,12 +2,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fts.h>
 #include <poll.h>
 #include <sys/stat.h>
 
 #include "machine/hierarchy.h"
 #include "os/cgroup.h"
 #include "os/file.h"
+#include "os/freezer.h"
 
 enum {
         CLEAR_MSEC = 10000,
@@ -150,6 +152,19 @@ int groups_open_procs(const StringList *paths, int *fds, size_t *ret_n, Error *e
 
 /* ---- removing ---- */
 
+void groups_thaw(const StringList *paths) {
+        for (size_t i = 0; i < paths->length; i++) {
+                FTS *tree = fts_open((char *const[]){paths->items[i], NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
+                const FTSENT *entry;
+
+                while (tree && (entry = fts_read(tree)))
+                        if (entry->fts_info == FTS_D)
+                                (void)freezer_set(entry->fts_path, false); /* most hierarchies have no freezer */
+                if (tree)
+                        (void)fts_close(tree);
+        }
+}
+
 int groups_remove(const StringList *paths) {
         int r = 0;
 
@@ -207,6 +222,7 @@ int groups_clear(const char *record, Error *error) {
         if (r < 0)
                 return r;
         kill_all(&groups.roots);
+        groups_thaw(&groups.roots);
         /* the kernel tells nobody when the last process of a group of version 1 is gone */
         for (int waited = 0; (r = groups_remove(&groups.roots)) == -EBUSY && waited < CLEAR_MSEC;
              waited += CLEAR_STEP_MSEC)

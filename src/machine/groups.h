@@ -26,6 +26,9 @@ int groups_make(const Groups *groups, const char *machine, StringList *paths, Er
 /* Opens cgroup.procs of each; the caller closes them. `fds` has room for HIERARCHIES_MAX. */
 int groups_open_procs(const StringList *paths, int *fds, size_t *ret_n, Error *error);
 
+/* Thaws all groups at and below the folders. In version 1, a frozen process outlives even SIGKILL. */
+void groups_thaw(const StringList *paths);
+
 /* Removes a machine's folders with all below them. -EBUSY: not all of its processes are gone. */
 int groups_remove(const StringList *paths);
 

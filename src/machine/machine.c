@@ -13,6 +13,7 @@
 
 enum {
         GRACE_MSEC = 30000, /* init takes 20 s at most */
+        THAW_MSEC = 100,
         GROUPS_RETRY_MSEC = 10,
         GROUPS_RETRIES_MAX = 1000,
         READ_SIZE = 4096,
@@ -169,10 +170,17 @@ static void on_process_closed(Process *process) {
         run_step(run);
 }
 
+static void on_still_running(uv_timer_t *timer) {
+        groups_thaw(&((MachineRun *)timer->data)->groups);
+}
+
+/* The first process ends only after all others, also those that are paused. */
 static void pull_plug(MachineRun *run) {
         run->pulled = true;
-        if (process_is_running(&run->process))
-                (void)process_kill(&run->process, SIGKILL);
+        if (!process_is_running(&run->process))
+                return;
+        (void)process_kill(&run->process, SIGKILL);
+        (void)uv_timer_start(&run->timer, on_still_running, THAW_MSEC, THAW_MSEC);
 }
 
 static void on_grace_over(uv_timer_t *timer) {
