@@ -54,6 +54,13 @@ static bool is_there(const TransferCase *known, const char *id) {
         return machine && machine->status != WITNESS_AWAY && machine->status != WITNESS_OLD;
 }
 
+/* Why a machine is not there, for use after its name. */
+static const char *absence(const TransferCase *known, const char *id) {
+        const VolumeWitness *machine = machine_of(known, id);
+
+        return machine && machine->status == WITNESS_OLD ? "runs an older release" : "is away";
+}
+
 /* A volume without a home is held on the machine that it is going to. */
 static VolumeRecord held_record(const TransferCase *known, const char *name) {
         const VolumeRecord before = transfer_record_before(known->transfer, name);
@@ -208,16 +215,16 @@ int transfer_admit(const TransferCase *known, Error *error) {
         if (!reads_volumes && !known->has_copy)
                 return error_set(error, -EINVAL, "copy %s no longer exists", transfer->copy);
         if (!reads_volumes && !is_there(known, transfer->from))
-                return error_set(error, -EINVAL, "copy %s is on %s, which is away", transfer->copy,
-                                 transfer_machine_name(known, transfer->from));
+                return error_set(error, -EINVAL, "copy %s is on %s, which %s", transfer->copy,
+                                 transfer_machine_name(known, transfer->from), absence(known, transfer->from));
         if (transfer->kind == TRANSFER_DISCARD)
                 return 0;
         r = reads_volumes ? admit_reading(known, error) : 0;
         if (r < 0)
                 return r;
         if (*transfer->to && !is_there(known, transfer->to))
-                return error_set(error, -EINVAL, "%s is away, or runs an older release",
-                                 transfer_machine_name(known, transfer->to));
+                return error_set(error, -EINVAL, "%s %s", transfer_machine_name(known, transfer->to),
+                                 absence(known, transfer->to));
         return reads_volumes ? 0 : admit_writing(known, error);
 }
 
@@ -373,7 +380,7 @@ static int judge_undecided(const TransferCase *known, TransferAction *action) {
                 return transfer->step == STEP_STOPPING ? judge_stopping(known, action) : judge_job(known, action);
         if (transfer->kind == TRANSFER_COPY && job_state(known->job) == JOB_DONE)
                 return judge_job(known, action);
-        (void)error_set(&action->why, 0, "%s is away", transfer_machine_name(known, away));
+        (void)error_set(&action->why, 0, "%s %s", transfer_machine_name(known, away), absence(known, away));
         if (transfer->kind == TRANSFER_COPY || !machine_of(known, away) ||
             (transfer->kind != TRANSFER_MOVE && transfer->step == STEP_STOPPING))
                 return give_up(action);
