@@ -78,6 +78,19 @@ static void add_row(Table *table, const json_t *volume) {
         add_cell(table, &text);
 }
 
+/* Data that is being sent or received, or is kept until the units have tried the new. */
+static bool is_in_transfer(const json_t *volume, const char *machine) {
+        const json_t *transfer;
+        size_t i;
+
+        json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
+                if (!fleet_transfer_is_finished(transfer) && *cli_text(transfer, "to") &&
+                    !str_equals(cli_text(transfer, "kind"), "copy") &&
+                    (str_equals(cli_text(transfer, "to"), machine) || str_equals(cli_text(transfer, "from"), machine)))
+                        return true;
+        return false;
+}
+
 /* On standard error, so that the table stays one row a volume. */
 static void tell_troubles(const json_t *volume) {
         bool ready = str_equals(cli_text(volume, "state"), "ready");
@@ -89,7 +102,8 @@ static void tell_troubles(const json_t *volume) {
         json_array_foreach (json_object_get(volume, "dataOn"), i, copy) {
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-                if (ready && str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")))
+                if ((ready && str_equals(cli_text(copy, "machine"), cli_text(volume, "machine"))) ||
+                    is_in_transfer(volume, cli_text(copy, "machine")))
                         continue;
                 fleet_volume_machine(cli_text(copy, "machine"), cli_text(copy, "hostname"), &text);
                 (void)buffer_append_string(&text, json_object_get(copy, "size") ? " has " : " has some");
