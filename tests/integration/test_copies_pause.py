@@ -26,7 +26,7 @@ ExecStart=/bin/sh -c 'trap "exit 0" TERM; {LOOP.format("/srv/db/unit")}'
 UNIT = "writer@one.service"
 
 
-@pytest.fixture(name="machine", scope="module", params=["hybrid", "v2"])
+@pytest.fixture(name="machine", scope="module", params=["v2", pytest.param("hybrid", marks=pytest.mark.full)])
 def make_machine(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
     if request.param == "hybrid" and Path("/sys/fs/cgroup/cgroup.procs").exists():
         pytest.skip("this machine has only version 2 of control groups")
