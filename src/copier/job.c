@@ -8,11 +8,6 @@
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
 
-int job_out_of_memory(Error *error) {
-        (void)error_set(error, -ENOMEM, "out of memory");
-        return -ENOMEM;
-}
-
 int job_read(Job *job, Error *error) {
         job->json = lseek(JOB_FD, 0, SEEK_SET) < 0 ? NULL : json_loadfd(JOB_FD, 0, NULL);
         (void)close(JOB_FD);

@@ -3,6 +3,8 @@
  * What a run of faering-copy is to do (fleet/copy/copier.h), and what fleet has told it about this machine. The program
  * is single-threaded and blocks. It may be killed at any point, and the same job can then be repeated.
  */
+#include <errno.h>
+
 #include "fleet/agent/volume-disk.h"
 #include "fleet/copy/manifest.h"
 
@@ -47,4 +49,8 @@ void roots_deinit(Roots *roots);
 int roots_check_inner(const Roots *roots, json_t *volumes, Error *error);
 
 int job_look(Job *job, const char *volume, VolumeFinding *ret, Error *error);
-int job_out_of_memory(Error *error);
+
+static inline int job_out_of_memory(Error *error) {
+        (void)error_set(error, -ENOMEM, "out of memory");
+        return -ENOMEM;
+}

@@ -196,8 +196,11 @@ static int start_job(Copier *base, json_t *json, const CopierEvents *events, voi
                 .input = on_input, .input_end = stream_close, .failed = on_stream_failed, .closed = on_stream_closed};
         LocalCopier *copier = container_of(base, LocalCopier, base);
         _cleanup_free_ CopierJob *job = calloc(1, sizeof(*job));
-        int fd = job ? spawn(copier, json, job, error) : error_set(error, -ENOMEM, "out of memory");
+        int fd;
 
+        if (!job)
+                return error_set(error, -ENOMEM, "out of memory");
+        fd = spawn(copier, json, job, error);
         if (fd < 0)
                 return fd;
         job->events = events;

@@ -226,7 +226,11 @@ static void order_transfer(FleetApi *api, HttpRequest *request) {
         TransferOrder order = {0};
         int check = 0, r = picture ? read_order(body, &order, &check, &error) : -ENOMEM;
 
-        r = r ?: registry_plan_transfer(api->registry, picture, &order, &transfer, &error);
+        if (r < 0) {
+                refuse(request, r, &error);
+                return;
+        }
+        r = registry_plan_transfer(api->registry, picture, &order, &transfer, &error);
         if (r < 0)
                 refuse(request, r, &error);
         else if (r > 0)
