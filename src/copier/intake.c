@@ -192,6 +192,15 @@ static int receive(Session *session, Error *error) {
                                         watch_room, session, error);
 }
 
+/* Only a session whose last pass was complete here is committed, whatever the sender believes. */
+static int note_outcome(Session *session, bool complete, Error *error) {
+        if (complete != field_is_true(session->note, "incomplete"))
+                return 0;
+        if (json_object_set_new(session->note, "incomplete", json_boolean(!complete)) < 0)
+                return job_out_of_memory(error);
+        return save_note(session, error);
+}
+
 int intake_receive(Job *job, json_t *request, Error *error) {
         _cleanup_(session_deinit) Session session = {.lock = -1};
         int r = session_begin(&session, job, request, error) ?: check_token(&session, error);
@@ -200,7 +209,7 @@ int intake_receive(Job *job, json_t *request, Error *error) {
                 return r;
         r = receive(&session, error);
         if (r >= 0 || r == JOB_TEMPORARY) /* rsync has told the sender itself */
-                return 0;
+                return note_outcome(&session, r == 0, error);
         if (r == -ENOSPC && !session.generation) {
                 (void)file_remove_tree(session.data, NULL);
                 (void)json_object_del(session.note, "token");
@@ -268,6 +277,8 @@ static int take_step(Session *session, const char *from, json_t **ret, Error *er
                 return r;
         if (is_step(session, "sync") && session->generation)
                 return intake_sync_volumes(session, error);
+        if (is_step(session, "commit") && field_is_true(session->note, "incomplete"))
+                return error_set(error, -EIO, "its rsync could not write all files");
         if (is_step(session, "commit"))
                 return session->generation ? commit_volumes(session, error) : commit_copy(session, from, ret, error);
         return error_set(error, -EINVAL, "it does not know the step \"%s\"", field_text(session->request, "step"));

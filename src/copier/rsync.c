@@ -154,8 +154,9 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
                 return error_set(error, -EINVAL, "the sender's rsync asks for options that are not allowed");
         if (chdir(folder) < 0)
                 return error_set_errno(error, -errno, "cannot enter %s", folder);
+        /* Otherwise the sender would learn of a file that cannot be written only from the status of its remote shell. */
         ADD(&arguments, "rsync", "--server", field_text(request, "options"), COMMON_OPTIONS, TIMEOUT_OPTION,
-            field_is_true(request, "deletes") ? "--delete" : "--force");
+            "--stderr=client", field_is_true(request, "deletes") ? "--delete" : "--force");
         if (basis)
                 ADD(&arguments, "--link-dest", basis);
         /* rsync would replace a file that was just forced over with a link to the basis, if size and time are the same. */

@@ -42,6 +42,8 @@ static int run_pass(Sender *sender, RsyncPass *pass, Error *error) {
 
         pass->folder = sender->view;
         r = request ? rsync_send(sender->job, sender->holder, request, pass, error) : job_out_of_memory(error);
+        if (r == RSYNC_PARTIAL)
+                return sender_blame_holder(sender, r, error);
         if (r != JOB_TEMPORARY || pass->deadline)
                 return r;
         if (sender_ask(sender, sender_request(sender, "problem"), NULL, &there) == JOB_TEMPORARY || !*there.text)
