@@ -98,7 +98,7 @@ static int hold_job_of_shell(const Job *job, json_t *holder, json_t *request, co
 
 int rsync_send(const Job *job, json_t *holder, json_t *request, const RsyncPass *pass, Error *error) {
         _cleanup_free_ char *shell = str_printf("--rsh=/proc/%d/exe " RSYNC_SHELL_ARGUMENT, (int)getpid());
-        _cleanup_free_ char *source = str_printf("%s/", pass->folder);
+        _cleanup_free_ char *source = str_printf("%s/%s", pass->folder, pass->only ?: "");
         _cleanup_close_ int files = hold(pass->files.data ? pass->files : slice_from(""));
         _cleanup_close_ int shell_job = hold_job_of_shell(job, holder, request, pass);
         Progress progress = {.total = pass->total};

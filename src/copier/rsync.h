@@ -7,6 +7,7 @@
 
 typedef struct RsyncPass {
         const char *folder;
+        const char *only; /* the one entry of it that a pass over the whole tree takes; NULL: all */
         Slice files; /* paths with NULs that are sent whatever their times; data NULL: the whole tree, with deletions */
         bool from_basis;  /* unchanged files become links to the holder's last copy. Only regular files are sent then */
         bool whole_files; /* no differences are computed */

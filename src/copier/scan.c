@@ -46,6 +46,7 @@ static int take_entry(const ScanSpec *spec, const Root *root, const FTSENT *entr
                 (uint64_t)file->st_blocks * 512 / (spec->shared ? 1 : max_of(file->st_nlink, (nlink_t)1));
 
         scan->fingerprint += digest;
+        scan->has_links |= !S_ISDIR(file->st_mode) && file->st_nlink > 1;
         if (changed > scan->latest_at) {
                 free(scan->latest);
                 scan->latest = str_printf("%s%s", root->name, below);

@@ -12,6 +12,7 @@ typedef struct Scan {
         Index settled;  /* sorted */
         Buffer changed; /* paths of regular files below the scanned directory, each with a NUL */
         uint64_t bytes, changed_bytes;
+        bool has_links;       /* some file has several names */
         json_t *sizes;        /* of each root, by its name */
         uint64_t fingerprint; /* of all entries, also directories and links */
         char *latest;         /* the entry that was changed last, as its volume and a path in that */

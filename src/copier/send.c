@@ -35,7 +35,7 @@ static void tell_doing(const Sender *sender, const char *what, uint64_t total) {
 /* ---- passes ---- */
 
 /* The holder may know better why rsync has failed. */
-static int run_pass(Sender *sender, RsyncPass *pass, Error *error) {
+static int run_rsync(Sender *sender, RsyncPass *pass, Error *error) {
         json_auto_t *request = sender_request(sender, "rsync");
         Error there = ERROR_NONE;
         int r;
@@ -49,6 +49,49 @@ static int run_pass(Sender *sender, RsyncPass *pass, Error *error) {
         if (sender_ask(sender, sender_request(sender, "problem"), NULL, &there) == JOB_TEMPORARY || !*there.text)
                 return sender_blame_holder(sender, r, error);
         return error_set(error, -EREMOTEIO, "%s", there.text);
+}
+
+/* Takes the paths in that root off the front of a scan's list. */
+static Slice take_files_of(const Root *root, Slice *files) {
+        const size_t length = strlen(root->key);
+        Slice taken = {files->data, 0};
+
+        while (taken.length < files->length) {
+                const char *path = files->data + taken.length;
+
+                if (!str_starts_with(path, root->key) || (path[length] != '/' && path[length] != '\0'))
+                        break;
+                taken.length += strlen(path) + 1;
+        }
+        *files = (Slice){files->data + taken.length, files->length - taken.length};
+        return taken;
+}
+
+/* Each volume of a new home is a mount of its own, and no hard link crosses those. So rsync must not see two at once. */
+static int run_pass(Sender *sender, const Scan *scan, RsyncPass *pass, Error *error) {
+        Slice files = pass->files;
+        int worst = 0;
+
+        if (sender_makes_copy(sender) || !scan->has_links)
+                return run_rsync(sender, pass, error);
+        for (size_t i = 0; i < sender->roots.length; i++) {
+                const Root *root = &sender->roots.items[i];
+                RsyncPass one = *pass;
+                Error why = ERROR_NONE;
+                int r;
+
+                one.total = min_of(pass->total, field_amount(scan->sizes, root->name));
+                if (files.data)
+                        one.files = take_files_of(root, &files);
+                else
+                        one.only = root->key;
+                r = one.only || one.files.length > 0 ? run_rsync(sender, &one, &why) : 0;
+                if (r < 0 || r > worst)
+                        worst = error_set(error, r, "%s", why.text);
+                if (r < 0)
+                        break;
+        }
+        return worst;
 }
 
 /* Differences save the network, and whole files save computing. Which is quicker depends on the data and the machines. */
@@ -69,7 +112,7 @@ static int send_changed(Sender *sender, Scan *scan, RsyncPass pass, Error *error
         pass.files = buffer_text(&scan->changed);
         pass.total = scan->changed_bytes;
         if (pass.files.length > 0)
-                r = run_pass(sender, &pass, error);
+                r = run_pass(sender, scan, &pass, error);
         if (scan->changed_bytes >= FEW_BYTES && !pass.from_basis) {
                 sender->cost[pass.whole_files] = (clock_monotonic() - begun) * 1000 / (scan->changed_bytes / 1024) + 1;
                 sender->measured = scan->changed_bytes;
@@ -106,7 +149,7 @@ static int send_first_pass(Sender *sender, Error *error) {
                 return r;
         memset(sender->cost, 0, sizeof(sender->cost));
         remember_progress(sender);
-        return min_of(run_pass(sender, &tree, error), 0);
+        return min_of(run_pass(sender, &scan, &tree, error), 0);
 }
 
 /* *ret_left: the bytes of the files that keep changing. */
@@ -146,7 +189,7 @@ static int send_last_pass(Sender *sender, const Pause *pause, Usec deadline, Sca
         if (r < 0)
                 return r;
         pass.total = scan->changed_bytes;
-        sent = send_changed(sender, scan, pass, &why) ?: run_pass(sender, &pass, &why);
+        sent = send_changed(sender, scan, pass, &why) ?: run_pass(sender, scan, &pass, &why);
         if (sent < 0)
                 return error_set(error, sent, "%s", why.text);
         r = scan_run(&(ScanSpec){.folder = sender->view, .roots = &sender->roots}, &after, error);
