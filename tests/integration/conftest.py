@@ -22,7 +22,8 @@ HANGS_SECONDS = 600  # four times what the longest takes beside the others
 LONG = re.compile(r"test_(host|fleet_scenarios|fleet_upgrade|upgrade|kill|demo|faults)")
 # These run daemons that must sync within a time limit. Their files are in memory, because a sync on a disk also waits for what the builds
 # and the other tests write there. The others, among them test_store.py and those of containers and images, use a real disk.
-IN_MEMORY = re.compile(r"test_(auth|cluster_key|demo|discovery|docs_local|etcdctl|faults|fleet|guard|hostile|hosts|kill|machines|members|proxy|key_prefix|v2)")
+IN_MEMORY = re.compile(r"test_(auth|cluster_key|copies_faults|demo|discovery|docs_local|etcdctl|faults|fleet|guard|hostile|hosts|"
+                       r"kill|machines|members|proxy|key_prefix|v2)")
 LOG_TAIL = 1500
 
 
