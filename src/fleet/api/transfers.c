@@ -191,11 +191,18 @@ static int read_order(json_t *body, TransferOrder *ret, int *ret_check, Error *e
 /* Appends why the units could not run on the transfer's new home, if it has one. */
 static int find_misfit(const Picture *picture, const char *name, const Transfer *transfer, Buffer *why) {
         _cleanup_copy_group_ CopyGroup group = {0};
+        const char *volume;
+        json_t *record;
 
         if (!transfer_replaces_data(transfer) || transfer->step != STEP_QUEUED ||
             (transfer->kind == TRANSFER_MOVE && str_equals(transfer->from, transfer->to)))
                 return 0;
-        return copy_group_of(picture, name, &group) ?: copy_group_find_misfit(picture, &group, transfer->to, why);
+        if (copy_group_of(picture, name, &group) < 0)
+                return -ENOMEM;
+        json_object_foreach (transfer->volumes, volume, record) /* after a restore, they have no home and are in no group */
+                if (!string_list_contains(&group.volumes, volume) && string_list_add(&group.volumes, volume) < 0)
+                        return -ENOMEM;
+        return copy_group_find_misfit(picture, &group, transfer->to, why);
 }
 
 static void respond_with_plan(HttpRequest *request, const Transfer *transfer, Buffer *misfit) {
