@@ -112,7 +112,7 @@ def test_a_deploy_stops_if_its_copy_cannot_be_made(three: Machines) -> None:
     with shop(three, "stuck") as app:
         del app.services["migrate"], app.services["web"]
         output = app.deploy("--copy-every", "1h", "--copy-to", "nowhere")
-        assert "warning: the data has no copy yet" in output and "nowhere" in output
+        assert "warning: the data has no copy yet" in output and "nowhere, but no machine has that name" in output
         app.services["db"]["environment"]["VERSION"] = "2"
         done = app.try_deploy()
         assert done.returncode == 1 and "nothing was changed. --no-copy" in done.stderr, done.stderr

@@ -5,6 +5,7 @@
 #include "cli/fleet/names.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
+#include "fleet/unit/application-keys.h"
 
 enum { FIRST_COPY_SEC = 15, LOOK_MSEC = 1250 };
 
@@ -24,6 +25,23 @@ bool app_copies_change(const App *app, const json_t *version, const char *servic
         return false;
 }
 
+/* A mistyped name would otherwise show only when the next copy is due. The machine may also be about to join. */
+static void warn_of_unknown_holders(const App *app, const char *to) {
+        const StringList *known = &fleet_names()->names;
+        Slice rest = slice_from(to), word;
+
+        while (known->length > 0 && rest.length > 0 && slice_split(&rest, ' ', &word)) {
+                _cleanup_string_list_ StringList name = {0};
+                bool exists = string_list_take(&name, slice_dup(word)) < 0;
+
+                for (size_t i = 0; i < known->length && !exists; i++)
+                        exists = machine_names_admit(&name, known->items[i]);
+                if (!exists)
+                        fleet_complain(app->group, "warning: the copies are to go to %s, but no machine has that name",
+                                       name.items[0]);
+        }
+}
+
 void app_describe_copies(const App *app, const json_t *version) {
         const char *every = wanted(app, version, APP_COPY_EVERY), *to = wanted(app, version, APP_COPY_TO);
         const char *keep = wanted(app, version, APP_COPY_KEEP);
@@ -41,6 +59,7 @@ void app_describe_copies(const App *app, const json_t *version) {
                        earlier(app, APP_COPY_EVERY));
         else
                 printf("The data has no copy, and is lost with its machine. --copy-every 1h keeps one on another.\n");
+        warn_of_unknown_holders(app, to);
 }
 
 /* The first volume of the version's services that has a home, from fleet_get_volumes(); with `only_copied`, one that is copied. */
@@ -115,8 +134,10 @@ int app_copy_before(App *app, const json_t *version) {
         }
         if (shell_quote_if_needed(name, &word) < 0 || !buffer_string(&word))
                 return app_out_of_memory(app);
-        printf("  The copy is on %s. To return to it: faering volume rewind %s --to %s\n",
-               fleet_machine_label(cli_text(transfer, "to")).text, buffer_string(&word), cli_text(transfer, "copy"));
+        printf("  The copy is on %s. To return %sto it: faering volume rewind %s --to %s\n",
+               fleet_machine_label(cli_text(transfer, "to")).text,
+               json_array_size(json_object_get(transfer, "volumes")) > 1 ? "all its volumes " : "", buffer_string(&word),
+               cli_text(transfer, "copy"));
         if (*cli_text(transfer, "problem"))
                 fleet_complain(app->group, "warning: %s", cli_text(transfer, "problem"));
         return app_look(app);
