@@ -11,6 +11,8 @@
 #define REPOSITORY "RESTIC_REPOSITORY"
 #define PASSWORD "RESTIC_PASSWORD"
 
+enum { SECRET_MIN = 8 };
+
 static int add_variable(json_t *variables, const char *line, Error *error) {
         const int length = (int)strcspn(line, "=");
         const char *value = line + length + (line[length] == '=');
@@ -85,8 +87,11 @@ static Slice password_in(const char *repository) {
         return colon ? (Slice){colon + 1, (size_t)(end - colon - 1)} : (Slice){"", 0};
 }
 
-/* How long the longest secret is with which the text begins. */
-static size_t secret_at(const json_t *variables, const char *text) {
+/*
+ * How long the longest secret is with which the text begins. A short one counts only as the password of a URL: elsewhere it
+ * is part of some word, and the stars would give it away.
+ */
+static size_t secret_at(const json_t *variables, const char *text, bool after_colon) {
         size_t longest = 0;
         const json_t *value;
         const char *name;
@@ -99,7 +104,8 @@ static size_t secret_at(const json_t *variables, const char *text) {
                 else if (!strstr(name, "PASS") && !strstr(name, "SECRET") && !strstr(name, "KEY") &&
                          !strstr(name, "TOKEN") && !strstr(name, "SAS"))
                         continue;
-                if (strncmp(text, secret.data, secret.length) == 0)
+                if (strncmp(text, secret.data, secret.length) == 0 &&
+                    (secret.length >= SECRET_MIN || (after_colon && text[secret.length] == '@')))
                         longest = max_of(longest, secret.length);
         }
         return longest;
@@ -108,8 +114,8 @@ static size_t secret_at(const json_t *variables, const char *text) {
 char *offsite_redact(const json_t *variables, const char *text) {
         _cleanup_buffer_ Buffer result = BUFFER_INIT;
 
-        while (*text) {
-                const size_t length = secret_at(variables, text);
+        for (const char *start = text; *text;) {
+                const size_t length = secret_at(variables, text, text > start && text[-1] == ':');
 
                 (void)(length > 0 ? buffer_append_string(&result, "***") : buffer_append_byte(&result, *text));
                 text += length ?: 1;

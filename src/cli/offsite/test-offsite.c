@@ -39,14 +39,14 @@ static void test_bad_variables_are_refused_without_their_values(void **state) {
 
 static void test_secrets_are_taken_out_of_messages(void **state) {
         static const char file[] = "RESTIC_REPOSITORY=rest:https://me:p@ss@host:80/a\r\nRESTIC_PASSWORD=a \"b\" $c\r\n"
-                                   "AWS_SECRET_ACCESS_KEY=hush\r\nAWS_DEFAULT_REGION=eu\r\n";
+                                   "AWS_SECRET_ACCESS_KEY=hush-hush\r\nB2_ACCOUNT_KEY=e\r\nAWS_DEFAULT_REGION=eu\r\n";
         json_auto_t *variables = NULL;
         _cleanup_free_ char *text = NULL;
 
         (void)state;
         assert_int_equal(offsite_variables_parse(slice_from(file), &variables, NULL), 0);
         assert_null(offsite_local_path(variables));
-        text = offsite_redact(variables, "https://me:p@ss@host:80/a in eu: hush, a \"b\" $c");
+        text = offsite_redact(variables, "https://me:p@ss@host:80/a in eu: hush-hush, a \"b\" $c");
         assert_string_equal(text, "https://me:***@host:80/a in eu: ***, ***");
 }
 
