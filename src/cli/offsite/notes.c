@@ -2,6 +2,7 @@
 #include "cli/offsite/notes.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "cli/fleet/copies.h"
 #include "cli/offsite/settings.h"
@@ -79,6 +80,20 @@ json_t *offsite_notes_peek(System *system) {
 
 /* ---- the schedule ---- */
 
+CopiesText offsite_interval(int64_t seconds) {
+        static const struct {
+                int64_t seconds;
+                const char *name;
+        } units[] = {{24 * 3600, "d"}, {3600, "h"}, {60, "min"}, {1, "s"}};
+        CopiesText result;
+        size_t i = 0;
+
+        while (seconds % units[i].seconds != 0)
+                i++;
+        (void)snprintf(result.text, sizeof(result.text), "%lld%s", (long long)(seconds / units[i].seconds), units[i].name);
+        return result;
+}
+
 static bool is_current(const json_t *request, const json_t *note) {
         return note && str_equals(json_text(note, "settings"), json_text(request, "settings"));
 }
@@ -133,7 +148,7 @@ static void judge_note(Judging *judging, const json_t *note, const char *what, c
         add_problem(judging, machine,
                     json_sprintf("The off-site run for %s is overdue: none has %s for %s, and one is due every %s.",
                                  what, is_busy ? "ended" : "been made", span_since(judging, since).text,
-                                 copies_span((uint64_t)judging->every).text),
+                                 offsite_interval(judging->every).text),
                     json_string(is_busy ? "It is under way. If runs always take that long, give \"faering offsite "
                                           "set\" a longer --every."
                                         : "\"faering fleet status " OFFSITE_UNIT "\" says why. If you want no off-site "
@@ -190,7 +205,7 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
                                : 0;
         if (!request) {
                 add_problem(&judging, "", json_string("Off-site saving is paused, because this cluster was restored."),
-                            json_string("When the data is back, \"faering offsite run\" resumes it."));
+                            json_string("\"faering offsite restore\" brings the data back. After that, \"faering offsite run\" resumes the saving."));
                 return judging.lacks_memory ? -ENOMEM : 0;
         }
         judge_note(&judging, cluster, "the cluster's backup", "", json_object_get(notes, "turn"));

@@ -10,6 +10,7 @@
  */
 #include <jansson.h>
 
+#include "cli/fleet/copies.h"
 #include "cluster/rules/system.h"
 
 #define OFFSITE_KEYS "/_faering/offsite"
@@ -36,6 +37,9 @@ json_t *offsite_notes_peek(System *system);
 
 /* Adds one key of the store. -ENOMEM. */
 int offsite_notes_add(json_t *notes, const char *path, const char *value);
+
+/* A setting as the options take it, without rounding: "150min", "30d". */
+CopiesText offsite_interval(int64_t seconds);
 
 /* Whether the note is of a run with the present settings that began after the latest request. */
 bool offsite_has_answered(const json_t *request, const json_t *note);

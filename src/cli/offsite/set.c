@@ -210,8 +210,8 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
                 return r;
         printf("The cluster saves there %severy %s, and keeps a snapshot of each day for %s.\n"
                "Keep %s and the passphrase outside the cluster: nothing can be restored without them.\n",
-               setting->is_paused ? "" : "now and ", copies_span((uint64_t)every).text,
-               copies_span((uint64_t)keep).text, env_file);
+               setting->is_paused ? "" : "now and ", offsite_interval(every).text,
+               offsite_interval(keep).text, env_file);
         if (setting->is_paused)
                 printf("It is paused until you run \"faering offsite run\".\n");
         return 0;

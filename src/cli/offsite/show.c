@@ -114,8 +114,8 @@ static int show(Offsite *offsite, bool as_json, Error *error) {
                 return 0;
         }
         printf("The cluster saves to %s every %s, and keeps a snapshot of each day for %s.\n",
-               repository ?: "its repository", copies_span((uint64_t)app_number(settings, "every")).text,
-               copies_span((uint64_t)app_number(settings, "keep")).text);
+               repository ?: "its repository", offsite_interval(app_number(settings, "every")).text,
+               offsite_interval(app_number(settings, "keep")).text);
         return print_machines(offsite) ?: min_of(print_verdict(offsite), 0);
 }
 
