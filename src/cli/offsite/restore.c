@@ -73,14 +73,14 @@ static void reading_deinit(Reading *reading) {
 static int parse(Reading *reading, const FilesUsage *usage, int argc, char **argv) {
         FleetGroup *group = reading->offsite.group;
         const int code = files_parse(group, usage, argc, argv, &reading->arguments);
-        Error error = ERROR_NONE;
         time_t at;
 
         reading->at = INT64_MAX;
         if (code != 0 || !reading->when)
                 return code;
-        if (moment_parse(reading->when, (time_t)offsite_now(), &at, &error) < 0) {
-                fleet_complain(group, "--at: %s", error.text);
+        if (moment_parse(reading->when, (time_t)offsite_now(), &at, NULL) < 0) {
+                fleet_complain(group, "--at \"%s\": expected a time in the past, such as \"yesterday 14:00\" or 3d",
+                               reading->when);
                 return CLI_USAGE;
         }
         reading->at = at;

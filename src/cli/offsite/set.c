@@ -1,5 +1,7 @@
 /* "faering offsite set" and "off": the bundles, the unit that runs on every machine with secrets, and the keys in the store. */
 #include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
 
 #include "base/encode.h"
 #include "base/random.h"
@@ -165,6 +167,33 @@ static int store_settings(Setting *setting, json_t *record, Error *error) {
                        ?: remove_bundles(offsite->group, record, error);
 }
 
+/* A mount that is missing would leave the "off-site" data on the disk that it is meant to outlive. */
+static void warn_of_own_disk(const Offsite *offsite) {
+        static const char *const own[] = {"/", MACHINE_FLEET_DATA};
+        const char *path = offsite_local_path(offsite->restic.variables);
+        struct statx repository, other;
+
+        if (!path || statx(AT_FDCWD, path, 0, STATX_MNT_ID, &repository) < 0 || !(repository.stx_mask & STATX_MNT_ID))
+                return;
+        for (size_t i = 0; i < ARRAY_SIZE(own); i++)
+                if (statx(AT_FDCWD, own[i], 0, STATX_MNT_ID, &other) == 0 && other.stx_mnt_id == repository.stx_mnt_id) {
+                        fleet_complain(offsite->group,
+                                       "warning: %s is on this machine's own disk, and is lost with it. Each machine "
+                                       "must have the same outside storage mounted there",
+                                       path);
+                        return;
+                }
+}
+
+/* -ENOENT: a new one is needed. Somebody may have removed its bundle, which no unit uses. */
+static int check_passphrase(const Setting *setting, const char *bundle, Error *error) {
+        _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT;
+
+        if (setting->passphrase_file || !*bundle)
+                return -ENOENT;
+        return offsite_unseal(setting->offsite.group, bundle, OFFSITE_PASSPHRASE_FILE, &passphrase, error);
+}
+
 static int set(Setting *setting, const char *env_file, json_int_t every, json_int_t keep, Error *error) {
         Offsite *offsite = &setting->offsite;
         _cleanup_free_ char *cluster = NULL, *repository = NULL, *id = NULL;
@@ -186,9 +215,9 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
         r = name_cluster(offsite, &cluster, error);
         if (r < 0)
                 return r;
-        r = setting->passphrase_file || !*cli_text(before, "passphrase")
-                    ? passphrase_get(setting->passphrase_file, true, &setting->passphrase, error)
-                    : 0;
+        r = check_passphrase(setting, cli_text(before, "passphrase"), error);
+        if (r == -ENOENT)
+                r = passphrase_get(setting->passphrase_file, true, &setting->passphrase, error);
         if (r < 0)
                 return r;
         r = restic_provide_repository(&offsite->restic, error);
@@ -201,6 +230,7 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
         if (!id || !repository)
                 return -ENOMEM;
         printf("%s the repository %s.\n", r > 0 ? "Created" : "Opened", repository);
+        warn_of_own_disk(offsite);
         r = store_settings(setting,
                            json_pack("{s:i, s:s, s:s, s:I, s:I, s:s}", "format", OFFSITE_FORMAT, "id", id, "cluster",
                                      cluster, "every", every, "keep", keep, "image",
