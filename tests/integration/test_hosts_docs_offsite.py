@@ -130,6 +130,17 @@ def test_old_snapshots_go_and_one_volume_comes_back(hosts: Hosts) -> None:
 
 
 @pytest.mark.full
+def test_a_removed_volume_comes_back(hosts: Hosts) -> None:
+    host = hosts[3]
+    (old,) = snapshots(host, "copy")[-1:]
+    host.sh("faering app remove shop --yes; faering volume remove shop_rows --yes")
+    at = host.sh(f"date -d @{old['at']} '+%F %T'").strip()
+    (rewind,) = re.findall(r"faering volume rewind .*", host.ok("faering", "offsite", "restore", "shop_rows", "--at", at))
+    host.sh(f"{rewind} --yes")
+    assert host.read(f"{ROWS}/table") == "row\n" and volumes(host)["shop_rows"]["state"] == "ready"
+
+
+@pytest.mark.full
 def test_a_worker_saves_only_with_secrets_and_never_gets_the_passphrase(hosts: Hosts) -> None:
     voter, worker = hosts[2], hosts.add()
     worker.power_on()

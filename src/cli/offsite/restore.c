@@ -264,23 +264,31 @@ static json_t *find_volume(json_t *all, const json_t *snapshot) {
         return NULL;
 }
 
-static bool is_listed(json_t *all, const json_t *snapshot) {
-        return cli_flag(copies_find(json_object_get(find_volume(all, snapshot), "copies"), cli_text(snapshot, "copy")),
+static bool is_listed(json_t *all, const json_t *snapshot, const char *id) {
+        const json_t *volume = find_volume(all, snapshot);
+
+        return cli_flag(copies_find(volume ? json_object_get(volume, "copies") : json_object_get(all, "loneCopies"), id),
                         "present");
 }
 
-/* fleet would thin an old copy out at once if the volume has later ones, so such a copy is marked as set aside. */
-static int check_manifest(const json_t *snapshot, const json_t *volume, Error *error) {
-        json_auto_t *manifest = json_load_file(STAGE "/copy.json", 0, NULL);
-        _cleanup_free_ char *text = NULL;
+/* Whether the snapshot is the newest data of a volume that waits for it. fleet would delete any other copy at once. */
+static bool continues_history(json_t *all, const json_t *snapshot) {
+        const json_t *volume = find_volume(all, snapshot);
 
-        if (!str_equals(cli_text(manifest, "id"), cli_text(snapshot, "copy")))
-                return error_set(error, -EBADMSG, "the snapshot %.8s does not hold the copy %s",
-                                 cli_text(snapshot, "id"), cli_text(snapshot, "copy"));
-        if (!str_equals(cli_text(volume, "state"), "ready") &&
-            app_number(offsite_copy_of(volume), "at") <= app_number(manifest, "at"))
-                return 0;
-        if (json_object_set_new(manifest, "reason", json_string("set-aside")) < 0 ||
+        return volume && !str_equals(cli_text(volume, "state"), "ready") &&
+               app_number(offsite_copy_of(volume), "at") / 1000 <= app_number(snapshot, "at");
+}
+
+/* Marks the copy as set aside. The removal of a volume deletes the copies of earlier generations, so it gets a later one. */
+static int set_aside(json_t *manifest, json_t *all, const char *id, Error *error) {
+        json_t *volumes = json_object_get(manifest, "volumes"), *generation;
+        _cleanup_free_ char *text = NULL;
+        const char *name;
+
+        json_object_foreach (volumes, name, generation)
+                if (!fleet_find_volume(all, name))
+                        (void)json_integer_set(generation, clock_wall() / (WallUsec)USEC_PER_MSEC);
+        if (json_object_update_new(manifest, json_pack("{s:s, s:s}", "id", id, "reason", "set-aside")) < 0 ||
             !(text = json_dumps(manifest, JSON_COMPACT)))
                 return -ENOMEM;
         return file_replace(STAGE "/copy.json", 0600, slice_from(text), false, error);
@@ -290,17 +298,23 @@ static int clear_stage(Error *error) {
         return file_remove_tree(STAGE, error) ?: file_make_folder(STAGE, 0700, error);
 }
 
-/* The copy gets its name when it is whole and on the disk. `copies` is the descriptor of its directory. */
-static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
-        const char *id = cli_text(snapshot, "copy");
+/* The copy gets the name `id` when it is whole and on the disk. `copies` is the descriptor of its directory. */
+static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, const char *id, int copies,
+                        Error *error) {
+        const char *original = cli_text(snapshot, "copy");
+        json_auto_t *manifest = NULL;
         int r;
 
-        if (is_listed(all, snapshot) || faccessat(copies, id, F_OK, 0) == 0)
+        if (is_listed(all, snapshot, id) || faccessat(copies, id, F_OK, 0) == 0)
                 return 0;
         r = clear_stage(error) ?: restic_restore(&reading->offsite.restic, cli_text(snapshot, "id"), STAGE, error);
         if (r < 0)
-                return error_prefix(error, r, "cannot restore the copy %s", id);
-        r = check_manifest(snapshot, find_volume(all, snapshot), error);
+                return error_prefix(error, r, "cannot restore the copy %s", original);
+        manifest = json_load_file(STAGE "/copy.json", 0, NULL);
+        if (!str_equals(cli_text(manifest, "id"), original))
+                return error_set(error, -EBADMSG, "the snapshot %.8s does not hold the copy %s",
+                                 cli_text(snapshot, "id"), original);
+        r = str_equals(id, original) ? 0 : set_aside(manifest, all, id, error);
         if (r < 0)
                 return r;
         if (syncfs(copies) < 0 || renameat(AT_FDCWD, STAGE, copies, id) < 0 || fsync(copies) < 0)
@@ -308,42 +322,72 @@ static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, i
         return 0;
 }
 
-/* Waits until fleet lists the copy, so that the command which is printed works at once. */
-static int announce(FleetGroup *group, const json_t *snapshot, Error *error) {
+/* Waits until fleet lists the copy, so that the commands which are printed work at once. */
+static int wait_until_listed(FleetGroup *group, const json_t *snapshot, const char *id, Error *error) {
         const Usec end = clock_monotonic() + NOTICE_SEC * USEC_PER_SEC;
-        const char *id = cli_text(snapshot, "copy");
-        _cleanup_buffer_ Buffer volumes = BUFFER_INIT, word = BUFFER_INIT;
-        json_auto_t *all = NULL;
-        const json_t *volume;
-        const char *name;
 
-        for (;;) {
-                json_decref(take_ptr(all));
+        do {
+                json_auto_t *all = NULL;
+
                 if (fleet_get_volumes(group, &all) != 0)
                         return offsite_from_fleet(CLI_FAILED, error);
-                volume = find_volume(all, snapshot);
-                if (!volume || is_listed(all, snapshot))
-                        break;
-                if (clock_monotonic() > end)
-                        return error_set(error, -ETIMEDOUT,
-                                         "the copy is in " OFFSITE_COPIES "/%s, but fleet does not list it; "
-                                         "\"journalctl -u faering-fleet\" may say why",
-                                         id);
+                if (is_listed(all, snapshot, id))
+                        return 0;
                 system_sleep(NULL, LOOK_MSEC * USEC_PER_MSEC);
-        }
-        name = volume ? cli_text(volume, "name")
-                      : json_object_iter_key(json_object_iter(json_object_get(snapshot, "volumes")));
+        } while (clock_monotonic() < end);
+        return error_set(error, -ETIMEDOUT,
+                         "the copy is in " OFFSITE_COPIES "/%s, but fleet does not list it; "
+                         "\"journalctl -u faering-fleet\" may say why",
+                         id);
+}
+
+static int print_command(const json_t *volume, const char *name, const char *id) {
+        const bool is_lost = volume && !str_equals(cli_text(volume, "state"), "ready");
+        _cleanup_buffer_ Buffer word = BUFFER_INIT;
+
         if (shell_quote_if_needed(name, &word) < 0)
                 return -ENOMEM;
+        printf("  faering volume %s %s %s %s%s\n", is_lost ? "recover" : "rewind", text_of(&word),
+               is_lost ? "--from" : "--to", id, volume ? "" : " --only");
+        return 0;
+}
+
+/* One command takes all volumes that the cluster has. Each that it lacks needs its own, and comes back only if it was named. */
+static int announce(const Reading *reading, json_t *all, const json_t *snapshot, const char *id) {
+        _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
+        bool has_printed = false;
+        const json_t *value;
+        const char *name;
+
         copies_join(json_object_get(snapshot, "volumes"), &volumes);
         printf("Restored the copy of %s from %s, which is %s old. To start from it:\n", text_of(&volumes),
                time_of(snapshot).text, age_of(snapshot).text);
-        if (!volume || str_equals(cli_text(volume, "state"), "ready"))
-                printf("  faering volume rewind %s --to %s\n", text_of(&word), id);
-        else
-                printf("  faering volume recover %s --from %s\n", text_of(&word), id);
+        json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
+                const json_t *volume = fleet_find_volume(all, name);
+                const bool is_wanted =
+                        reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name) : volume != NULL;
+
+                if (!is_wanted || (volume && has_printed))
+                        continue;
+                has_printed |= volume != NULL;
+                if (print_command(volume, name, id) < 0)
+                        return -ENOMEM;
+        }
         cli_flush();
         return 0;
+}
+
+/* A copy that is set aside gets an ID of its own, since a machine may still have the original and be about to delete it. */
+static int bring_back(Reading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
+        const char *original = cli_text(snapshot, "copy");
+        const bool is_same = continues_history(all, snapshot) ||
+                             (find_volume(all, snapshot) && is_listed(all, snapshot, original));
+        _cleanup_free_ char *id = str_printf("%.55s%s", original, is_same ? "" : "-offsite");
+        const int r = id ? restore_copy(reading, all, snapshot, id, copies, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        return wait_until_listed(reading->offsite.group, snapshot, id, error) ?: announce(reading, all, snapshot, id);
 }
 
 static int restore_chosen(Reading *reading, json_t *all, json_t *chosen, int copies, Error *error) {
@@ -356,8 +400,7 @@ static int restore_chosen(Reading *reading, json_t *all, json_t *chosen, int cop
         if (r < 0)
                 return r;
         json_object_foreach (chosen, id, snapshot) {
-                r = restore_copy(reading, all, snapshot, copies, error)
-                            ?: announce(reading->offsite.group, snapshot, error);
+                r = bring_back(reading, all, snapshot, copies, error);
                 if (r < 0)
                         return r;
         }
