@@ -74,6 +74,14 @@ def test_usr_is_small_read_only_and_without_a_package_manager(host, out):
     assert 1 < sizes["faering"] < sizes["/usr, unpacked"] < 150 + (sizes["faering"] if SANITIZED else 0)
 
 
+def test_it_copies_a_volume(host):
+    host.sh(r"""printf '[Service]\nExecStart=/bin/sh -c "echo row >/srv/rows/a; exec sleep infinity"\n[X-Fleet]\nVolume=/srv/rows\n' >rows.service
+        faering fleet start --yes rows.service""")
+    host.wait_for("sudo test -s /srv/rows/a")
+    host.sh("faering volume copy /srv/rows; faering fleet destroy rows.service")
+    assert host.sh("sudo sh -c 'cat /var/lib/faering/fleet/copies/*/data/*/a'") == "row"
+
+
 def test_it_has_all_update_keys(host, out):
     assert sorted(host.sh("cat /usr/share/faering/update-keys/*.pem").split()) == sorted("".join(map(Path.read_text, out.glob("*.pub.pem"))).split())
 
