@@ -122,6 +122,8 @@ class Postgres:
     def transfer(self, giver: int, taker: int, amount: int, number: int) -> None:
         self.ask(f"""begin; update account set balance = balance - {amount} where id = {giver};
             update account set balance = balance + {amount} where id = {taker}; update commits set n = {number}; commit; select 1;""")
+        if number % 50 == 0:  # between two of these, its log would repair even a careless copy
+            self.ask("checkpoint; select 1;")
 
     def read(self) -> tuple[int, int, int]:
         query = "select count(*), sum(balance), (select n from commits) from account where id >= 0;"

@@ -2,6 +2,7 @@
 import json
 import os
 import shutil
+import signal
 import statistics
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,6 +10,7 @@ from pathlib import Path
 import databases
 import pytest
 from applications import prepare
+from conftest import HANGS_SECONDS
 from hosts import wait_until
 from machines import Machines
 
@@ -37,7 +39,7 @@ def make_pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
         yield machines
 
 
-@pytest.fixture(name="kind", params=VOLUMES)
+@pytest.fixture(name="kind", scope="module", params=VOLUMES)
 def start_database(request: pytest.FixtureRequest, pair: Machines) -> Iterator[str]:
     kind, volume = request.param, VOLUMES[request.param]
     if not {"postgres": databases.POSTGRES, "redis": shutil.which("redis-server")}.get(kind, True):
@@ -58,6 +60,7 @@ def test_each_copy_is_consistent(pair: Machines, kind: str, request: pytest.Fixt
     count = 100 if request.config.getoption("--full") else 2
     commits, pauses = 0, []
     for _ in range(count):
+        signal.alarm(HANGS_SECONDS)  # for each copy, not for a hundred
         before = wait_until("it has committed more", lambda last=commits: (now := acknowledged(pair, kind)) > last and now)
         id = pair.sh("m1", f"faering volume copy {VOLUMES[kind]}").split()[-1]
         folder = f"/var/lib/faering/fleet/copies/{id}"
@@ -65,3 +68,36 @@ def test_each_copy_is_consistent(pair: Machines, kind: str, request: pytest.Fixt
         assert commits >= before
         pauses.append(json.loads(pair.sh("m2", f"cat {folder}/copy.json"))["pauseMsec"])
     print(f"{kind}: {count} copies of up to {commits} commits; pause {statistics.median(pauses):.0f} ms, at most {max(pauses)} ms")
+
+
+@pytest.mark.full
+def test_the_check_notices_a_copy_without_a_pause(pair: Machines, kind: str):
+    """rsync is slowed down, as a network would do. Files may vanish under it."""
+    wait_until("it has committed", lambda: acknowledged(pair, kind))
+    source = VOLUMES[kind] if VOLUMES[kind].startswith("/") else f"/var/lib/faering/containers/volumes/{kind}/_data"
+    script = f"""rm -rf /var/plain; rsync -a --bwlimit=$(($(du -sk {source} | cut -f1) / 2)) {source}/ /var/plain
+        /usr/bin/python3 {PROGRAM} check {kind} /var/plain"""
+    for count in range(1, 31):
+        done = pair.run("m1", "sh", "-c", script)
+        if done.returncode != 0:
+            print(f"{kind}: plain copy {count} is bad: {done.stderr.splitlines()[-1][:150]}")
+            return
+    pytest.fail("all plain copies were good")
+
+
+@pytest.mark.parametrize(("outsider", "refusal"), [("sqlite-mmap", "can write to"),
+                                                   pytest.param("sqlite-journal", "has changed although", marks=pytest.mark.full)])
+def test_a_database_that_cannot_be_paused_gets_no_copy(pair: Machines, outsider: str, refusal: str):
+    """It belongs to no unit that names the volume."""
+    volume, home = f"/var/lib/{outsider}", pair.sh("m1", "cat /etc/machine-id").strip()
+    writer = f"[Service]\nExecStart=/usr/bin/python3 {PROGRAM} write {outsider} {volume} /run/counts/outsider\n"
+    pair.write("m1", "/root/owner.service", f"[Service]\nExecStart=/bin/sleep infinity\n[X-Fleet]\nVolume={volume}\nMachineID={home}\n")
+    pair.write("m1", "/root/outsider.service", f"{writer}\n[X-Fleet]\nMachineID={home}\n")
+    pair.sh("m1", f"cd /root; rm -f /run/counts/outsider; mkdir {volume}; faering fleet start owner.service outsider.service")
+    try:
+        wait_until("it has committed", lambda: acknowledged(pair, "outsider"))
+        done = pair.run("m1", "faering", "volume", "copy", volume)
+        assert done.returncode == 1 and refusal in done.stderr, done.stderr
+        assert json.loads(pair.sh("m1", f"faering volume copies {volume} -o json")) == []
+    finally:
+        pair.sh("m1", "faering fleet destroy owner outsider")
