@@ -79,6 +79,7 @@ def test_an_import_asks_restarts_the_units_and_can_be_undone(pair: Machines):
     await_log("old", "start")
     pair.sh("m1", "faering volume copy notes")
     assert "These units stop meanwhile: reader.service" in refusal(pair, "tar -C /var/new -c . | faering volume import notes")
+    assert "Import it there" in refusal(pair, "faering volume import notes /var/tree.tar --to m2 --yes")
 
     undo = pair.sh("m2", "mkdir /var/new; echo new >/var/new/log; tar -C /var/new -c . | faering volume import notes --yes").split("To undo this: ")[1]
     await_log("new", "start")

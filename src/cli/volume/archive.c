@@ -232,11 +232,10 @@ static int list_replaced(FleetGroup *group, const VolumeCommand *command, const 
                         (void)json_array_append_new(names, json_string(its));
         }
         if (*home && !str_equals(home, machine) &&
-            json_array_size(json_object_get(command->volume, "group")) > json_array_size(names)) {
-                fleet_complain(group,
-                               "volume %s must stay with the others of its group on %s. Import it there, and then use "
-                               "\"%s move\"",
-                               name, fleet_place_label(command->volume).text, group->program);
+            (str_equals(cli_text(command->volume, "state"), "ready") ||
+             json_array_size(json_object_get(command->volume, "group")) > json_array_size(names))) {
+                fleet_complain(group, "the home of volume %s is %s. Import it there, and then use \"%s move\"", name,
+                               fleet_place_label(command->volume).text, group->program);
                 return CLI_FAILED;
         }
         return 0;
@@ -311,11 +310,11 @@ static int import(FleetGroup *group, const VolumeCommand *command, char *target,
 int volume_verb_import(void *group, int argc, char **argv) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         _cleanup_free_ char *target = NULL;
-        const Option options[] = {
-                {"to", 0, OPTION_STRING, "MACHINE", NULL,
-                 "the volume's home (default: its present one, or the voter with the most free space)", &target, NULL},
-                VOLUME_YES_OPTION(command),
-                {0}};
+        const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
+                                   "the home of a new volume (default: the voter with the most free space)", &target,
+                                   NULL},
+                                  VOLUME_YES_OPTION(command),
+                                  {0}};
         Error error = ERROR_NONE;
         _cleanup_close_ int fd = -1;
         int code = volume_command_parse(group, "import", options, 1, 2, argc, argv, &command);
