@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "base/fleet-keys.h"
+#include "fleet/registry/copies.h"
 #include "fleet/registry/internal.h"
 
 const Map *registry_volumes(const Registry *registry) {
@@ -129,6 +130,14 @@ static int compare_witnesses(const void *a, const void *b) {
         return strcmp(((const VolumeWitness *)a)->id, ((const VolumeWitness *)b)->id);
 }
 
+/* A search through all copies is too much for each volume that is well. */
+static bool could_be_recovered(const Registry *registry, const VolumeCase *volume) {
+        const VolumeWitness *home = volume_witness(volume, volume->record->machine ?: "");
+
+        return (!home || home->found.mark != volume->record->generation) &&
+               registry_best_copy(registry, volume->name, true);
+}
+
 int registry_volume_case(const Registry *registry, const RegistryVolume *volume, VolumeCase *ret) {
         VolumeWitness *witnesses = calloc(registry->machines.length + registry->census.length + 1, sizeof(*witnesses));
         size_t count = 0;
@@ -153,6 +162,7 @@ int registry_volume_case(const Registry *registry, const RegistryVolume *volume,
                 .n_witnesses = count,
                 .incomplete = census_is_incomplete(registry),
         };
+        ret->has_copy = could_be_recovered(registry, ret);
         return 0;
 }
 

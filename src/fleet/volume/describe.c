@@ -88,7 +88,10 @@ static void describe_home(const VolumeCase *volume, const char *verb, Buffer *to
 static void describe_choice(const VolumeCase *volume, Buffer *to) {
         if (list_machines(volume, has_data, ". There is data on ", to) > 0)
                 (void)buffer_printf(to, ": \"faering volume adopt %s MACHINE\" uses it", volume->name);
-        (void)buffer_printf(to, ". \"faering volume abandon %s\" gives the data up", volume->name);
+        if (volume->has_copy)
+                (void)buffer_printf(to, ". \"faering volume recover %s\" starts from a copy", volume->name);
+        else
+                (void)buffer_printf(to, ". \"faering volume abandon %s\" gives the data up", volume->name);
 }
 
 static void describe_away(const VolumeCase *volume, Buffer *to) {

@@ -29,6 +29,7 @@ typedef struct VolumeCase {
         VolumeWitness *witnesses; /* by ID */
         size_t n_witnesses;
         bool incomplete; /* as Census.incomplete */
+        bool has_copy;   /* the home does not report the data, and some machine has a copy of it */
 } VolumeCase;
 
 void volume_case_deinit(VolumeCase *volume);

@@ -11,7 +11,8 @@
 #include "fleet/volume/describe.h"
 
 #define HAS(id, content, mark, seen) {(id), "", WITNESS_ANSWERED, {(content), (mark), (seen), 0, false}, ""}
-#define CASE(record_, epoch_, witnesses_) {"db", &(record_), (epoch_), (witnesses_), ARRAY_SIZE(witnesses_), false}
+#define CASE(record_, epoch_, witnesses_)                                                                              \
+        {"db", &(record_), (epoch_), (witnesses_), ARRAY_SIZE(witnesses_), false, false}
 
 static const VolumeRecord settled = {VOLUME_SETTLED, "a", 1, ""};
 
@@ -107,6 +108,22 @@ static void test_a_new_home_marks_only_the_whole_data_of_its_transfer(void **sta
         assert_int_equal(volume_duty(&arriving, "", "a", &found), VOLUME_DUTY_NONE);
 }
 
+static void test_nobody_is_told_to_give_up_data_that_has_a_copy(void **state) {
+        VolumeWitness witnesses[] = {HAS("a", VOLUME_NOTHING, 0, 1)};
+        VolumeCase volume = CASE(settled, "", witnesses);
+
+        (void)state;
+        volume.has_copy = true;
+        for (VolumeVerdictKind kind = VERDICT_READY; kind <= VERDICT_UNREADABLE; kind++) {
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+                volume_describe(&volume, kind, &text);
+                assert_null(strstr(buffer_string(&text), "abandon"));
+                if (kind == VERDICT_HOME_AWAY || kind == VERDICT_MISSING)
+                        assert_non_null(strstr(buffer_string(&text), "faering volume recover db"));
+        }
+}
+
 static void test_a_home_marks_one_disk_only(void **state) {
         const VolumeRecord creating = {VOLUME_CREATING, "a", 3, ""};
 
@@ -158,6 +175,7 @@ int main(void) {
                 cmocka_unit_test(test_a_removed_volume_starts_empty_also_after_a_restore),
                 cmocka_unit_test(test_half_a_copy_is_never_adopted),
                 cmocka_unit_test(test_a_new_home_marks_only_the_whole_data_of_its_transfer),
+                cmocka_unit_test(test_nobody_is_told_to_give_up_data_that_has_a_copy),
                 cmocka_unit_test(test_a_home_marks_one_disk_only),
                 cmocka_unit_test(test_a_record_that_is_not_understood_is_not_a_new_volume),
                 cmocka_unit_test(test_each_verdict_has_words_that_name_the_volume),
