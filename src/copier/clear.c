@@ -218,7 +218,7 @@ int clear_set_aside(Job *job, Error *error) {
 
         if (r < 0 || access(done, F_OK) == 0)
                 return r;
-        job_tell(json_pack("{ss}", "doing", "keeps what it has of the volumes as a copy"));
+        job_tell(json_pack("{ss}", "doing", "sets aside what it has of the volumes"));
         r = shelf_prepare(job->shelf, error);
         if (r == 0 && access(data, F_OK) < 0)
                 r = check_room(job, &roots, error) ?: put_back_note_marks(job, folder, error);

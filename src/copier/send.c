@@ -28,8 +28,10 @@ static void sender_deinit(Sender *sender) {
 }
 
 static void tell_doing(const Sender *sender, const char *what, uint64_t total) {
-        job_tell(json_pack("{ss++,si,sI}", "doing", what, " to ", field_text(sender->holder, "name"), "bytes", 0,
-                           "total", (json_int_t)total));
+        const char *holder =
+                link_is_local(sender->job, sender->holder) ? "its own disk" : field_text(sender->holder, "name");
+
+        job_tell(json_pack("{ss++,si,sI}", "doing", what, " to ", holder, "bytes", 0, "total", (json_int_t)total));
 }
 
 /* ---- passes ---- */

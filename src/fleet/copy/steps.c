@@ -336,9 +336,11 @@ static int judge_job(const TransferCase *known, TransferAction *action) {
         const char *worker = transfer_machine_name(known, transfer_worker(transfer));
         const char *problem = field_text(known->job, "problem");
 
+        if (job_state(known->job) == JOB_RUNNING && !*field_text(known->job, "doing") && !*problem)
+                return error_set(&action->why, 0, "it waits for %s", worker);
         if (job_state(known->job) == JOB_RUNNING)
                 return error_set(&action->why, 0, "%s %s%s%s", worker,
-                                 *field_text(known->job, "doing") ? field_text(known->job, "doing") : "begins",
+                                 *field_text(known->job, "doing") ? field_text(known->job, "doing") : "tries again",
                                  *problem ? "; the last attempt has failed: " : "", problem);
         if (job_state(known->job) == JOB_DONE) {
                 if (transfer->kind == TRANSFER_COPY && copy_id_is_valid(field_text(known->job, "copy"))) {
