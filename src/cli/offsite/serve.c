@@ -170,8 +170,10 @@ static int prune(Server *server, json_t *note, Error *error) {
                     ?: snapshots_expired(snapshots, now, app_number(offsite->settings, "keep"), &ids);
         if (r < 0 || ids.length == 0)
                 return r;
-        while (ids.length > PRUNE_MAX)
-                free(take_ptr(ids.items[--ids.length]));
+        while (ids.length > PRUNE_MAX) {
+                ids.length--;
+                free(take_ptr(ids.items[ids.length]));
+        }
         r = hold(server, OFFSITE_PRUNING_KEY, error);
         if (r < 0)
                 return r == -EEXIST ? 0 : r;
