@@ -136,8 +136,8 @@ int app_copy_before(App *app, const json_t *version) {
                 return app_out_of_memory(app);
         printf("  The copy is on %s. To return %sto it: faering volume rewind %s --to %s\n",
                fleet_machine_label(cli_text(transfer, "to")).text,
-               json_array_size(json_object_get(transfer, "volumes")) > 1 ? "all its volumes " : "", buffer_string(&word),
-               cli_text(transfer, "copy"));
+               json_array_size(json_object_get(transfer, "volumes")) > 1 ? "all its volumes " : "",
+               buffer_string(&word), cli_text(transfer, "copy"));
         if (*cli_text(transfer, "problem"))
                 fleet_complain(app->group, "warning: %s", cli_text(transfer, "problem"));
         return app_look(app);

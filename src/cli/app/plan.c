@@ -203,13 +203,13 @@ static unsigned count_instances(const App *app, const char *service) {
 
 /* The options for copies are no part of a version, but they change units, too. */
 static int compare_copies(App *app, const json_t *version, const char *service, json_t *phrases) {
-        _cleanup_free_ char *old = app_unit_text(app->copies_before, app->current, service, false), *new = NULL;
+        _cleanup_free_ char *old = app_unit_text(app->copies_before, app->current, service, false);
+        _cleanup_free_ char *new = app_unit_text(json_object_get(app->head, "copies"), version, service, false);
         const json_t *from = app_service(app->current, service), *to = app_service(version, service);
-        const int code = old ? app_text_of(app, version, service, false, &new) : app_out_of_memory(app);
         const char *phrase = NULL;
 
-        if (code != 0)
-                return code;
+        if (!old || !new)
+                return app_out_of_memory(app);
         if (app_copies_change(app, version, service) &&
             (json_object_get(from, "copies") == json_object_get(to, "copies") ||
              json_equal(json_object_get(from, "copies"), json_object_get(to, "copies"))))

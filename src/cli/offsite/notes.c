@@ -90,7 +90,8 @@ CopiesText offsite_interval(int64_t seconds) {
 
         while (seconds % units[i].seconds != 0)
                 i++;
-        (void)snprintf(result.text, sizeof(result.text), "%lld%s", (long long)(seconds / units[i].seconds), units[i].name);
+        (void)snprintf(result.text, sizeof(result.text), "%lld%s", (long long)(seconds / units[i].seconds),
+                       units[i].name);
         return result;
 }
 
@@ -205,7 +206,8 @@ int offsite_judge(const json_t *notes, int64_t now, json_t *problems, json_t *re
                                : 0;
         if (!request) {
                 add_problem(&judging, "", json_string("Off-site saving is paused, because this cluster was restored."),
-                            json_string("\"faering offsite restore\" brings the data back. After that, \"faering offsite run\" resumes the saving."));
+                            json_string("\"faering offsite restore\" brings the data back. After that, \"faering "
+                                        "offsite run\" resumes the saving."));
                 return judging.lacks_memory ? -ENOMEM : 0;
         }
         judge_note(&judging, cluster, "the cluster's backup", "", json_object_get(notes, "turn"));

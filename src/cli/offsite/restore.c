@@ -267,8 +267,9 @@ static json_t *find_volume(json_t *all, const json_t *snapshot) {
 static bool is_listed(json_t *all, const json_t *snapshot, const char *id) {
         const json_t *volume = find_volume(all, snapshot);
 
-        return cli_flag(copies_find(volume ? json_object_get(volume, "copies") : json_object_get(all, "loneCopies"), id),
-                        "present");
+        return cli_flag(
+                copies_find(volume ? json_object_get(volume, "copies") : json_object_get(all, "loneCopies"), id),
+                "present");
 }
 
 /* Whether the snapshot is the newest data of a volume that waits for it. fleet would delete any other copy at once. */
@@ -364,8 +365,8 @@ static int announce(const Reading *reading, json_t *all, const json_t *snapshot,
                time_of(snapshot).text, age_of(snapshot).text);
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
                 const json_t *volume = fleet_find_volume(all, name);
-                const bool is_wanted =
-                        reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name) : volume != NULL;
+                const bool is_wanted = reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name)
+                                                                     : volume != NULL;
 
                 if (!is_wanted || (volume && has_printed))
                         continue;
@@ -380,8 +381,8 @@ static int announce(const Reading *reading, json_t *all, const json_t *snapshot,
 /* A copy that is set aside gets an ID of its own, since a machine may still have the original and be about to delete it. */
 static int bring_back(Reading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
         const char *original = cli_text(snapshot, "copy");
-        const bool is_same = continues_history(all, snapshot) ||
-                             (find_volume(all, snapshot) && is_listed(all, snapshot, original));
+        const bool is_same =
+                continues_history(all, snapshot) || (find_volume(all, snapshot) && is_listed(all, snapshot, original));
         _cleanup_free_ char *id = str_printf("%.55s%s", original, is_same ? "" : "-offsite");
         const int r = id ? restore_copy(reading, all, snapshot, id, copies, error) : -ENOMEM;
 

@@ -176,7 +176,8 @@ static void warn_of_own_disk(const Offsite *offsite) {
         if (!path || statx(AT_FDCWD, path, 0, STATX_MNT_ID, &repository) < 0 || !(repository.stx_mask & STATX_MNT_ID))
                 return;
         for (size_t i = 0; i < ARRAY_SIZE(own); i++)
-                if (statx(AT_FDCWD, own[i], 0, STATX_MNT_ID, &other) == 0 && other.stx_mnt_id == repository.stx_mnt_id) {
+                if (statx(AT_FDCWD, own[i], 0, STATX_MNT_ID, &other) == 0 &&
+                    other.stx_mnt_id == repository.stx_mnt_id) {
                         fleet_complain(offsite->group,
                                        "warning: %s is on this machine's own disk, and is lost with it. Each machine "
                                        "must have the same outside storage mounted there",
@@ -240,8 +241,8 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
                 return r;
         printf("The cluster saves there %severy %s, and keeps a snapshot of each day for %s.\n"
                "Keep %s and the passphrase outside the cluster: nothing can be restored without them.\n",
-               setting->is_paused ? "" : "now and ", offsite_interval(every).text,
-               offsite_interval(keep).text, env_file);
+               setting->is_paused ? "" : "now and ", offsite_interval(every).text, offsite_interval(keep).text,
+               env_file);
         if (setting->is_paused)
                 printf("It is paused until you run \"faering offsite run\".\n");
         return 0;

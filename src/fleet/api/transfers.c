@@ -199,7 +199,8 @@ static int find_misfit(const Picture *picture, const char *name, const Transfer 
                 return 0;
         if (copy_group_of(picture, name, &group) < 0)
                 return -ENOMEM;
-        json_object_foreach (transfer->volumes, volume, record) /* after a restore, they have no home and are in no group */
+        json_object_foreach (transfer->volumes, volume,
+                             record) /* after a restore, they have no home and are in no group */
                 if (!string_list_contains(&group.volumes, volume) && string_list_add(&group.volumes, volume) < 0)
                         return -ENOMEM;
         return copy_group_find_misfit(picture, &group, transfer->to, why);
