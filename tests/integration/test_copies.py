@@ -120,6 +120,25 @@ def test_files_survive_copies_a_move_and_a_rewind(site: Site, volume: str) -> No
         check(site.stored(second, volume), new)
 
 
+@pytest.mark.parametrize("volume, order, job, when", [
+    ("between1", "copy {} --to m2", '"send"', "pass 1"), ("between2", "move {} m3 --yes", '"final":true', "before"),
+    pytest.param("between3", "copy {} --to m3", '"send"', "pass 2", marks=pytest.mark.full)], ids=["next-copy", "move", "first-copy"])
+def test_changes_between_two_passes_arrive(site: Site, volume: str, order: str, job: str, when: str) -> None:
+    top = site.files("m1", volume)
+    fill(top)
+    with site.unit("between", f"Volume={volume}"):
+        old, first = describe(top), site.copy(volume, "--to m2")
+        with Stall(site, "m1", job, when) as stall, site.running(f"volume {order.format(volume)}") as command:
+            stall.wait()
+            change(top)
+            new = describe(top)
+            stall.end()
+            said = command.communicate(timeout=RUN_SECONDS)[0]
+        assert command.returncode == 0, said
+        check(site.files("m3", volume) if "move" in order else site.stored(site.copies(volume)[0], volume), new)
+        check(site.stored(first, volume), old)
+
+
 def test_a_group_of_two_units_with_a_file_and_nested_paths_shows_one_moment(site: Site) -> None:
     def counts(copy: dict) -> tuple[int, int, int]:
         return tuple(path.stat().st_size for path in (site.stored(copy, "/srv/outer") / "inner/count", site.stored(copy, "/srv/single"),
