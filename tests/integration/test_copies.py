@@ -121,7 +121,8 @@ def test_files_survive_copies_a_move_and_a_rewind(site: Site, volume: str) -> No
 
 
 @pytest.mark.parametrize("volume, order, job, when", [
-    ("between1", "copy {} --to m2", '"send"', "pass 1"), ("between2", "move {} m3 --yes", '"final":true', "before"),
+    pytest.param("between1", "copy {} --to m2", '"send"', "pass 1", marks=pytest.mark.full),
+    ("between2", "move {} m3 --yes", '"final":true', "before"),
     pytest.param("between3", "copy {} --to m3", '"send"', "pass 2", marks=pytest.mark.full)], ids=["next-copy", "move", "first-copy"])
 def test_changes_between_two_passes_arrive(site: Site, volume: str, order: str, job: str, when: str) -> None:
     top = site.files("m1", volume)

@@ -242,6 +242,7 @@ def cut_off(site: Site, machine: str) -> Iterator[None]:
         site.sh(machine, "ip link set eth0 up")
 
 
+@pytest.mark.full
 def test_a_home_that_was_only_cut_off_stops_its_unit_and_sets_its_data_aside(site: Site, writer: Writer) -> None:
     copy = site.copy(writer.name, "--to m3")
     with cut_off(site, "m2"):
