@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <sys/file.h>
 
+#include "copier/pause.h"
 #include "copier/put-back.h"
 #include "copier/rsync.h"
 #include "copier/scan.h"
@@ -109,7 +110,7 @@ static int choose_treatment(Job *job, const Root *root, Error *error) {
         if (!real || !volume_finding_has_data(&found) || (!clears && volume_is_path(root->name)) ||
             (found.incoming == field_amount(job->json, "generation") && found.whole))
                 return TREAT_NOT;
-        r = check_mounts(real, error);
+        r = pause_check_unused(root->name, real, error) ?: check_mounts(real, error);
         if (r < 0)
                 return r;
         if (found.incoming > 0 && !found.whole)
@@ -254,7 +255,7 @@ int clear_drop(Job *job, Error *error) {
                 r = volume_is_path(root->name) ? 0 : job_look(job, root->name, &found, error);
                 if (r < 0 || found.content == VOLUME_NOTHING || found.mark >= generation || found.incoming > generation)
                         continue;
-                r = empty_root(job, root, error);
+                r = pause_check_unused(root->name, root->files, error) ?: empty_root(job, root, error);
                 if (r == 0)
                         remove_named(root);
         }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/json-write.h"
+#include "copier/pause.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
 
@@ -38,6 +39,14 @@ json_t *job_string(const char *text) {
 
         json_write_string(&json, slice_from(text));
         return json_loads(buffer_string(&quoted) ?: "", JSON_DECODE_ANY, NULL);
+}
+
+int roots_check_unused(const Roots *roots, Error *error) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < roots->length; i++)
+                r = pause_check_unused(roots->items[i].name, roots->items[i].files, error);
+        return r;
 }
 
 int job_look(Job *job, const char *volume, VolumeFinding *ret, Error *error) {

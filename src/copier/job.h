@@ -48,6 +48,9 @@ void roots_deinit(Roots *roots);
 /* Fails unless each of the other volumes really is a part of its root, and no link that leads elsewhere. */
 int roots_check_inner(const Roots *roots, json_t *volumes, Error *error);
 
+/* Fails while a container can write to one of them. Their units have stopped, so such a one would go on. */
+int roots_check_unused(const Roots *roots, Error *error);
+
 int job_look(Job *job, const char *volume, VolumeFinding *ret, Error *error);
 
 static inline int job_out_of_memory(Error *error) {

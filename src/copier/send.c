@@ -308,8 +308,10 @@ static int finish_copy(Sender *sender, uint64_t left, const char *warning, Error
 
 static int finish_volumes(Sender *sender, Error *error) {
         _cleanup_scan_ Scan scan = {0};
-        int r = field_is_true(sender->opened, "empty") ? send_first_pass(sender, error) : 0;
+        int r = sender->lock < 0 ? roots_check_unused(&sender->roots, error) : 0;
 
+        if (r == 0 && field_is_true(sender->opened, "empty"))
+                r = send_first_pass(sender, error);
         if (r < 0)
                 return r;
         tell_doing(sender, "sends the rest", 0);
