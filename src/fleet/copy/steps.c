@@ -168,7 +168,9 @@ static int admit_reading(const TransferCase *known, Error *error) {
                 if (kind != VERDICT_READY)
                         return refuse_as_judged(volume, kind, error);
                 if (!str_equals(volume->record->machine, known->volumes[0].record->machine))
-                        return error_set(error, -EINVAL, "volumes %s and %s belong together, but are on two machines",
+                        return error_set(error, -EINVAL,
+                                         "volumes %s and %s belong together, but are on two machines. \"faering volume "
+                                         "move\" takes one to the other",
                                          known->volumes[0].name, volume->name);
                 if (transfer->kind == TRANSFER_MOVE && target && !str_equals(target->id, volume->record->machine) &&
                     target->found.mark == volume->record->generation)

@@ -9,6 +9,14 @@ static const char *home_of(const Registry *registry, const char *name) {
         return volume ? volume->record.machine : "";
 }
 
+/* Not only for the moment in which a transfer switches one after the other. */
+static bool live_apart(const Registry *registry, const char *a, const char *b) {
+        const RegistryVolume *one = registry_volume(registry, a), *other = registry_volume(registry, b);
+
+        return one && other && one->record.state == VOLUME_SETTLED && other->record.state == VOLUME_SETTLED &&
+               !str_equals(one->record.machine, other->record.machine);
+}
+
 /* A restored copy may lie on several machines. */
 static const RegistryNote *find_copy(const Registry *registry, const char *id) {
         const RegistryNote *found = NULL;
@@ -35,10 +43,16 @@ static int plan_reading(const Registry *registry, const Picture *picture, const 
                 return error_set(error, -EINVAL, "a move needs a machine, and takes the whole group");
         if (copy_group_of(picture, order->name, &group) < 0)
                 return -ENOMEM;
-        for (size_t i = 0; i < group.volumes.length; i++)
-                if ((!order->only || str_equals(group.volumes.items[i], order->name)) &&
-                    json_object_set_new(transfer->volumes, group.volumes.items[i], json_object()) < 0)
+        for (size_t i = 0; i < group.volumes.length; i++) {
+                const char *name = group.volumes.items[i];
+
+                /* A move is how a group that lies on two machines comes together. */
+                if ((order->only && !str_equals(name, order->name)) ||
+                    (order->kind == TRANSFER_MOVE && live_apart(registry, name, order->name)))
+                        continue;
+                if (json_object_set_new(transfer->volumes, name, json_object()) < 0)
                         return -ENOMEM;
+        }
         transfer->from = volume->record.machine;
         return 0;
 }
