@@ -57,7 +57,7 @@ static int plan_reading(const Registry *registry, const Picture *picture, const 
         return 0;
 }
 
-/* Volumes that were removed since the copy was made do not come back unasked. */
+/* Volumes that were removed since the copy was made, or have gone to another machine, do not come back unasked. */
 static int add_volumes_of(const Registry *registry, const TransferOrder *order, const CopyManifest *copy,
                           Transfer *transfer) {
         const char *name;
@@ -65,7 +65,8 @@ static int add_volumes_of(const Registry *registry, const TransferOrder *order, 
 
         json_object_foreach (copy->volumes, name, value) {
                 const RegistryVolume *volume = registry_volume(registry, name);
-                const bool goes_along = !order->only && !(volume && volume->record.state == VOLUME_REMOVED);
+                const bool goes_along = !order->only && !(volume && volume->record.state == VOLUME_REMOVED) &&
+                                        !live_apart(registry, name, order->name);
 
                 if ((order->kind == TRANSFER_DISCARD || goes_along || volume_contains(order->name, name)) &&
                     json_object_set_new(transfer->volumes, name, json_object()) < 0)
