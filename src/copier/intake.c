@@ -112,10 +112,10 @@ static json_t *find_basis(const Session *session) {
                         continue;
                 for (size_t i = 0; i < session->roots.length; i++)
                         shared += json_object_get(copy.volumes, session->roots.items[i].name) != NULL;
-                if (shared == 0 || shared < most || (shared == most && copy.at <= newest))
+                if (shared == 0 || shared < most || (shared == most && copy_rank(&copy) <= newest))
                         continue;
                 most = shared;
-                newest = copy.at;
+                newest = copy_rank(&copy);
                 (void)json_string_set(best, entry->d_name);
         }
         if (shelf)
@@ -222,7 +222,7 @@ int intake_receive(Job *job, json_t *request, Error *error) {
 /* ---- commit ---- */
 
 static int commit_copy(Session *session, const char *from, json_t **ret, Error *error) {
-        static const char *const told[] = {"bytes", "sizes", "pauseMsec", "keepSec", "warning", "leftOut"};
+        static const char *const told[] = {"bytes", "sizes", "pauseMsec", "keepSec", "warning", "leftOut", "after"};
         const size_t reason = field_word(session->request, "reason", copy_reason_names, COPY_REASONS);
         const WallUsec at = (WallUsec)(field_amount(session->request, "at") % VOLUME_GENERATION_MAX * USEC_PER_MSEC);
         json_auto_t *manifest = NULL;

@@ -284,9 +284,10 @@ static int finish_copy(Sender *sender, uint64_t left, const char *warning, Error
         /* The units are spared a pause that cannot suffice. */
         if (sender->measured >= left / 2 && expected_time(sender, quicker_way(sender), left) > 2 * bound)
                 return fail_for_bound(sender, left, error);
-        if (json_object_update_new(commit, json_pack("{ss,sI,so,sO}", "reason", field_text(job, "reason"), "keepSec",
-                                                     (json_int_t)field_amount(job, "keepSec"), "warning",
-                                                     job_string(warning), "leftOut", sender->left_out)) < 0)
+        if (json_object_update_new(commit,
+                                   json_pack("{ss,sI,so,sO,sO*}", "reason", field_text(job, "reason"), "keepSec",
+                                             (json_int_t)field_amount(job, "keepSec"), "warning", job_string(warning),
+                                             "leftOut", sender->left_out, "after", json_object_get(job, "after"))) < 0)
                 return job_out_of_memory(error);
         r = send_paused(sender, commit, error) ?: sender_check_marks(sender, error);
         if (r < 0)

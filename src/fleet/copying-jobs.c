@@ -94,6 +94,23 @@ static int add_units(const JobView *view, const CopyGroup *group, json_t *job) {
         return 0;
 }
 
+/* A copy that was made while a clock was ahead must not pass for the newest until that time has come. */
+static int add_rank(const JobView *view, json_t *job) {
+        WallUsec highest = 0;
+
+        map_foreach (registry_copies(view->registry), entry) {
+                const CopyManifest *copy = &((const RegistryNote *)entry->value)->manifest;
+
+                if (copy->json && copy_is_regular(copy) &&
+                    fields_overlap(copy->volumes, json_object_get(job, "volumes")))
+                        highest = max_of(highest, copy_rank(copy));
+        }
+        return highest > view->now &&
+                               json_object_set_new(job, "after", json_integer(highest / (WallUsec)USEC_PER_MSEC)) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
 /* Takes `volumes`. */
 static json_t *copy_job(const JobView *view, const CopyGroup *group, json_t *volumes, const char *holder,
                         CopyReason reason) {
@@ -103,8 +120,9 @@ static json_t *copy_job(const JobView *view, const CopyGroup *group, json_t *vol
                           "keepSec", (json_int_t)(group->keep / USEC_PER_SEC), "pauseMsec",
                           (json_int_t)(group->pause / USEC_PER_MSEC), "units", "affected", "hooks");
 
-        return !job || add_units(view, group, job) < 0 || explain_holders(group, holder, job) < 0 ? NULL
-                                                                                                  : take_ptr(job);
+        if (!job || add_units(view, group, job) < 0 || add_rank(view, job) < 0)
+                return NULL;
+        return explain_holders(group, holder, job) < 0 ? NULL : take_ptr(job);
 }
 
 bool job_group_is_here(const JobView *view, const CopyGroup *group) {
@@ -269,7 +287,7 @@ static bool is_replaced_elsewhere(const JobView *view, const CopyManifest *copy)
         const RegistryVolume *volume = registry_volume(view->registry, name);
 
         return holder && holder->present && !str_equals(holder->id, view->machine) && volume &&
-               !str_equals(holder->id, volume->record.machine) && best->manifest.at > copy->at &&
+               !str_equals(holder->id, volume->record.machine) && copy_rank(&best->manifest) > copy_rank(copy) &&
                copy_covers(&best->manifest, copy);
 }
 

@@ -18,7 +18,9 @@ static int compare_newest_first(const void *a, const void *b) {
         const CopyManifest *one = &(*(const RegistryNote *const *)a)->manifest;
         const CopyManifest *other = &(*(const RegistryNote *const *)b)->manifest;
 
-        return one->at != other->at ? one->at < other->at ? 1 : -1 : strcmp(other->id, one->id);
+        if (copy_rank(one) == copy_rank(other))
+                return strcmp(other->id, one->id);
+        return copy_rank(one) < copy_rank(other) ? 1 : -1;
 }
 
 static bool is_lone(const Registry *registry, const RegistryNote *copy) {

@@ -22,7 +22,7 @@ bool copy_covers(const CopyManifest *a, const CopyManifest *b) {
 }
 
 static bool is_later(const CopyManifest *a, const CopyManifest *b) {
-        return a->at != b->at ? a->at > b->at : strcmp(a->id, b->id) > 0;
+        return copy_rank(a) != copy_rank(b) ? copy_rank(a) > copy_rank(b) : strcmp(a->id, b->id) > 0;
 }
 
 bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUsec now, bool replaced_elsewhere) {

@@ -69,6 +69,7 @@ int copy_manifest_read(json_t *json, CopyManifest *ret) {
                 .warning = field_text(json, "warning"),
                 .reason = (CopyReason)field_word(json, "reason", copy_reason_names, COPY_REASONS),
                 .at = (WallUsec)(min_of(field_amount(json, "at"), TIME_MAX) * USEC_PER_MSEC),
+                .after = (WallUsec)(min_of(field_amount(json, "after"), TIME_MAX) * USEC_PER_MSEC),
                 .keep = min_of(field_amount(json, "keepSec"), TIME_MAX) * USEC_PER_SEC,
                 .volumes = json_object_get(json, "volumes"),
         };

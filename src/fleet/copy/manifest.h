@@ -27,6 +27,7 @@ typedef struct CopyManifest {
         const char *id, *warning;
         CopyReason reason;
         WallUsec at;
+        WallUsec after; /* the rank of an earlier copy whose clock was ahead; 0: there was none */
         Usec keep;
         json_t *volumes; /* name → generation */
 } CopyManifest;
@@ -39,6 +40,11 @@ void copy_manifest_deinit(CopyManifest *manifest);
 /* Whether the copy shows what a service has worked on. The others are used only if a person names them. */
 static inline bool copy_is_regular(const CopyManifest *manifest) {
         return manifest->reason <= COPY_DEPLOY;
+}
+
+/* The later of two copies has the higher rank, whatever the clocks did. */
+static inline WallUsec copy_rank(const CopyManifest *manifest) {
+        return max_of(manifest->at, manifest->after + (WallUsec)USEC_PER_MSEC);
 }
 
 /* For IDs of copies and of transfers, which become names of files and of keys. */

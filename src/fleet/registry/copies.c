@@ -112,7 +112,7 @@ int registry_transfer_case(const Registry *registry, const RegistryTransfer *kno
 typedef struct Merit {
         bool elsewhere, present;
         uint64_t generation;
-        WallUsec at;
+        WallUsec rank;
 } Merit;
 
 static bool is_better(const Merit *a, const Merit *b) {
@@ -120,7 +120,7 @@ static bool is_better(const Merit *a, const Merit *b) {
                 return a->elsewhere;
         if (a->present != b->present)
                 return a->present;
-        return a->generation != b->generation ? a->generation > b->generation : a->at > b->at;
+        return a->generation != b->generation ? a->generation > b->generation : a->rank > b->rank;
 }
 
 const RegistryNote *registry_best_copy(const Registry *registry, const char *volume, bool anywhere) {
@@ -135,7 +135,7 @@ const RegistryNote *registry_best_copy(const Registry *registry, const char *vol
                         .elsewhere = anywhere || !known || !str_equals(known->record.machine, note->machine),
                         .present = holder && holder->present,
                         .generation = field_amount(note->manifest.volumes, volume),
-                        .at = note->manifest.at,
+                        .rank = copy_rank(&note->manifest),
                 };
 
                 if (!json_object_get(note->manifest.volumes, volume) || !copy_is_regular(&note->manifest) ||
