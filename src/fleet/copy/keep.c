@@ -26,7 +26,7 @@ static bool is_later(const CopyManifest *a, const CopyManifest *b) {
 }
 
 bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUsec now, bool replaced_elsewhere) {
-        const CopyManifest *copy = &copies[index], *newest = copy;
+        const CopyManifest *copy = &copies[index], *newest = copy, *scheduled = copy;
         bool last_of_hour = true, last_of_day = true;
         size_t later = 0, later_asked = 0;
         Usec age;
@@ -46,9 +46,11 @@ bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUs
                 last_of_hour = last_of_hour && other->at / HOUR != copy->at / HOUR;
                 last_of_day = last_of_day && other->at / DAY != copy->at / DAY;
                 newest = is_later(other, newest) ? other : newest;
+                scheduled = other->reason == COPY_SCHEDULE && is_later(other, scheduled) ? other : scheduled;
         }
         age = copy_age(copy, replaced_elsewhere ? now : min_of(now, newest->at));
-        if (age > newest->keep)
+        /* A copy on request has the default if the units with CopyKeep= are gone. */
+        if (age > max_of(newest->keep, scheduled->keep))
                 return later < NEWEST_KEPT && !replaced_elsewhere;
         if (copy->reason != COPY_SCHEDULE && later_asked < ASKED_KEPT)
                 return true;

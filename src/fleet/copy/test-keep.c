@@ -117,6 +117,19 @@ static void test_copies_of_fewer_volumes_replace_none_of_more(void **state) {
         assert_true(has_between(shelf, START, START));
 }
 
+static void test_only_a_schedule_shortens_how_long_copies_are_kept(void **state) {
+        Shelf *shelf = *state;
+
+        for (int day = 0; day < 30; day++) {
+                shelf->copies[shelf->count++] =
+                        (CopyManifest){.id = "a", .at = START + day * DAY, .keep = 90 * DAY, .volumes = shelf->db};
+        }
+        add(shelf, START + 30 * DAY, COPY_REQUEST, shelf->db);
+        assert_int_equal(shelf->count, 31);
+        add(shelf, START + 31 * DAY, COPY_SCHEDULE, shelf->db);
+        assert_int_equal(shelf->count, 8);
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         const struct CMUnitTest tests[] = {
@@ -124,6 +137,7 @@ int main(void) {
                 TEST(test_nothing_expires_while_no_new_copy_comes),
                 TEST(test_a_copy_from_the_future_makes_no_other_one_expire),
                 TEST(test_a_schedule_pushes_out_neither_a_deploy_nor_data_that_was_set_aside),
+                TEST(test_only_a_schedule_shortens_how_long_copies_are_kept),
                 TEST(test_copies_of_fewer_volumes_replace_none_of_more),
         };
 
