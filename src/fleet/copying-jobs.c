@@ -255,18 +255,22 @@ json_t *job_for_transfer(const JobView *view, const RegistryTransfer *known) {
 
 /* ---- thinning ---- */
 
-static bool was_removed(const JobView *view, const CopyManifest *copy) {
+/* The manifest without the volumes that were removed since. Later copies lack those, and must still replace this one. */
+static json_t *without_removed(const JobView *view, json_t *manifest) {
+        json_t *rest = json_deep_copy(manifest), *generation;
+        json_t *volumes = json_object_get(manifest, "volumes");
         const char *name;
-        json_t *generation;
 
-        json_object_foreach (copy->volumes, name, generation) {
+        if (str_equals(field_text(manifest, "reason"), copy_reason_names[COPY_IMPORT]))
+                return rest;
+        json_object_foreach (volumes, name, generation) {
                 const RegistryVolume *volume = registry_volume(view->registry, name);
 
-                if (!volume || volume->record.state != VOLUME_REMOVED ||
-                    volume->record.generation <= field_amount(copy->volumes, name))
-                        return false;
+                if (volume && volume->record.state == VOLUME_REMOVED &&
+                    volume->record.generation > field_amount(volumes, name))
+                        (void)json_object_del(json_object_get(rest, "volumes"), name);
         }
-        return copy->reason != COPY_IMPORT;
+        return rest;
 }
 
 static bool is_in_use(const JobView *view, const CopyManifest *copy) {
@@ -300,15 +304,20 @@ json_t *job_for_thinning(const JobView *view, json_t *copies) {
 
         if (!manifests)
                 return NULL;
-        json_object_foreach (copies, id, json)
-                count += copy_manifest_read(json, &manifests[count]) >= 0;
+        json_object_foreach (copies, id, json) {
+                _cleanup_copy_manifest_ CopyManifest whole = {0};
+                json_auto_t *rest = copy_manifest_read(json, &whole) < 0 ? NULL : without_removed(view, json);
+
+                if (rest && json_object_size(json_object_get(rest, "volumes")) == 0 && !is_in_use(view, &whole))
+                        (void)json_array_append_new(unneeded, json_string(whole.id));
+                count += copy_manifest_read(rest, &manifests[count]) >= 0;
+        }
         for (size_t i = 0; i < count; i++) {
                 const CopyManifest *copy = &manifests[i];
                 const bool is_old = copy_age(copy, view->now) > copy->keep;
 
                 if (!is_in_use(view, copy) &&
-                    (was_removed(view, copy) ||
-                     !copy_is_kept(manifests, count, i, view->now, is_old && is_replaced_elsewhere(view, copy))))
+                    !copy_is_kept(manifests, count, i, view->now, is_old && is_replaced_elsewhere(view, copy)))
                         (void)json_array_append_new(unneeded, json_string(copy->id));
         }
         for (size_t i = 0; i < count; i++)

@@ -55,9 +55,40 @@ static int check(FleetGroup *group, const json_t *volume) {
         return CLI_FAILED;
 }
 
-static void describe(const json_t *volume, Buffer *facts) {
+/* A copy is whole or absent, so it stays while one of its volumes does. */
+static bool outlasts(const json_t *copy, const json_t *all, const json_t *chosen) {
+        const json_t *volume;
+        size_t i;
+
+        json_array_foreach (json_object_get(all, "volumes"), i, volume)
+                if (json_object_get(json_object_get(copy, "volumes"), cli_text(volume, "name")) &&
+                    !json_object_get(chosen, cli_text(volume, "name")))
+                        return true;
+        return false;
+}
+
+static void describe_copies(const json_t *volume, const json_t *all, const json_t *chosen, Buffer *facts) {
+        const json_t *copies = json_object_get(volume, "copies"), *copy;
+        size_t i, staying = 0, going;
+
+        json_array_foreach (copies, i, copy)
+                staying += outlasts(copy, all, chosen);
+        going = json_array_size(copies) - staying;
+        if (going == 1)
+                (void)buffer_printf(facts, " %s is deleted, too.", staying > 0 ? "One copy" : "Its copy");
+        else if (going > 1)
+                (void)buffer_printf(facts, " %s%zu copies are deleted, too.", staying > 0 ? "" : "Its ", going);
+        if (staying == 1)
+                (void)buffer_append_string(
+                        facts, " 1 copy also has other volumes, and stays until it expires or is discarded.");
+        else if (staying > 1)
+                (void)buffer_printf(facts,
+                                    " %zu copies also have other volumes, and stay until they expire or are discarded.",
+                                    staying);
+}
+
+static void describe(const json_t *volume, const json_t *all, const json_t *chosen, Buffer *facts) {
         const char *name = cli_text(volume, "name"), *home = cli_text(volume, "machine");
-        const size_t copies = json_array_size(json_object_get(volume, "copies"));
         const json_t *copy;
         size_t i;
 
@@ -71,10 +102,7 @@ static void describe(const json_t *volume, Buffer *facts) {
                 (void)buffer_append_byte(facts, ')');
         }
         (void)buffer_append_string(facts, has_files_to_delete(volume) ? " with all its data." : ". Its files stay.");
-        if (copies == 1)
-                (void)buffer_append_string(facts, " Its copy is deleted, too.");
-        else if (copies > 1)
-                (void)buffer_printf(facts, " Its %zu copies are deleted, too.", copies);
+        describe_copies(volume, all, chosen, facts);
         json_array_foreach (json_object_get(volume, "dataOn"), i, copy)
                 if (!str_equals(cli_text(copy, "machine"), home))
                         (void)buffer_printf(facts, " The old files on %s stay, and a new volume %s would use them.",
@@ -144,7 +172,7 @@ int volume_verb_remove(void *userdata, int argc, char **argv) {
                 return code;
         json_object_foreach (chosen, name, volume) {
                 volume_add_sizes(group, volume, sizes);
-                describe(volume, &facts);
+                describe(volume, all, chosen, &facts);
         }
         code = fleet_ask_user(group, &facts, yes);
         json_object_foreach (chosen, name, volume)
