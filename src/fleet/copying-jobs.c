@@ -43,9 +43,11 @@ static int add_holder(const JobView *view, const RegistryMachine *machine, bool 
 
 /* `or_home`: the copy need not outlive its home. */
 static json_t *list_holders(const JobView *view, const CopyGroup *group, const char *chosen, bool or_home) {
-        const RegistryNote *latest = registry_best_copy(view->registry, group->volumes.items[0], false);
+        const RegistryNote *latest = NULL;
         json_auto_t *holders = json_array();
 
+        for (size_t i = 0; !latest && i < group->volumes.length; i++) /* one may be new, or left out */
+                latest = registry_best_copy(view->registry, group->volumes.items[i], false);
         map_foreach (registry_machines(view->registry), entry) {
                 const RegistryMachine *machine = entry->value;
                 const bool is_home = str_equals(machine->id, view->machine);
