@@ -90,7 +90,8 @@ def test_from_the_repository_to_a_running_application(hosts: Hosts) -> None:
 
     reader.follow("offsite")
     assert new.sh(LOOK) == before
-    assert problems(new) == [] and new.sh("docker ps -aq -f ancestor=restic/restic:0.18.0") == ""
+    assert problems(new) == []
+    wait_until("no container of restic is left", lambda: new.sh("docker ps -aq -f ancestor=restic/restic:0.18.0") == "")
     assert PASSWORD not in new.sh("faering store ls --recursive /_faering/offsite | xargs -n1 faering store get 2>&1 || true; journalctl")
 
 

@@ -173,6 +173,7 @@ static void judge_machines(Judging *judging, const json_t *cluster) {
         /* A machine may have got its first copy since the voter has looked. */
         json_object_foreach (json_object_get(judging->notes, "machines"), id, value)
                 if (!json_object_get(holders, id) && *json_text(value, "failure") &&
+                    offsite_has_answered(judging->request, value) &&
                     judging->now - number(value, "began") <= judging->every)
                         judge_machine(judging, id, json_text(value, "machine"));
         json_object_foreach (json_object_get(cluster, "untrusted"), name, value) {

@@ -187,10 +187,13 @@ static int run(Offsite *offsite, bool yes, bool no_block, Error *error) {
         r = r ?: offsite_request_run(offsite, error);
         if (r < 0 || no_block)
                 return r;
-        r = wait_for_machines(offsite, error) ?: print_machines(offsite);
+        r = wait_for_machines(offsite, error);
         if (r < 0)
                 return r;
-        r = print_verdict(offsite);
+        /* A machine notes its result a moment before it ceases to be busy, and the results are what was asked for. */
+        (void)json_object_del(offsite->notes, "turn");
+        (void)json_object_del(offsite->notes, "busy");
+        r = print_machines(offsite) ?: print_verdict(offsite);
         return r > 0 ? -EREMOTE : r;
 }
 
