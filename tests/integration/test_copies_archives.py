@@ -122,7 +122,7 @@ def test_links_in_an_archive_lead_nowhere(pair: Machines):
     assert pair.sh("m1", "ls /var/outside; cat /var/outside/file; stat -c %h /var/outside/file") == "file\nkept\n1\n"
 
 
-@pytest.mark.parametrize("victim", ["command", "unpacker"])
+@pytest.mark.parametrize("victim", ["command", pytest.param("unpacker", marks=pytest.mark.full)])
 def test_an_interrupted_import_changes_nothing(pair: Machines, victim: str):
     pair.sh("m1", f"faering volume import {victim} /var/tree.tar --to m2")
     await_no_temporary_copies(pair)

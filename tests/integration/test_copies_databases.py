@@ -39,7 +39,8 @@ def make_pair(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]:
         yield machines
 
 
-@pytest.fixture(name="kind", scope="module", params=VOLUMES)
+@pytest.fixture(name="kind", scope="module",
+                params=[pytest.param(kind, marks=pytest.mark.full) if kind == "sqlite-wal" else kind for kind in VOLUMES])
 def start_database(request: pytest.FixtureRequest, pair: Machines) -> Iterator[str]:
     kind, volume = request.param, VOLUMES[request.param]
     if not {"postgres": databases.POSTGRES, "redis": shutil.which("redis-server")}.get(kind, True):
