@@ -1,6 +1,7 @@
 /*
  * Thins copies out: the newest three, the last of each hour for a day, and the last of each day for CopyKeep=. Copies
- * that somebody asked for have a list of their own, so that a schedule does not push them out.
+ * that somebody asked for have a list of their own, so that a schedule does not push them out. Nor does it push out
+ * the last copy before a volume got other data, which may be all that is left of a lost home.
  */
 #include "fleet/copy/keep.h"
 
@@ -25,9 +26,20 @@ static bool is_later(const CopyManifest *a, const CopyManifest *b) {
         return copy_rank(a) != copy_rank(b) ? copy_rank(a) > copy_rank(b) : strcmp(a->id, b->id) > 0;
 }
 
+/* Whether no abandon, rewind or other new beginning lies between them. */
+static bool continues(const CopyManifest *later, const CopyManifest *copy) {
+        const char *name;
+        json_t *generation;
+
+        json_object_foreach (copy->volumes, name, generation)
+                if (!json_equal(generation, json_object_get(later->volumes, name)))
+                        return false;
+        return true;
+}
+
 bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUsec now, bool replaced_elsewhere) {
         const CopyManifest *copy = &copies[index], *newest = copy, *scheduled = copy;
-        bool last_of_hour = true, last_of_day = true;
+        bool last_of_hour = true, last_of_day = true, last_of_generation = true;
         size_t later = 0, later_asked = 0;
         Usec age;
 
@@ -45,6 +57,7 @@ bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUs
                 later_asked += other->reason != COPY_SCHEDULE;
                 last_of_hour = last_of_hour && other->at / HOUR != copy->at / HOUR;
                 last_of_day = last_of_day && other->at / DAY != copy->at / DAY;
+                last_of_generation = last_of_generation && !continues(other, copy);
                 newest = is_later(other, newest) ? other : newest;
                 scheduled = other->reason == COPY_SCHEDULE && is_later(other, scheduled) ? other : scheduled;
         }
@@ -52,6 +65,8 @@ bool copy_is_kept(const CopyManifest *copies, size_t count, size_t index, WallUs
         /* A copy on request has the default if the units with CopyKeep= are gone. */
         if (age > max_of(newest->keep, scheduled->keep))
                 return later < NEWEST_KEPT && !replaced_elsewhere;
+        if (last_of_generation)
+                return true;
         if (copy->reason != COPY_SCHEDULE && later_asked < ASKED_KEPT)
                 return true;
         return later < NEWEST_KEPT || last_of_day || (last_of_hour && age <= (Usec)DAY);

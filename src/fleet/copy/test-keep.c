@@ -130,6 +130,17 @@ static void test_only_a_schedule_shortens_how_long_copies_are_kept(void **state)
         assert_int_equal(shelf->count, 8);
 }
 
+static void test_copies_of_an_empty_start_do_not_push_out_the_last_of_the_lost_data(void **state) {
+        json_auto_t *anew = json_pack("{si}", "db", 2);
+        Shelf *shelf = *state;
+
+        add(shelf, START, COPY_SCHEDULE, shelf->db);
+        for (WallUsec now = START + MINUTE; now < START + 9 * DAY; now += 10 * MINUTE) {
+                add(shelf, now, COPY_SCHEDULE, anew);
+                assert_int_equal(has_between(shelf, START, START), now <= START + 7 * DAY);
+        }
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         const struct CMUnitTest tests[] = {
@@ -138,6 +149,7 @@ int main(void) {
                 TEST(test_a_copy_from_the_future_makes_no_other_one_expire),
                 TEST(test_a_schedule_pushes_out_neither_a_deploy_nor_data_that_was_set_aside),
                 TEST(test_only_a_schedule_shortens_how_long_copies_are_kept),
+                TEST(test_copies_of_an_empty_start_do_not_push_out_the_last_of_the_lost_data),
                 TEST(test_copies_of_fewer_volumes_replace_none_of_more),
         };
 
