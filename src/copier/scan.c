@@ -45,6 +45,7 @@ static int take_entry(const ScanSpec *spec, const Root *root, const FTSENT *entr
         const uint64_t bytes =
                 (uint64_t)file->st_blocks * 512 / (spec->shared ? 1 : max_of(file->st_nlink, (nlink_t)1));
 
+        scan->entries++;
         scan->fingerprint += digest;
         scan->has_links |= !S_ISDIR(file->st_mode) && file->st_nlink > 1;
         if (changed > scan->latest_at) {

@@ -11,7 +11,7 @@
 typedef struct Scan {
         Index settled;  /* sorted */
         Buffer changed; /* paths of regular files below the scanned directory, each with a NUL */
-        uint64_t bytes, changed_bytes;
+        uint64_t entries, bytes, changed_bytes;
         bool has_links;       /* some file has several names */
         json_t *sizes;        /* of each root, by its name */
         uint64_t fingerprint; /* of all entries, also directories and links */

@@ -8,13 +8,14 @@
 #include "copier/send.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 #include "copier/link.h"
 #include "copier/rsync.h"
 #include "os/file.h"
 
 enum { BY_DIFFERENCES, WHOLE_FILES };
-enum { CATCH_UPS_MAX = 5, FEW_BYTES = 4 << 20 };
+enum { CATCH_UPS_MAX = 5, FEW_BYTES = 4 << 20, MANY_FILES = 10000 };
 
 static void sender_deinit(Sender *sender) {
         json_decref(sender->volumes);
@@ -207,12 +208,20 @@ static int send_last_pass(Sender *sender, const Pause *pause, Usec deadline, Sca
 
 /* ---- a copy ---- */
 
-static int fail_for_bound(const Sender *sender, uint64_t bytes, Error *error) {
+static int fail_for_bound(const Sender *sender, uint64_t entries, uint64_t bytes, Error *error) {
+        const double seconds = (double)field_amount(sender->job->json, "pauseMsec") / 1000;
+
+        if (entries >= MANY_FILES)
+                return error_set(
+                        error, -ETIMEDOUT,
+                        "a pause of %g s is too short to check %" PRIu64
+                        " files, and to send those that keep changing (%.0f MB). Raise CopyPause= (--copy-pause)",
+                        seconds, entries, (double)bytes / 1e6);
         return error_set(
                 error, -ETIMEDOUT,
                 "a pause of %g s is too short to send the files that keep changing (%.0f MB). Raise CopyPause= "
                 "(--copy-pause)",
-                (double)field_amount(sender->job->json, "pauseMsec") / 1000, (double)bytes / 1e6);
+                seconds, (double)bytes / 1e6);
 }
 
 static int add_texts(json_t *array, StringList *list) {
@@ -262,7 +271,7 @@ static int send_paused(Sender *sender, json_t *commit, Error *error) {
         ended = pause_end(pause, &length, &ending);
         job_tell(json_pack("{sb}", "paused", false));
         if (r == -ETIMEDOUT || ended == -ETIMEDOUT)
-                return fail_for_bound(sender, scan.changed_bytes, error);
+                return fail_for_bound(sender, scan.entries, scan.changed_bytes, error);
         if (ended < 0)
                 return error_set(error, JOB_TEMPORARY, "%s", ending.text);
         if (r < 0)
@@ -283,7 +292,7 @@ static int finish_copy(Sender *sender, uint64_t left, const char *warning, Error
 
         /* The units are spared a pause that cannot suffice. */
         if (sender->measured >= left / 2 && expected_time(sender, quicker_way(sender), left) > 2 * bound)
-                return fail_for_bound(sender, left, error);
+                return fail_for_bound(sender, 0, left, error);
         if (json_object_update_new(commit,
                                    json_pack("{ss,sI,so,sO,sO*}", "reason", field_text(job, "reason"), "keepSec",
                                              (json_int_t)field_amount(job, "keepSec"), "warning", job_string(warning),
