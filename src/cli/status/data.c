@@ -10,11 +10,12 @@ static const json_t *volumes_of(const json_t *facts) {
         return json_object_get(json_object_get(facts, "volumes"), "volumes");
 }
 
-/* A group has its copies and transfers in common, so its first volume speaks for it. */
-static bool leads_group(const json_t *volume) {
-        const char *first = json_string_value(json_array_get(json_object_get(volume, "group"), 0));
+/* A group has its copies in common, so one volume speaks for it: the first that has something to say. */
+static bool speaks_for_group(const json_t *volume, json_t *spoken) {
+        const char *first =
+                json_string_value(json_array_get(json_object_get(volume, "group"), 0)) ?: cli_text(volume, "name");
 
-        return !first || str_equals(first, cli_text(volume, "name"));
+        return !json_object_get(spoken, first) && json_object_set(spoken, first, json_true()) == 0;
 }
 
 static char *name_group(const json_t *volume) {
@@ -41,11 +42,11 @@ static bool is_down(const Judge *judge, const char *id) {
         return *id;
 }
 
-static void judge_lost_home(Judge *judge, const json_t *volume, const char *group) {
+static void judge_lost_home(Judge *judge, const json_t *volume, const char *group, json_t *spoken) {
         const json_t *copy = copies_spare(volume, &(StringList){0});
         const char *name = cli_text(volume, "name");
 
-        if (!copy) /* its waiting units are reported */
+        if (!copy || !speaks_for_group(volume, spoken)) /* its waiting units are reported */
                 return;
         judge_add_problem(judge, "home-away", name,
                           str_printf("%s has the data of %s, and is away. The copy on %s is %s old.",
@@ -115,7 +116,7 @@ static void judge_transfer(Judge *judge, const json_t *volume, const json_t *tra
                 judge_add_note(judge, "%s is under way: %s.", buffer_string(&what), buffer_string(&progress) ?: "");
 }
 
-static void judge_volume(Judge *judge, const json_t *volume, json_t *told) {
+static void judge_volume(Judge *judge, const json_t *volume, json_t *told, json_t *spoken) {
         _cleanup_free_ char *group = name_group(volume);
         const json_t *transfer;
         size_t i;
@@ -126,11 +127,11 @@ static void judge_volume(Judge *judge, const json_t *volume, json_t *told) {
                         (void)json_object_set(told, cli_text(transfer, "id"), json_true());
                         judge_transfer(judge, volume, transfer);
                 }
-        if (!group || !leads_group(volume) || fleet_transfer_of(volume, "recover"))
+        if (!group || fleet_transfer_of(volume, "recover"))
                 return;
         if (*cli_text(volume, "machine") && !cli_flag(volume, "present"))
-                judge_lost_home(judge, volume, group);
-        else
+                judge_lost_home(judge, volume, group, spoken);
+        else if (!str_equals(cli_text(volume, "copyState"), "none") && speaks_for_group(volume, spoken))
                 judge_copy(judge, volume, group);
 }
 
@@ -196,11 +197,11 @@ static void note_costs(Judge *judge, const json_t *rows) {
 }
 
 void judge_data(Judge *judge) {
-        json_auto_t *told = json_object(), *rows = judge_list_volumes(judge);
+        json_auto_t *told = json_object(), *spoken = json_object(), *rows = judge_list_volumes(judge);
         const json_t *volume;
         size_t i;
 
         json_array_foreach (volumes_of(judge->facts), i, volume)
-                judge_volume(judge, volume, told);
+                judge_volume(judge, volume, told, spoken);
         note_costs(judge, rows);
 }

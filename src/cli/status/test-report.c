@@ -277,6 +277,14 @@ static void test_only_a_copy_that_was_asked_for_can_need_attention(void **state)
         volume = add_volume(facts, "overdue");
         expect_only(facts, "copy(db)");
 
+        /* A volume that copies leave out does not speak for its group. */
+        set(volume, "group", json_pack("[s,s]", "cache", "db"));
+        (void)json_array_insert_new(part(facts, "volumes", "volumes"), 0,
+                                    json_pack("{s:s, s:s, s:b, s:s, s:O}", "name", "cache", "machine", ids[1],
+                                              "present", true, "copyState", "none", "group",
+                                              json_object_get(volume, "group")));
+        expect_only(facts, "copy(db)");
+
         set(volume, "present", json_false());
         unplug(facts, 1);
         report = expect(facts, "machine-down(m2) no-margin() home-away(db)");

@@ -110,6 +110,7 @@ int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture
         const RegistryNote *copy = registry_best_copy(registry, name, false), *job;
         _cleanup_copy_group_ CopyGroup group = {0};
         _cleanup_free_ char *key = copy_group_of(picture, name, &group) < 0 ? NULL : registry_schedule_key(&group);
+        bool is_left_out;
 
         if (!key)
                 return -ENOMEM;
@@ -120,7 +121,8 @@ int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture
                                    : why_left_out(registry, &group, name);
         json_field_strings(json, "group", &group.volumes);
         json_field_u64(json, "copyEverySec", group.every / USEC_PER_SEC);
-        json_field_string(json, "copyState", state_of(&group, home, copy, *problem));
+        is_left_out = !copy && *why_left_out(registry, &group, name);
+        json_field_string(json, "copyState", is_left_out ? "none" : state_of(&group, home, copy, *problem));
         json_field_string(json, "copyProblem", problem);
         json_key(json, "copy");
         if (!copy)
