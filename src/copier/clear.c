@@ -126,6 +126,7 @@ static int choose_treatment(Job *job, const Root *root, Error *error) {
 /* Before anything is touched: a rewind that cannot fit must leave the data in use. */
 static int check_room(Job *job, const Roots *roots, Error *error) {
         json_auto_t *sizes = json_deep_copy(json_object_get(job->json, "sizes"));
+        Error lack = ERROR_NONE;
         uint64_t for_shelf = 0;
 
         for (size_t i = 0; i < roots->length; i++) {
@@ -144,8 +145,11 @@ static int check_room(Job *job, const Roots *roots, Error *error) {
                                                (json_int_t)(wanted - min_of(wanted, bytes)));
         }
         if (for_shelf > shelf_room(job->shelf))
-                return shelf_fail_for_room(job->shelf, for_shelf, shelf_room(job->shelf), error);
-        return sizes ? shelf_check_room(roots, sizes, error) : 0;
+                (void)shelf_fail_for_room(job->shelf, for_shelf, shelf_room(job->shelf), &lack);
+        else if (!sizes || shelf_check_room(roots, sizes, &lack) == 0)
+                return 0;
+        return error_set(error, -ENOSPC, "%s. What it has of the volumes is kept, so free some space there first",
+                         lack.text);
 }
 
 static int copy_aside(const Root *root, const char *folder, const char *place, Error *error) {
