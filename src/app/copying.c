@@ -17,7 +17,7 @@ static const struct {
         [APP_COPY_EVERY] = {"every", "copy_every", "--copy-every", "CopyEvery", UNIT_COPY_EVERY},
         [APP_COPY_KEEP] = {"keep", "copy_keep", "--copy-keep", "CopyKeep", UNIT_COPY_KEEP},
         [APP_COPY_PAUSE] = {"pause", "copy_pause", "--copy-pause", "CopyPause", UNIT_COPY_PAUSE},
-        [APP_COPY_TO] = {"to", "copy_to", "--copy-to", "CopyTo"},
+        [APP_COPY_TO] = {.record = "to", .file = "copy_to", .option = "--copy-to", .unit = "CopyTo"},
 };
 
 /* ---- values ---- */
