@@ -81,7 +81,7 @@ static const TopCommand commands[] = {
 };
 
 static int print_help(void) {
-        printf("Usage: faering [--context NAME] COMMAND [ARGUMENTS]\n\n"
+        printf("Usage: faering [--context NAME] COMMAND [ARGUMENTS]\n"
                "Runs Compose applications and systemd units on a cluster of Linux machines.\n"
                "\"faering COMMAND --help\" says more. Four also run under the name in brackets.\n\nCommands:\n");
         for (const TopCommand *command = commands; command < commands + ARRAY_SIZE(commands); command++)
