@@ -165,6 +165,7 @@ def check_fleet(api: Daemon) -> None:
              "PUT /faering/v1/rolls/a.service": (8 * MIB, 80000), "POST /faering/v1/plan": (8 * MIB, 200000),
              "PUT /faering/v1/applications/a": (MIB, 80000), "PUT /faering/v1/application-versions/a@1": (3 * MIB, 200000),
              "PUT /faering/v1/trials/a.service": (8 * MIB, 80000),
+             "POST /faering/v1/copy-archive": (MIB, 80000), "POST /faering/v1/copy-intake": (MIB, 80000),
              "POST /faering/v1/files/a": (10 * MIB, 80000), "POST /faering/v1/verify": (8 * MIB, 1000)}
     known = re.findall(r'^ +\{"(\S*)", "(\S+)", fleet_', (ROOT / "src/fleet/api/api.c").read_text(), re.M)
     assert ("/fleet/v1", "units") in known
