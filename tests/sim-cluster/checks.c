@@ -93,7 +93,8 @@ static void check_writes(const Order *order, const Before *before) {
                         continue;
                 while (!line_leader(world.lines[i]) && world.now < end && !world.failed)
                         world_pass(TICK);
-                if (!line_leader(world.lines[i]))
+                /* A host that boots in the middle of a recovery gives its line up once more. */
+                if (!line_leader(world.lines[i]) && !(before->was_recovering && world.lines[i]->is_given_up))
                         violate("the cluster could write before \"%s\" on %s, and cannot after it", order_words(order),
                                 order->host->name);
         }
