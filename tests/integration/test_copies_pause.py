@@ -119,6 +119,7 @@ def test_all_that_can_write_is_paused_and_nothing_else(host: Host):
         await_writes(host, "../db2/beside")
         assert host.sh("stat -c %s /srv/db/db /srv/db/unit") == sizes
         assert pause.end().startswith("held ")
+    await_clean(host)  # an engine that is late learns of the end afterwards
     assert paused(host) == {"users"}
     await_writes(host)
 
@@ -184,7 +185,7 @@ def test_the_note_ends_it_when_both_are_killed(host: Host):
         wait_until("the guard is gone", lambda: not Path(f"/proc/{pause.guard}").exists())
     assert paused(host) == {"db"}
     host.ok(DRIVER, NOTES)
-    assert paused(host) == set()
+    wait_until("the engine knows that it runs", lambda: paused(host) == set())
     await_writes(host)
 
 
