@@ -135,12 +135,11 @@ static int start_unit(FleetGroup *group, const char *bundle, Error *error) {
                     : -ENOMEM;
 }
 
-/* Takes `record`, the part of the settings that is no secret. The machines begin when the request names its ID. */
+/* `record` is the part of the settings that is no secret. The machines begin when the request names its ID. */
 static int store_settings(Setting *setting, json_t *record, Error *error) {
         Offsite *offsite = &setting->offsite;
         const char *earlier = cli_text(json_object_get(offsite->notes, "settings"), "passphrase");
         _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL;
-        json_auto_t *owned = record;
         int r = buffer_length(&setting->passphrase) == 0
                         ? 0
                         : seal(offsite->group, OFFSITE_PASSPHRASE_BUNDLE, OFFSITE_PASSPHRASE_FILE,
@@ -196,6 +195,7 @@ static int check_passphrase(const Setting *setting, const char *bundle, Error *e
 }
 
 static int set(Setting *setting, const char *env_file, json_int_t every, json_int_t keep, Error *error) {
+        json_auto_t *record = NULL;
         Offsite *offsite = &setting->offsite;
         _cleanup_free_ char *cluster = NULL, *repository = NULL, *id = NULL;
         const json_t *before;
@@ -232,11 +232,9 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
                 return -ENOMEM;
         printf("%s the repository %s.\n", r > 0 ? "Created" : "Opened", repository);
         warn_of_own_disk(offsite);
-        r = store_settings(setting,
-                           json_pack("{s:i, s:s, s:s, s:I, s:I, s:s}", "format", OFFSITE_FORMAT, "id", id, "cluster",
-                                     cluster, "every", every, "keep", keep, "image",
-                                     cli_text(offsite->settings, "image")),
-                           error);
+        record = json_pack("{s:i, s:s, s:s, s:I, s:I, s:s}", "format", OFFSITE_FORMAT, "id", id, "cluster", cluster,
+                           "every", every, "keep", keep, "image", cli_text(offsite->settings, "image"));
+        r = store_settings(setting, record, error);
         if (r < 0)
                 return r;
         printf("The cluster saves there %severy %s, and keeps a snapshot of each day for %s.\n"
