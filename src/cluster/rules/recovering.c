@@ -210,7 +210,8 @@ int command_recover(System *system, bool others_are_lost, Error *error) {
                 return unfinished_end(system, NULL) < 0 ? -EIO : r;
         if (r < 0)
                 return COMMAND_REFUSED;
-        if (!others_are_lost && !is_alone) {
+        /* With these settings the next start of the store goes on alone anyway, so nothing is left to confirm. */
+        if (!others_are_lost && !is_alone && !(is_again && system_has(system, MACHINE_RECOVERY_SETTINGS))) {
                 explain(system, &self, text_of(&survivors));
                 *error = ERROR_NONE;
                 return COMMAND_REFUSED;
