@@ -42,7 +42,10 @@ def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
         whole.mkdir()
         for name, path in RELEASES[commit].items():
             shutil.copy2(made / "build" / path, whole / name)
-        whole.rename(kept)
+        try:
+            whole.rename(kept)
+        except OSError:  # another process has built them meanwhile
+            shutil.rmtree(whole)
     return kept
 
 
