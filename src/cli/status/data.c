@@ -107,7 +107,7 @@ static void judge_transfer(Judge *judge, const json_t *volume, const json_t *tra
         if (*problem && !strstr(buffer_string(&progress), problem))
                 (void)buffer_printf(&progress, "; %s", problem);
         if (*problem || is_down(judge, cli_text(transfer, "from")) || is_down(judge, cli_text(transfer, "to")) ||
-            (proves && has_troubled_user(judge, volume)))
+            cli_flag(transfer, "needsUpgrade") || (proves && has_troubled_user(judge, volume)))
                 judge_add_problem(judge, "transfer", name,
                                   str_printf("%s is stuck: %s.", buffer_string(&what), buffer_string(&progress) ?: ""),
                                   str_printf("It goes on when that is settled. \"faering volume cancel %s\" ends it%s.",

@@ -40,6 +40,7 @@ static int write_transfer(JsonWriter *json, const Registry *registry, const Regi
         json_field_string(json, "problem",
                           *problem && transfer->record.step != STEP_SWEEPING ? problem : transfer->record.problem);
         json_field_string(json, "why", action.kind == ACTION_WAIT ? action.why.text : "");
+        json_field_bool(json, "needsUpgrade", transfer_needs_upgrade(&known));
         json_field_u64(json, "bytes", field_amount(known.job, "bytes"));
         json_field_u64(json, "total", field_amount(known.job, "total"));
         json_end_object(json);

@@ -61,6 +61,13 @@ static const char *absence(const TransferCase *known, const char *id) {
         return machine && machine->status == WITNESS_OLD ? "runs an older release" : "is away";
 }
 
+bool transfer_needs_upgrade(const TransferCase *known) {
+        const VolumeWitness *from = machine_of(known, known->transfer->from);
+        const VolumeWitness *to = machine_of(known, known->transfer->to);
+
+        return (from && from->status == WITNESS_OLD) || (to && to->status == WITNESS_OLD);
+}
+
 /* A volume without a home is held on the machine that it is going to. */
 static VolumeRecord held_record(const TransferCase *known, const char *name) {
         const VolumeRecord before = transfer_record_before(known->transfer, name);

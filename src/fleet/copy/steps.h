@@ -57,5 +57,8 @@ int transfer_cancel(const Transfer *transfer, Transfer *ret, Error *error);
 /* Whether the machine that has the job of the present step may do it. Each daemon asks its own mirror. */
 bool transfer_job_is_safe(const TransferCase *known);
 
+/* Whether it cannot go on until one of its two machines is upgraded. */
+bool transfer_needs_upgrade(const TransferCase *known);
+
 /* What people call the machine: its host name, or its ID. Borrowed. */
 const char *transfer_machine_name(const TransferCase *known, const char *id);
