@@ -287,6 +287,8 @@ int pause_check_unused(const char *volume, const char *path, Error *error) {
         const json_t *container;
         size_t i;
 
+        if (!socket)
+                return 0;
         if (r < 0)
                 return -EAGAIN;
         json_array_foreach (answer.body, i, container) {

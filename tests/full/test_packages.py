@@ -205,7 +205,8 @@ def test_remove_keeps_the_data_purge_only_the_volumes_and_the_host_can_join_agai
     host.sh("mkdir -p /var/lib/faering/fleet/copies/old-aside; echo aside >/var/lib/faering/fleet/copies/old-aside/copy.json")
     assert f"faering cluster remove {host.name}" in host.apt(f"purge {' '.join(NAMES)}")
     assert left() == [] and not host.path("/etc/faering").exists()
-    assert host.sh("find /var/lib/faering -path /var/lib/faering/containers/volumes -prune -o ! -type d -print") == "/var/lib/faering/fleet/copies/old-aside/copy.json\n"
+    others = host.sh("find /var/lib/faering -path /var/lib/faering/containers/volumes -prune -o ! -type d -print")
+    assert others == "/var/lib/faering/fleet/copies/old-aside/copy.json\n"
     host.sh("rm -r /var/lib/faering/fleet")
     assert host.sh("find /var/lib/faering/containers/volumes -name note -exec cat {} +") == "kept\n"
     assert host.sh("find /etc/systemd -xtype l -lname '*faering*'") == ""

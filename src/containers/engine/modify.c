@@ -25,7 +25,8 @@ void container_find_paused(Container *container) {
         int state;
 
         if (group)
-                folder = str_printf("/sys/fs/cgroup%s%s", container->engine->host.cgroup_unified ? "" : "/freezer", group);
+                folder = str_printf("/sys/fs/cgroup%s%s", container->engine->host.cgroup_unified ? "" : "/freezer",
+                                    group);
         state = folder ? freezer_state(folder) : -ENOMEM;
         if (state >= 0)
                 set_paused(container, state != FREEZER_THAWED);
