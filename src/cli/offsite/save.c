@@ -5,6 +5,7 @@
 
 #include "app/names.h"
 #include "cli/backup/backup.h"
+#include "cli/fleet/copies.h"
 #include "cli/fleet/volumes.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/snapshots.h"
@@ -22,8 +23,7 @@ json_t *offsite_copy_of(const json_t *volume) {
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
                 if (cli_flag(copy, "present") && snapshot_copy_is_valid(cli_text(copy, "id")) &&
-                    slice_find_word(slice_from("schedule request deploy"), ' ', slice_from(cli_text(copy, "reason"))) >=
-                            0)
+                    copies_is_regular(copy))
                         return copy;
         return NULL;
 }
