@@ -116,7 +116,7 @@ int busy_read(Busy *busy) {
 }
 
 bool busy_is_settled(const Busy *busy, const struct stat *file) {
-        const WallUsec changed = (WallUsec)file->st_ctim.tv_sec * (WallUsec)USEC_PER_SEC + file->st_ctim.tv_nsec / 1000;
+        const WallUsec changed = ctime_of(file);
         const Usec doubt = index_has(&busy->written, file->st_ino) ? WRITE_SEC * USEC_PER_SEC
                            : file->st_ctim.tv_nsec == 0            ? COARSE_TICK_SEC * USEC_PER_SEC
                                                                    : TICK_MSEC * USEC_PER_MSEC;

@@ -26,6 +26,10 @@ int busy_read(Busy *busy);
 void busy_deinit(Busy *busy);
 #define _cleanup_busy_ _cleanup_(busy_deinit)
 
+static inline WallUsec ctime_of(const struct stat *file) {
+        return (WallUsec)file->st_ctim.tv_sec * (WallUsec)USEC_PER_SEC + file->st_ctim.tv_nsec / 1000;
+}
+
 /* Whether any later change of the file will also change its ctime. Pure. */
 bool busy_is_settled(const Busy *busy, const struct stat *file);
 

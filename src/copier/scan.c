@@ -40,7 +40,7 @@ static int check_mappings(const ScanSpec *spec, const Root *root, const char *be
 static int take_entry(const ScanSpec *spec, const Root *root, const FTSENT *entry, Scan *scan, Error *error) {
         const struct stat *file = entry->fts_statp;
         const char *path = entry->fts_path + strlen(spec->folder) + 1, *below = path + strlen(root->key);
-        const WallUsec changed = (WallUsec)file->st_ctim.tv_sec * (WallUsec)USEC_PER_SEC + file->st_ctim.tv_nsec / 1000;
+        const WallUsec changed = ctime_of(file);
         const uint64_t digest = digest_of(path, file);
         const uint64_t bytes =
                 (uint64_t)file->st_blocks * 512 / (spec->shared ? 1 : max_of(file->st_nlink, (nlink_t)1));
