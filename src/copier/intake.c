@@ -88,7 +88,7 @@ static bool is_of_this_boot(const Session *session) {
 static int check_token(const Session *session, Error *error) {
         if (!is_of_this_boot(session) || json_object_get(session->note, "committed") ||
             !json_equal(json_object_get(session->note, "token"), json_object_get(session->request, "token")))
-                return error_set(error, JOB_TEMPORARY, "it has begun anew meanwhile");
+                return error_set(error, JOB_TEMPORARY, "it has restarted, or another attempt has replaced this one");
         return 0;
 }
 

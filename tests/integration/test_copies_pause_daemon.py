@@ -92,7 +92,7 @@ def test_the_bound_ends_it_and_no_health_check_acts(machine: Machines, copy: sub
 @pytest.mark.parametrize("victims", ["$fleet", "$copier", *(pytest.param(more, marks=pytest.mark.full)
                                                             for more in ("$copier $guard", "$fleet $copier $guard"))])
 def test_it_ends_when_its_processes_are_killed(machine: Machines, copy: subprocess.Popen, victims: str):
-    """They are stopped first, so that none has time to act on the death of another. The copy is then made anew."""
+    """They are stopped first, so that none has time to act on the death of another. The copy is then made again."""
     machine.sh("m1", f"{FIND_PROCESSES}; kill -STOP {victims}; kill -9 {victims}; rm /run/hold")
     await_writes(machine)
     assert copy.wait(timeout=60) == 0, copy.stdout.read()

@@ -131,12 +131,12 @@ static void test_only_a_schedule_shortens_how_long_copies_are_kept(void **state)
 }
 
 static void test_copies_of_an_empty_start_do_not_push_out_the_last_of_the_lost_data(void **state) {
-        json_auto_t *anew = json_pack("{si}", "db", 2);
+        json_auto_t *next_generation = json_pack("{si}", "db", 2);
         Shelf *shelf = *state;
 
         add(shelf, START, COPY_SCHEDULE, shelf->db);
         for (WallUsec now = START + MINUTE; now < START + 9 * DAY; now += 10 * MINUTE) {
-                add(shelf, now, COPY_SCHEDULE, anew);
+                add(shelf, now, COPY_SCHEDULE, next_generation);
                 assert_int_equal(has_between(shelf, START, START), now <= START + 7 * DAY);
         }
 }
