@@ -24,6 +24,7 @@
 enum {
         APPLICATIONS_VOLUMES = 1, /* Volume= */
         APPLICATIONS_KEYS = 2,    /* the keys of application-keys.h, and trials */
+        APPLICATIONS_NETWORK = 3, /* the keys of network-keys.h */
 };
 
 typedef struct PictureMachine PictureMachine;

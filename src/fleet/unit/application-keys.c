@@ -1,7 +1,7 @@
 /*
- * Reads the values of Together=, Port=, MachineName=, Files=, Needs=, Once= and the keys that begin with Copy. The API
- * refuses a unit with an invalid one. An older release may have stored it all the same, so the fault is kept, and such
- * a unit is placed nowhere.
+ * Reads the values of Together=, Port=, MachineName=, Files=, Needs=, Once=, the keys that begin with Copy, and those of
+ * network-keys.h. The API refuses a unit with an invalid one. An older release may have stored it all the same, so the
+ * fault is kept, and such a unit is placed nowhere.
  */
 
 #include "fleet/unit/application-keys.h"
@@ -140,6 +140,18 @@ static int read_copy_before(const char *line, UnitRequirements *to, Error *error
         return to->copying.before ? 0 : -ENOMEM;
 }
 
+static int read_network(const char *line, UnitRequirements *to, Error *error) {
+        return unit_networking_add_network(&to->networking, line, false, error);
+}
+
+static int read_internal_network(const char *line, UnitRequirements *to, Error *error) {
+        return unit_networking_add_network(&to->networking, line, true, error);
+}
+
+static int read_publish(const char *line, UnitRequirements *to, Error *error) {
+        return unit_networking_add_published(&to->networking, line, error);
+}
+
 typedef struct ApplicationKey {
         const char *name;
         int (*read)(const char *value, UnitRequirements *to, Error *error);
@@ -158,6 +170,9 @@ static const ApplicationKey keys[] = {
         {"CopyPause", read_copy_pause, false},
         {"CopyTo", read_copy_to, true},
         {"CopyBefore", read_copy_before, false},
+        {"Network", read_network, false},
+        {"InternalNetwork", read_internal_network, false},
+        {"Publish", read_publish, false},
 };
 
 static const ApplicationKey *find_key(const char *name) {
@@ -208,7 +223,15 @@ const char *unit_copy_key(const UnitCopying *copying) {
         return copying->before ? "CopyBefore=" : NULL;
 }
 
+const char *unit_network_key(const UnitRequirements *requirements) {
+        if (requirements->networking.n_networks > 0)
+                return requirements->networking.networks[0].internal ? "InternalNetwork=" : "Network=";
+        return requirements->networking.n_published > 0 ? "Publish=" : NULL;
+}
+
 const char *unit_application_key(const UnitRequirements *requirements) {
+        if (unit_network_key(requirements))
+                return unit_network_key(requirements);
         if (requirements->together.length > 0)
                 return "Together=";
         if (requirements->n_ports > 0)

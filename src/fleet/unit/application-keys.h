@@ -16,6 +16,9 @@ const char *unit_application_key(const UnitRequirements *requirements);
 /* The same for the text of a unit file. Cheap for a text without any. 1: it has one. -ENOMEM. */
 int unit_text_has_application_keys(Slice text);
 
+/* The first of the keys of network-keys.h that the unit uses; NULL: none. */
+const char *unit_network_key(const UnitRequirements *requirements);
+
 /* The first key beginning with Copy that is said, such as "CopyEvery="; NULL: none. */
 const char *unit_copy_key(const UnitCopying *copying);
 

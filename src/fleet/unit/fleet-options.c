@@ -31,6 +31,7 @@ void unit_requirements_deinit(UnitRequirements *requirements) {
         free(requirements->needs);
         string_list_deinit(&requirements->copying.to);
         free(requirements->copying.before);
+        unit_networking_deinit(&requirements->networking);
         free(requirements->fault);
         *requirements = (UnitRequirements){0};
 }
@@ -77,6 +78,7 @@ static int copy_application_keys(const UnitRequirements *from, UnitRequirements 
             copy_list(&from->together, &to->together) < 0 || copy_list(&from->files, &to->files) < 0 ||
             copy_list(&from->machine_names, &to->machine_names) < 0 ||
             copy_list(&from->copying.to, &to->copying.to) < 0 ||
+            unit_networking_copy(&from->networking, &to->networking) < 0 ||
             copy_text(from->copying.before, &to->copying.before) < 0)
                 return -ENOMEM;
         for (; to->n_ports < from->n_ports; to->n_ports++)
@@ -296,6 +298,9 @@ static const KeySpellings spellings_copy_keep = {{"CopyKeep"}};
 static const KeySpellings spellings_copy_pause = {{"CopyPause"}};
 static const KeySpellings spellings_copy_to = {{"CopyTo"}};
 static const KeySpellings spellings_copy_before = {{"CopyBefore"}};
+static const KeySpellings spellings_network = {{"Network"}};
+static const KeySpellings spellings_internal = {{"InternalNetwork"}};
+static const KeySpellings spellings_publish = {{"Publish"}};
 
 static const KeySpellings *const spellings_all[] = {
         &spellings_machine,        &spellings_peers,   &spellings_conflicts, &spellings_replaces,
@@ -305,7 +310,7 @@ static const KeySpellings *const spellings_all[] = {
         &spellings_health_timeout, &spellings_volume,  &spellings_together,  &spellings_port,
         &spellings_name,           &spellings_files,   &spellings_needs,     &spellings_once,
         &spellings_copy_every,     &spellings_copy_to, &spellings_copy_keep, &spellings_copy_pause,
-        &spellings_copy_before,
+        &spellings_copy_before,    &spellings_network, &spellings_internal,  &spellings_publish,
 };
 
 bool unit_requirement_is_known(const char *key) {

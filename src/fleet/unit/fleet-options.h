@@ -1,6 +1,7 @@
 #pragma once
 /* What a unit's [X-Fleet] section asks of the machine that it runs on. The rules are those of fleet 1.0; docs/units.md has the options of our own. */
 #include "base/clock.h"
+#include "fleet/unit/network-keys.h"
 #include "fleet/unit/port.h"
 #include "fleet/unit/volume-name.h"
 #include "unitfile/unitfile.h"
@@ -73,6 +74,7 @@ typedef struct UnitRequirements {
         size_t n_needs;
         bool once;
         UnitCopying copying;
+        UnitNetworking networking;
         char *fault; /* the first invalid value of these keys, and why: such a unit must not run. NULL: none */
 } UnitRequirements;
 

@@ -11,6 +11,7 @@ fleet_unit_sources = files(
   'lint-systemd.c',
   'lint-volumes.c',
   'lint.c',
+  'network-keys.c',
   'port.c',
         'programs.c',
   'resources.c',
@@ -27,7 +28,7 @@ fleet_unit_test_dep = declare_dependency(
   dependencies: [fleet_unit_dep],
   compile_args: ['-DTEST_UNITS="@0@/tests/units"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/unit', 'dependencies': [fleet_unit_test_dep], 'names': [
-  'application-keys', 'container-use', 'glob', 'health-check', 'lint', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
+  'application-keys', 'container-use', 'glob', 'health-check', 'lint', 'network-keys', 'programs', 'resources', 'run-mounts', 'unit', 'validate', 'volume-name',
 ]}]
 
 fuzzers += [{'name': 'lint', 'dependencies': [fleet_unit_dep]}, {'name': 'resources', 'dependencies': [fleet_unit_dep]},

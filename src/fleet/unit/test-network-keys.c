@@ -1,0 +1,100 @@
+/* Network=, InternalNetwork= and Publish=: what is read, and what is refused. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "fleet/unit/application-keys.h"
+
+static void read_lines(const char *lines, UnitRequirements *ret) {
+        _cleanup_free_ char *text = str_printf("[X-Fleet]\n%s\n", lines);
+        _cleanup_unit_requirements_ UnitRequirements read = {0};
+        _cleanup_unitfile_ UnitFile file = {0};
+
+        assert_int_equal(unitfile_parse(&file, slice_from(text), NULL, NULL), 0);
+        assert_int_equal(unit_requirements_read(&file, "web@2.service", &read), 0);
+        assert_int_equal(unit_requirements_copy(&read, ret), 0);
+}
+
+static void test_lines_of_one_network_add_up(void **state) {
+        _cleanup_unit_requirements_ UnitRequirements read = {0};
+        const UnitNetworking *found = &read.networking;
+
+        (void)state;
+        read_lines("Network=Shop+2f Web web-%i\nInternalNetwork=back\nNetwork=Shop+2f \\\n WEB my_db.local", &read);
+        assert_null(read.fault);
+        assert_true(found->n_networks == 2 && found->networks[0].names.length == 3);
+        assert_string_equal(found->networks[0].name, "Shop+2f");
+        assert_string_equal(found->networks[0].names.items[0], "web");
+        assert_string_equal(found->networks[0].names.items[1], "web-2");
+        assert_true(!found->networks[0].internal && found->networks[1].internal);
+        assert_string_equal(unit_application_key(&read), "Network=");
+}
+
+static void test_published_names_have_one_form(void **state) {
+        static const char *const cases[][3] = {
+                {"Publish=Shop.Example.ORG. 80", "shop.example.org", "/"},
+                {"Publish=shop/ 80", "shop", "/"},
+                {"Publish=xn--bcher-kva.example/API/v%i/ 80", "xn--bcher-kva.example", "/API/v2"},
+                {"Publish=1.example/.well-known/matrix   80", "1.example", "/.well-known/matrix"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_unit_requirements_ UnitRequirements read = {0};
+
+                read_lines(cases[i][0], &read);
+                assert_null(read.fault);
+                assert_string_equal(read.networking.published[0].host, cases[i][1]);
+                assert_string_equal(read.networking.published[0].path, cases[i][2]);
+                assert_int_equal(read.networking.published[0].port, 80);
+        }
+}
+
+static void test_refusals_say_why(void **state) {
+        static const char *const cases[][2] = {
+                {"Network=a/b", "expected a network"},
+                {"Network=a we;b", "cannot be a name in DNS"},
+                {"Network=a web..db", "cannot be a name in DNS"},
+                {"Network=a\nInternalNetwork=a", "stands both"},
+                {"Publish=shop.example", "the unit's port"},
+                {"Publish=shop.example 0", "the unit's port"},
+                {"Publish=shop.example 65536", "the unit's port"},
+                {"Publish=shop.example 80 81", "the unit's port"},
+                {"Publish=https://shop.example 80", "leave out \"https://\""},
+                {"Publish=shop.example:8443 80", "without a port"},
+                {"Publish=*.example 80", "wildcard"},
+                {"Publish=b\303\274cher.example 80", "xn--"},
+                {"Publish=192.0.2.1 80", "not an address"},
+                {"Publish=/api 80", "expected a host name"},
+                {"Publish=-d.example 80", "expected a host name"},
+                {"Publish=a_b.example 80", "expected a host name"},
+                {"Publish=shop.example/a/../b 80", "cannot have"},
+                {"Publish=shop.example/a//b 80", "cannot have"},
+                {"Publish=shop.example/a#b 80", "a path may have"},
+                {"Publish=shop.example/${HOME} 80", "a path may have"},
+                {"Publish=shop.example 80\nPublish=SHOP.example/ 81", "twice"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_unit_requirements_ UnitRequirements read = {0};
+
+                read_lines(cases[i][0], &read);
+                if (!read.fault || !strstr(read.fault, cases[i][1]))
+                        fail_msg("%s: %s", cases[i][0], read.fault ?: "is accepted");
+        }
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_lines_of_one_network_add_up),
+                cmocka_unit_test(test_published_names_have_one_form),
+                cmocka_unit_test(test_refusals_say_why),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
