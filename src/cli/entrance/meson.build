@@ -1,0 +1,4 @@
+cli_sources += files(
+  'state.c',
+  'terms.c',
+)

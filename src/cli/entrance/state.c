@@ -1,0 +1,47 @@
+/* Reads the entrance's state from fleet, and puts a certificate's state into words. */
+#include <time.h>
+
+#include "cli/entrance/entrance.h"
+
+json_t *entrance_read(FleetGroup *group) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const HttpCallSpec spec = {.url = &group->endpoint,
+                                   .target = ENTRANCE_RESOURCE,
+                                   .head_timeout = group->request_timeout};
+
+        if (!group->http || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
+                return NULL;
+        return json_incref(answer.json);
+}
+
+json_t *entrance_certificate(const json_t *entrance, const char *host) {
+        return json_object_get(json_object_get(entrance, "certificates"), host);
+}
+
+void entrance_format_day(const json_t *seconds, Buffer *to) {
+        const time_t when = (time_t)json_integer_value(seconds);
+        char text[32] = "";
+        struct tm day;
+
+        if (gmtime_r(&when, &day))
+                (void)strftime(text, sizeof(text), "%Y-%m-%d", &day);
+        (void)buffer_append_string(to, text);
+}
+
+void entrance_describe_certificate(const json_t *certificate, Buffer *to) {
+        const char *source = cli_text(certificate, "source"), *order = cli_text(certificate, "order");
+
+        if (!*source || str_equals(source, "none")) {
+                (void)buffer_append_string(to, *source ? "none yet" : "unknown");
+        } else if (str_equals(source, "local")) {
+                (void)buffer_append_string(to, "local CA");
+        } else {
+                (void)buffer_printf(to, "%s, until ",
+                                    str_equals(source, "own") ? "own" : cli_text(certificate, "issuer"));
+                entrance_format_day(json_object_get(certificate, "expires"), to);
+        }
+        if (str_equals(order, "due"))
+                (void)buffer_append_string(to, "; ordering");
+        else if (str_equals(order, "failed"))
+                (void)buffer_append_string(to, "; the order failed");
+}

@@ -1,0 +1,40 @@
+/* The question of the first use: whether certificates may be ordered from Let's Encrypt, under its terms. */
+#include <ctype.h>
+
+#include "cli/confirm.h"
+#include "cli/entrance/entrance.h"
+#include "cli/files/files.h"
+#include "entrance/host.h"
+
+static bool has_public_host(const StringList *hosts) {
+        for (size_t i = 0; i < hosts->length; i++) {
+                char host[ENTRANCE_HOST_MAX + 1];
+
+                (void)snprintf(host, sizeof(host), "%.*s", (int)strcspn(hosts->items[i], "/"), hosts->items[i]);
+                for (char *at = host; *at; at++)
+                        *at = (char)tolower((unsigned char)*at);
+                if (entrance_host_is_public(host))
+                        return true;
+        }
+        return false;
+}
+
+int entrance_ask_terms(FleetGroup *group, const StringList *hosts, bool yes) {
+        json_auto_t *entrance = has_public_host(hosts) ? entrance_read(group) : NULL, *change = NULL;
+        bool accepts;
+
+        if (!entrance || json_object_get(json_object_get(entrance, "settings"), "acme"))
+                return 0;
+        cli_flush();
+        (void)fputs("Certificates are ordered from Let's Encrypt, which publishes each name in a public log.\n"
+                    "That means accepting its Subscriber Agreement: https://letsencrypt.org/repository/\n",
+                    stderr);
+        accepts = cli_ask("Accept these terms?", yes, NULL) >= 0;
+        if (!accepts)
+                (void)fputs("The local CA signs instead, so browsers will warn. To change that: faering entrance acme\n",
+                            stderr);
+        if (!accepts && !isatty(STDIN_FILENO)) /* nobody has declined, so the next deploy asks again */
+                return 0;
+        change = json_pack("{s{ss}}", "acme", "server", accepts ? ENTRANCE_ACME_DEFAULT : ENTRANCE_ACME_NONE);
+        return change ? files_request(group, &(FilesRequest){"PATCH", "entrance", NULL, change}, NULL) : CLI_FAILED;
+}

@@ -1,0 +1,20 @@
+#pragma once
+/* The hosts that the entrance answers for, and which of them can get a certificate. Pure. */
+#include "base/str.h"
+
+/* The ACME server that the first use proposes. */
+#define ENTRANCE_ACME_DEFAULT "https://acme-v02.api.letsencrypt.org/directory"
+#define ENTRANCE_ACME_NONE "none"
+
+enum { ENTRANCE_HOST_MAX = 253 };
+
+/* Whether it consists of labels of lower-case letters, digits, - and _. Such a text is one word in any file. */
+bool entrance_host_is_valid(const char *host);
+
+bool entrance_host_is_address(const char *host);
+
+/* Whether a public CA could issue for it: it is not an address, a single label, or in a reserved domain. */
+bool entrance_host_is_public(const char *host);
+
+/* Whether a name of a certificate, such as *.example.org, covers the host. */
+bool entrance_host_matches(const char *pattern, const char *host);
