@@ -155,6 +155,7 @@ int cluster_update(Cluster *cluster, RegistryChange change, const char *subject)
                 break;
         case REGISTRY_REPORT:
         case REGISTRY_COPY:
+        case REGISTRY_NETWORK:
         case REGISTRY_STATE:
         case REGISTRY_LEASE:
                 break;

@@ -94,6 +94,9 @@ bool engine_has_volumes(const Engine *engine);
 int engine_tend_transfers(Engine *engine, const Picture *picture);
 bool engine_has_transfers(const Engine *engine);
 
+/* engine-network.c: gives out blocks and the addresses of services. -ENOMEM. */
+int engine_tend_network(Engine *engine, const Picture *picture);
+
 /* engine-failures.c: keeps units off machines that they have failed on. */
 void engine_ban_failing(Engine *engine, Picture *picture);
 int engine_ban(Engine *engine, Picture *picture, const RegistryUnit *unit, const char *machine, const char *reason);

@@ -3,6 +3,7 @@
 
 #include "fleet/engine-internal.h"
 #include "fleet/schedule/move.h"
+#include "fleet/unit/application-keys.h"
 
 enum { MOVE_SEC_MAX = 120 }; /* a start that takes longer is given up */
 
@@ -11,6 +12,12 @@ typedef enum Arrival {
         ARRIVAL_THERE,
         ARRIVAL_FAILED,
 } Arrival;
+
+static bool is_healthy_on(const Engine *engine, const PictureMachine *machine, const char *name) {
+        const RegistryState *state = machine ? registry_state(engine->registry, machine->id, name) : NULL;
+
+        return state && str_equals(state->record.health, "passing");
+}
 
 /* How a unit does on the machine that it is to run on. */
 static Arrival arrival(const Engine *engine, const PictureUnit *unit) {
@@ -23,6 +30,9 @@ static Arrival arrival(const Engine *engine, const PictureUnit *unit) {
         if (str_equals(state->record.active, "failed") || !str_equals(state->record.load, "loaded"))
                 return ARRIVAL_FAILED;
         if (*(state->record.progress ?: "")) /* only the client of its container runs so far */
+                return ARRIVAL_PENDING;
+        /* the old instance takes the connections until the new one can */
+        if (unit_network_key(unit->requirements) && is_healthy_on(engine, unit->source, name) && !is_healthy_on(engine, unit->target, name))
                 return ARRIVAL_PENDING;
         if (unit->desired == UNIT_LOADED || str_equals(state->record.active, "active"))
                 return ARRIVAL_THERE;

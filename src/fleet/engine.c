@@ -315,7 +315,7 @@ static void engine_make_plan(Engine *engine) {
         if (r >= 0)
                 r = engine_tend_volumes(engine, picture);
         if (r >= 0)
-                r = engine_tend_runs(engine, picture) ?: engine_tend_transfers(engine, picture);
+                r = engine_tend_runs(engine, picture) ?: engine_tend_transfers(engine, picture) ?: engine_tend_network(engine, picture);
         if (r < 0)
                 engine->cluster->stale = true;
         engine_clear_gone(engine);

@@ -3,6 +3,7 @@ subdir('volume')
 subdir('copy')
 subdir('schedule')
 subdir('registry')
+subdir('network')
 subdir('files')
 subdir('agent')
 subdir('api')
@@ -15,6 +16,7 @@ fleet_sources = files(
   'engine-failures.c',
   'engine-metrics.c',
   'engine-move.c',
+  'engine-network.c',
   'engine-runs.c',
   'engine-transfers.c',
         'engine-volumes.c',

@@ -9,6 +9,7 @@
 #include "fleet/agent/agent.h"
 #include "fleet/agent/health-probe.h"
 #include "fleet/agent/local-machine.h"
+#include "fleet/agent/local-network.h"
 #include "fleet/agent/sealing.h"
 #include "fleet/agent/volume-disk.h"
 #include "fleet/api/api.h"
@@ -45,6 +46,8 @@ struct FleetServer {
         HealthProber *prober; /* of the agent */
         LocalVolumes volumes; /* of the agent */
         LocalMachine host;    /* of the agent */
+        LocalNetwork network; /* of the next */
+        Networking *networking; /* of the agent and the API */
         Sealing *sealing;     /* of the agent and the API */
         char *files_dir, *prefix; /* for that */
         Supervisor *supervisor;
@@ -159,6 +162,12 @@ static const char *lingers(void *userdata, const char *unit) {
 
 static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
+
+static void on_routes_changed(void *userdata) {
+        fleet_api_changed(&((FleetServer *)userdata)->api, "");
+}
+
+static const NetworkingEvents networking_events = {.note = on_note, .wake = on_wake, .routes_changed = on_routes_changed};
 
 static void on_pause(void *userdata, const char *unit, bool paused) {
         FleetServer *server = userdata;
@@ -435,7 +444,14 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 return error_set(error, -ENOMEM, "out of memory");
         local_machine_init(&server->host, &server->volumes, server->others);
         agent_enable_healing(server->agent, &server->host.base);
+        local_network_init(&server->network, server->settings->state_dir, server->others);
+        server->networking = networking_new(&server->settings->machine, server->registry, &server->network.base,
+                                            server->settings->timing.grace, &networking_events, server);
+        if (!server->networking)
+                return error_set(error, -ENOMEM, "out of memory");
+        agent_enable_network(server->agent, server->networking);
         server->api = (FleetApi){
+                .networking = server->networking,
                 .agent = server->agent,
                 .registry = server->registry,
                 .machine = server->settings->machine.id,
@@ -594,6 +610,7 @@ FleetServer *fleet_server_free(FleetServer *server) {
         (void)uv_run(server->loop, UV_RUN_DEFAULT);
         engine_free(server->engine);
         agent_free(server->agent);
+        networking_free(server->networking);
         copying_free(server->copying);
         local_copier_free(server->copier);
         sealing_free(server->sealing);

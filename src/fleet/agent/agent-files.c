@@ -199,6 +199,7 @@ void agent_files_steer(AgentUnit *unit, const ReconcileDesired *desired) {
                 return;
         }
         agent_forget_files(unit);
+        agent_network_forget(unit);
         unit->loaded = unit->start_asked = false;
         unit->in_flight = TASK_NONE;
         unit->state_dirty = true;

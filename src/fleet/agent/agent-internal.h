@@ -19,6 +19,16 @@ typedef struct AgentHold {
         uint64_t round; /* of its DoneRecord, that its run here belongs to */
 } AgentHold;
 
+/* See agent-network.c. */
+typedef struct AgentNetwork {
+        UnitNetworking keys; /* of the text that was loaded */
+        bool is_exclusive;   /* it must not run on two machines */
+        uint32_t address;    /* 0: it has none */
+        AddressText address_text;
+        uint64_t ticket;      /* that its start waits for; 0: none */
+        Usec withdrawn_until; /* it is stopped then; 0: it is not withdrawn */
+} AgentNetwork;
+
 typedef struct AgentUnit {
         Agent *agent;
         char *name;
@@ -47,6 +57,7 @@ typedef struct AgentUnit {
         bool has_begun;       /* the supervisor has run it since then */
         char *ended;          /* why it last failed or was restarted since then, or NULL */
         AgentHold hold;
+        AgentNetwork network;
 } AgentUnit;
 
 typedef struct AgentVolumes {
@@ -89,6 +100,8 @@ struct Agent {
         AgentVolumes volumes;
         AgentMachine *host; /* NULL: nothing is healed */
         Sealing *sealing;   /* NULL: no bundles are unpacked */
+        Networking *networking; /* NULL: the keys of the network have no effect */
+        Usec withdrawals_next;  /* when one ends; 0: there is none */
         AgentDisks disks;
         List waiting;       /* AgentUnit, by hold.link */
         List attempts;      /* Attempt */
@@ -175,6 +188,20 @@ void agent_recall_run(AgentUnit *unit);
 void agent_hold_changed(Agent *agent, const char *name);
 /* Writes the states again that units on the machine wait for, if they are too old to count there. */
 void agent_answer_machine(Agent *agent, const RegistryMachine *machine);
+
+/* agent-network.c: the unit is loaded from that text (-ENOMEM); an earlier run of the program has left it; it is unloaded. */
+int agent_network_read(AgentUnit *unit, Slice text);
+void agent_network_adopt(AgentUnit *unit);
+void agent_network_forget(AgentUnit *unit);
+/* Gives a loaded unit its address. */
+void agent_network_follow(AgentUnit *unit);
+/* Whether its start must wait. The reason is then the caller's, or NULL without memory. */
+bool agent_network_holds(AgentUnit *unit, char **ret_progress);
+/* Whether it must run on for a moment, whatever is desired. Both may be NULL. */
+bool agent_network_delays_stop(AgentUnit *unit, const RegistryUnit *wanted, const ReconcileDesired *desired);
+void agent_network_describe(const AgentUnit *unit, StateRecord *record);
+/* Touches the units whose wait may be over. */
+void agent_tend_network(Agent *agent);
 
 /* agent-disks.c: measures and reports, if a round is due. */
 void agent_tend_disks(Agent *agent);

@@ -1,6 +1,6 @@
 /*
  * Holds a unit's start back: until its Needs= are met, until its group has stopped on the machine that it comes from,
- * and for good if it has Once= and has finished before. Nothing here stops a unit that runs.
+ * until the cluster network is ready, and for good if it has Once= and has finished before. Nothing here stops a unit that runs.
  *
  * After a power cut the store still has the states from before it, and for a while the machines' registrations, too.
  * So a state counts only if it was written after this machine last registered. A waiting unit's state names the unit
@@ -130,6 +130,17 @@ static bool must_wait(AgentUnit *unit, const UnitRequirements *requirements) {
         return false;
 }
 
+/* The network comes last: its document must know what the unit has waited for. */
+static bool must_wait_to_start(AgentUnit *unit, const UnitRequirements *requirements) {
+        char *progress;
+
+        if (must_wait(unit, requirements)) {
+                unit->network.ticket = 0;
+                return true;
+        }
+        return agent_network_holds(unit, &progress) && wait_for(unit, unit->name, progress);
+}
+
 /* ---- Once= ---- */
 
 static bool has_run_to_its_end(const AgentUnit *unit) {
@@ -208,7 +219,7 @@ void agent_hold_steer(AgentUnit *unit, const RegistryUnit *wanted, ReconcileDesi
                 return;
         }
         if ((text.requirements.once && follow_once(unit, wanted, launches)) ||
-            (launches && !unit->start_asked && must_wait(unit, &text.requirements)))
+            (launches && !unit->start_asked && must_wait_to_start(unit, &text.requirements)))
                 desired->state = UNIT_LOADED;
 }
 

@@ -55,6 +55,7 @@ static StateRecord unit_record(const AgentUnit *unit, char hash[UNIT_HASH_HEX_SI
         agent_attempt_describe(unit, &record);
         agent_hold_describe(unit, &record);
         agent_files_describe(unit, &record);
+        agent_network_describe(unit, &record);
         return record;
 }
 
@@ -124,7 +125,8 @@ static bool state_is_told(const AgentUnit *unit, const RegistryState *told) {
         StateRecord record = unit_record(unit, hash);
 
         return told && str_equals(told->record.active, record.active) && str_equals(told->record.sub, record.sub) &&
-               str_equals(told->record.hash, hash) && told->record.launched == record.launched;
+               str_equals(told->record.hash, hash) && told->record.launched == record.launched &&
+               str_equals(told->record.address, record.address) && told->record.leaving == record.leaving;
 }
 
 /* What the store has, word for word, is what would be told. */

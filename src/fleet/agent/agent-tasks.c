@@ -85,8 +85,10 @@ static void on_task_done(void *userdata, int r, const Error *error) {
                 agent_retry_starters(agent, unit->name);
         if (kind == TASK_UNLOAD && (r >= 0 || r == -ENOENT || agent->leaving)) /* who leaves does not try for ever */
                 unit->loaded = unit->start_asked = false;
-        if (!unit->loaded)
+        if (!unit->loaded) {
                 agent_remove_files(unit);
+                agent_network_forget(unit);
+        }
         agent_follow_health(unit);
         if (kind == TASK_STOP && r >= 0)
                 unit->start_asked = false;
@@ -120,7 +122,7 @@ static void agent_load(Agent *agent, AgentUnit *unit, const RegistryUnit *wanted
 
         string_list_deinit(&unit->volumes);
         if (!text || unit_hash_from_hex(slice_from(hash), &unit->hash) < 0 ||
-            unit_text_volumes(slice_from(text), unit->name, &unit->volumes) < 0)
+            unit_text_volumes(slice_from(text), unit->name, &unit->volumes) < 0 || agent_network_read(unit, slice_from(text)) < 0)
                 return;
         agent_recall_run(unit);
         unit->loaded = unit->start_known = true;
@@ -177,6 +179,7 @@ void agent_do(Agent *agent, const ReconcileTask *task) {
         case TASK_START:
                 unit->in_flight = TASK_START;
                 unit->start_asked = true;
+                unit->network.ticket = 0;
                 agent->tasks++;
                 supervisor_start(agent->supervisor, unit->name, on_task_done, unit);
                 return;

@@ -43,6 +43,7 @@ static void agent_unit_free(AgentUnit *unit) {
         agent_drop_attempt(unit);
         agent_release_hold(unit);
         agent_forget_files(unit);
+        unit_networking_deinit(&unit->network.keys);
         free(unit->ended);
         free(unit->name);
         kept_state_deinit(&unit->state);
@@ -164,9 +165,14 @@ static void add_steered(Agent *agent, const RegistryUnit *wanted, AgentUnit *her
         if (!here)
                 return;
         desired = at < comparison->n_desired ? &comparison->desired[at] : NULL;
+        agent_network_follow(here);
         agent_files_steer(here, desired);
         agent_hold_steer(here, wanted, desired);
         agent_attempt_steer(here, desired);
+        if (!agent_network_delays_stop(here, wanted, desired))
+                return;
+        comparison->desired[at] = (ReconcileDesired){here->name, here->hash, UNIT_LAUNCHED};
+        comparison->n_desired = at + 1;
 }
 
 static void add_current(const AgentUnit *unit, Comparison *comparison) {
@@ -183,7 +189,7 @@ static void add_current(const AgentUnit *unit, Comparison *comparison) {
 }
 
 static int compare_all(Agent *agent, Comparison *comparison) {
-        comparison->desired = calloc(registry_units(agent->registry)->length + 1, sizeof(*comparison->desired));
+        comparison->desired = calloc(registry_units(agent->registry)->length + agent->units.length + 1, sizeof(*comparison->desired));
         comparison->current = calloc(agent->units.length + 1, sizeof(*comparison->current));
         if (!comparison->desired || !comparison->current)
                 return -ENOMEM;
@@ -296,8 +302,11 @@ void agent_run(Agent *agent, Usec now) {
         agent_tend_volumes(agent);
         agent_tend_disks(agent);
         agent_tend_attempts(agent);
+        agent_tend_network(agent);
         if (touched_any(&agent->touched))
                 agent_look(agent);
+        if (agent->networking && agent->met && registry_is_loaded(agent->registry))
+                networking_run(agent->networking, now);
         if (agent->health)
                 health_run(agent->health, now);
         agent_settle_leave(agent);
@@ -307,7 +316,11 @@ Usec agent_next(const Agent *agent) {
         Usec again = min_of(agent->retry ?: USEC_INFINITY, agent->held_until ?: USEC_INFINITY);
 
         if (!agent->met || !registry_is_loaded(agent->registry)) /* that wakes everyone */
-                return USEC_INFINITY;
+                return agent->leaving && agent->withdrawals_next ? agent->withdrawals_next : USEC_INFINITY;
+        if (agent->networking) {
+                again = min_of(again, agent->withdrawals_next ?: USEC_INFINITY);
+                again = min_of(again, networking_next(agent->networking));
+        }
         if (agent->volumes.next && !agent->leaving)
                 again = min_of(again, agent->volumes.next);
         if (agent->host && !agent->leaving) {
@@ -337,7 +350,8 @@ static void on_listed_unit(void *userdata, const SupervisorUnit *found) {
         unit->start_known = found->start_known;
         (void)kept_state_set(&unit->state, &agent->words, &found->state);
         /* Without a hash it differs from any text, and is loaded again. An older release has loaded a file that cannot start. */
-        if (unit_text_volumes(found->text, found->name, &unit->volumes) >= 0 && !text_guard_is_in(found->text))
+        if (unit_text_volumes(found->text, found->name, &unit->volumes) >= 0 && !text_guard_is_in(found->text) &&
+            agent_network_read(unit, found->text) >= 0)
                 (void)unit_hash_from_hex(slice_from(found->tag), &unit->hash);
         unit->state_dirty = true;
 }
@@ -374,6 +388,7 @@ static void agent_meet(Agent *agent) {
                 map_foreach(&agent->units, entry) {
                         agent_attempt_adopt(entry->value);
                         agent_recall_run(entry->value);
+                        agent_network_adopt(entry->value);
                 }
         if (!agent->met)
                 agent_adopt_files(agent);
@@ -402,6 +417,8 @@ void agent_start(Agent *agent, Supervisor *supervisor) {
 }
 
 void agent_registry_changed(Agent *agent, RegistryChange change, const char *subject) {
+        if (agent->networking)
+                networking_registry_changed(agent->networking, change, subject);
         switch (change) {
         case REGISTRY_LOADED:
                 agent_meet(agent);
@@ -429,6 +446,7 @@ void agent_registry_changed(Agent *agent, RegistryChange change, const char *sub
                 break;
         case REGISTRY_LEASE:
         case REGISTRY_COPY:
+        case REGISTRY_NETWORK:
                 break;
         }
 }

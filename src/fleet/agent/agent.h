@@ -8,6 +8,7 @@
 #include "fleet/agent/health.h"
 #include "fleet/agent/machine.h"
 #include "fleet/agent/reconcile.h"
+#include "fleet/network/networking.h"
 #include "fleet/registry/registry.h"
 #include "fleet/volume/disk.h"
 #include "supervisor/supervisor.h"
@@ -58,6 +59,9 @@ bool agent_uses_volume(const Agent *agent, const char *name);
 
 /* Unpacks the bundles of units from now on; without it Files= has no effect. Borrows `sealing`. */
 void agent_enable_files(Agent *agent, Sealing *sealing);
+
+/* Takes part in the cluster network from now on, and runs `networking`, which it borrows. Call it before agent_start(). */
+void agent_enable_network(Agent *agent, Networking *networking);
 
 /* Looks after the machine from now on: a nearly full disk keeps new units away, and units are tried again whose image or
  * engine was not there. Borrows `host`. */

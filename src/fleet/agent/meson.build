@@ -7,6 +7,7 @@ fleet_agent_sources = files(
   'agent-files.c',
   'agent-health.c',
   'agent-needs.c',
+  'agent-network.c',
         'agent-states.c',
   'agent-tasks.c',
   'agent-volumes.c',
@@ -21,13 +22,14 @@ fleet_agent_sources = files(
   'local-containers.c',
   'local-copier.c',
   'local-machine.c',
+  'local-network.c',
   'sealing-follow.c',
   'sealing.c',
   'setback.c',
   'touched.c',
   'volume-disk.c',
 )
-fleet_agent_dependencies = [fleet_reconcile_dep, fleet_registry_dep, fleet_files_dep, daemon_dep, supervisor_dep]
+fleet_agent_dependencies = [fleet_reconcile_dep, fleet_network_dep, fleet_files_dep, daemon_dep, supervisor_dep]
 libfleet_agent = static_library('fleet-agent', fleet_agent_sources, include_directories: source_root,
                                 dependencies: fleet_agent_dependencies)
 fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fleet_agent_dependencies)

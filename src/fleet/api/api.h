@@ -28,6 +28,7 @@ typedef struct FleetApi {
         Agent *agent;               /* knows this machine's disks and containers; may be NULL */
         StoreClient *store;         /* for keys outside of the mirror */
         List tunnels;               /* see tunnel.h; list_init() it */
+        const Networking *networking; /* may be NULL */
         LocalCopier *copier;
         Sealing *sealing;           /* may be NULL */
         HttpClient *http;           /* to other machines' daemons */

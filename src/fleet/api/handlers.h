@@ -118,6 +118,9 @@ void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char 
 void fleet_volume_sizes_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_waiting_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_status_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_network_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_routes_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_tunnel_state_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_names_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_metrics_handle(FleetApi *api, HttpRequest *request, const char *path);

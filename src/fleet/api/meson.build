@@ -17,6 +17,7 @@ fleet_api_sources = files(
   'logs.c',
   'machines.c',
   'metrics.c',
+  'network.c',
   'old-clients.c',
   'orders.c',
   'overview.c',

@@ -216,7 +216,7 @@ static int read_text(RollWrite *write, json_t *options, Error *error) {
         if (r >= 0)
                 r = unit_validate_options(&file, error);
         if (r >= 0)
-                r = fleet_admit_keys(write->base.api->registry, &file, write->base.name, error);
+                r = fleet_admit_keys(write->base.api, &file, write->base.name, error);
         return r < 0 ? r : fleet_write_text(&file, &write->text, &write->hash, error);
 }
 

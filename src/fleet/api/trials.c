@@ -166,7 +166,7 @@ static int read_body(TrialWrite *write, Slice text, Error *error) {
             (r = read_time(body, "timeoutMsec", TIMEOUT_MSEC, &write->record.timeout, error)) < 0 ||
             (r = fleet_parse_options(json_object_get(body, "options"), &file, error)) < 0 ||
             (r = unit_validate_options(&file, error)) < 0 ||
-            (r = fleet_admit_keys(registry, &file, write->base.name, error)) < 0 ||
+            (r = fleet_admit_keys(write->base.api, &file, write->base.name, error)) < 0 ||
             (r = unit_requirements_read(&file, write->base.name, &requirements)) < 0)
                 return r;
         if (requirements.global)

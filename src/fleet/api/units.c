@@ -310,7 +310,7 @@ static int prepare_unit(UnitWrite *write, json_t *options, Error *error) {
         if (r >= 0)
                 r = unit_validate_options(&file, error);
         if (r >= 0)
-                r = fleet_admit_keys(write->base.api->registry, &file, write->base.name, error);
+                r = fleet_admit_keys(write->base.api, &file, write->base.name, error);
         if (r >= 0)
                 r = unit_validate_state(write->base.name, write->desired, error);
         return r < 0 ? r : fleet_write_text(&file, &write->text, &write->hash, error);
@@ -329,8 +329,10 @@ static void create_unit(FleetApi *api, HttpRequest *request, const char *name, j
         r = prepare_unit(write, options, &error);
         if (r >= 0)
                 write_unit_parts(write);
+        else if (r == -ENOMEM)
+                fleet_write_refuse(&write->base, 500, "out of memory");
         else
-                fleet_write_refuse(&write->base, r == -ENOMEM ? 500 : 400, r == -ENOMEM ? "out of memory" : error.text);
+                fleet_write_refuse(&write->base, r == -EEXIST ? 409 : 400, error.text);
 }
 
 static void change_unit(FleetApi *api, HttpRequest *request, const char *name, UnitState desired) {

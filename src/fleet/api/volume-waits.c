@@ -92,7 +92,7 @@ const RegistryMachine *fleet_machine_below(const Registry *registry, unsigned le
         return NULL;
 }
 
-int fleet_admit_keys(const Registry *registry, const UnitFile *file, const char *name, Error *error) {
+int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name, Error *error) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         const RegistryMachine *old;
         const char *key;
@@ -105,9 +105,13 @@ int fleet_admit_keys(const Registry *registry, const UnitFile *file, const char 
         key = unit_application_key(&requirements);
         if (!key && requirements.volumes.length == 0)
                 return 0;
-        old = fleet_machine_below(registry, key ? APPLICATIONS_KEYS : APPLICATIONS_VOLUMES);
+        old = fleet_machine_below(api->registry, unit_network_key(&requirements) ? APPLICATIONS_NETWORK
+                                                 : key                           ? APPLICATIONS_KEYS
+                                                                                 : APPLICATIONS_VOLUMES);
         if (!old)
-                return 0;
+                return api->networking && requirements.networking.n_published > 0
+                               ? directory_admit(networking_directory(api->networking), file, name, error)
+                               : 0;
         return error_set(error, -EINVAL,
                          "%s has %s, and machine %.8s (%s) runs a release that would ignore it. "
                          "Upgrade all machines first",

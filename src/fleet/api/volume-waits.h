@@ -17,7 +17,8 @@ int fleet_volume_wait(const Registry *registry, const Picture *picture, const Pi
 
 /* A machine that is present, and whose release is below that level of MachineRecord.applications. NULL: none. */
 const RegistryMachine *fleet_machine_below(const Registry *registry, unsigned level);
-/* Refuses invalid volumes and application keys, and any while a machine runs a release that would ignore them. -EINVAL, -ENOMEM. */
-int fleet_admit_keys(const Registry *registry, const UnitFile *file, const char *name, Error *error);
+/* Refuses invalid volumes and application keys, and any while a machine runs a release that would ignore them: -EINVAL.
+ * -EEXIST: it publishes a name of another owner. -ENOMEM. */
+int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name, Error *error);
 
 bool fleet_unit_has_volumes(const RegistryUnit *unit);

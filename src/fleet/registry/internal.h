@@ -2,6 +2,7 @@
 /* What the registry's files share. */
 #include "base/list.h"
 #include "fleet/registry/backlog.h"
+#include "fleet/registry/network.h"
 #include "fleet/registry/registry.h"
 #include "fleet/volume/records.h"
 
@@ -27,6 +28,7 @@ struct Registry {
         List lacking; /* RegistryUnit: they have a hash whose text is not here */
         Map volumes;  /* name → RegistryVolume */
         Map transfers, copies, jobs; /* see copies.h */
+        RegistryNetwork network;
         Census census;
         uint64_t census_index; /* of its last write; 0: there is none */
         char *epoch;           /* NULL: the store was never rewound */
@@ -90,6 +92,10 @@ void mirror_clear_volumes(Registry *registry);
 /* mirror-copies.c: the same for the keys of copies.h. */
 int mirror_copy_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t created, uint64_t index, bool quiet);
 void mirror_clear_copies(Registry *registry);
+
+/* network.c: the same for the keys of network.h. */
+int mirror_network_key(Registry *registry, char *const *parts, size_t length, const char *value, uint64_t index, bool quiet);
+void mirror_clear_network(Registry *registry);
 
 /* Tells of a change. */
 void mirror_tell(Registry *registry, bool quiet, RegistryChange change, const char *subject);

@@ -1,4 +1,5 @@
 fleet_registry_sources = files(
+  'address-plan.c',
   'backlog.c',
   'copies.c', 'copy-intake.c',
   'disks.c',
@@ -10,6 +11,7 @@ fleet_registry_sources = files(
   'mirror-volumes.c',
   'mirror.c',
   'names.c',
+  'network.c',
   'records.c',
   'registry-write.c',
   'registry.c',

@@ -353,7 +353,8 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
         if (key.length >= 2 && str_equals(part[0], "machines") && !mirror_list_machine(registry, part[1]))
                 return -ENOMEM;
         r = value ? mirror_volume_key(registry, part, key.length, value, modified, quiet)
-                        ?: mirror_copy_key(registry, part, key.length, value, created, modified, quiet) : 0;
+                        ?: mirror_copy_key(registry, part, key.length, value, created, modified, quiet)
+                        ?: mirror_network_key(registry, part, key.length, value, modified, quiet) : 0;
         if (r < 0 || key.length < 2 || !value)
                 return r;
         if (str_equals(part[0], "machines") && key.length == 3 && str_equals(part[2], "object"))
@@ -459,7 +460,8 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
         if (!key_split(registry, text, &key))
                 return 0;
         if (mirror_volume_key(registry, part, key.length, NULL, 0, quiet) < 0 ||
-            mirror_copy_key(registry, part, key.length, NULL, 0, 0, quiet) < 0)
+            mirror_copy_key(registry, part, key.length, NULL, 0, 0, quiet) < 0 ||
+            mirror_network_key(registry, part, key.length, NULL, 0, quiet) < 0)
                 return -ENOMEM;
         if (key.length < 2)
                 return 0;
@@ -493,6 +495,7 @@ void mirror_clear(Registry *registry) {
         mirror_clear_disks(registry);
         mirror_clear_volumes(registry);
         mirror_clear_copies(registry);
+        mirror_clear_network(registry);
         map_foreach(&registry->machines, entry)
                 machine_free(entry->value);
         map_deinit(&registry->machines);

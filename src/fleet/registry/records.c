@@ -100,6 +100,10 @@ int state_record_write(const StateRecord *record, Buffer *to) {
                 json_field_u64(&json, "since", record->since);
         if (record->finished > 0)
                 json_field_u64(&json, "finished", record->finished);
+        if (record->address && *record->address)
+                json_field_string(&json, "address", record->address);
+        if (record->leaving)
+                json_field_bool(&json, "leaving", true);
         json_end_object(&json);
         return buffer_failed(to);
 }
@@ -239,7 +243,7 @@ int machine_record_read(const char *text, MachineRecord *ret) {
                 r = copy_string(object, "Failover", &record.failover);
         if (r >= 0)
                 r = read_metadata(object, &record);
-        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_KEYS);
+        record.applications = (unsigned)min_of(read_amount(object, "Applications"), (uint64_t)APPLICATIONS_NETWORK);
         record.memory = read_amount(object, "Memory");
         record.cpu = read_amount(object, "MilliCPU");
         json_decref(object);
@@ -262,6 +266,7 @@ static const struct {
         {"text", offsetof(StateRecord, text)},      {"health", offsetof(StateRecord, health)},
         {"healthText", offsetof(StateRecord, health_text)}, {"progress", offsetof(StateRecord, progress)},
         {"ended", offsetof(StateRecord, ended)}, {"awaits", offsetof(StateRecord, awaits)},
+        {"address", offsetof(StateRecord, address)},
 };
 
 static Slice state_string(json_t *object, size_t i) {
@@ -298,6 +303,7 @@ int state_record_read(const char *text, StateRecord *ret) {
                 record.retries = read_amount(object, "retries");
                 record.since = read_amount(object, "since");
                 record.finished = read_amount(object, "finished");
+                record.leaving = json_is_true(json_object_get(object, "leaving"));
                 record.launched = json_is_true(json_object_get(object, "launched"));
                 *ret = record;
         }

@@ -17,7 +17,7 @@ typedef struct MachineRecord {
         uint64_t memory, cpu; /* for units: bytes, thousandths of a CPU; 0: not told */
         MetadataPair *metadata;
         size_t n_metadata;
-        unsigned applications; /* what its release knows: 0, APPLICATIONS_VOLUMES or APPLICATIONS_KEYS */
+        unsigned applications; /* what its release knows: 0, or up to APPLICATIONS_NETWORK */
 } MachineRecord;
 
 /* The progress of a unit that has failed, while its agent looks for the reason. */
@@ -45,6 +45,8 @@ typedef struct StateRecord {
         const char *awaits;   /* the unit that its start waits for; may be "" or NULL */
         uint64_t since;       /* seconds since 1970 at which it became active; 0: not known, or it is not */
         uint64_t finished;    /* Once=: it has finished in round `finished` - 1 of its DoneRecord; 0: it has not */
+        const char *address;  /* of its container in the cluster network; may be "" or NULL */
+        bool leaving;         /* it is about to be stopped, and takes no new connections */
         char *room; /* what was read, and the strings lie in; NULL: they are somebody else's */
 } StateRecord;
 

@@ -12,6 +12,7 @@ int registry_new(StoreClient *client, const char *prefix, const RegistryTimer *t
                 return -ENOMEM;
         *registry = (Registry){
                 .client = client, .timer = timer, .timer_data = timer_data, .events = events, .userdata = userdata};
+        registry->network.plan = address_plan_default;
         list_init(&registry->reaches);
         list_init(&registry->lacking);
         registry->prefix =

@@ -19,7 +19,8 @@
  *     states/ID/NAME               how it does there                               by the machine's agent, when it changes
  *     lease/engine-leader          whose engine decides, with a TTL                by the engine
  *
- * volumes.h has the keys of volumes, copies.h those of their copies, and runs.h those of Once= and of trials.
+ * volumes.h has the keys of volumes, copies.h those of their copies, runs.h those of Once= and of trials, and network.h those
+ * of the cluster network.
  *
  * Pure but for the StoreClient and the clock it is given; all callbacks come from the loop.
  */
@@ -112,6 +113,7 @@ typedef enum RegistryChange {
         REGISTRY_LEASE,
         REGISTRY_VOLUME,   /* a volume's record; without a subject, any of them or the epoch */
         REGISTRY_REPORT,   /* a machine's reports on volumes; without a subject, the census */
+        REGISTRY_NETWORK,  /* a key of network.h; it has no subject */
         REGISTRY_COPY,     /* a transfer, a copy or a job, by its name; without a subject, any of them */
 } RegistryChange;
 

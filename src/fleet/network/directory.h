@@ -1,0 +1,72 @@
+#pragma once
+/*
+ * The units that have Network= or Publish=, with their instances on all machines, as the mirror shows them. An event
+ * costs only the work for its own unit. Pure.
+ */
+#include "fleet/registry/network.h"
+
+/* New connections go to the fittest instances of a name. */
+typedef enum Fitness {
+        FITNESS_NONE,     /* it may talk, but gets none */
+        FITNESS_DOUBTFUL, /* its machine is away, perhaps only because the store was */
+        FITNESS_RUNNING,
+        FITNESS_HEALTHY,
+} Fitness;
+
+/* A unit's file, as far as it matters here. */
+typedef struct DirectoryText {
+        char hash[UNIT_HASH_HEX_SIZE];
+        UnitNetworking networking;
+        char *owner; /* its application, or else its template or its name */
+        bool global;
+} DirectoryText;
+
+typedef struct Instance {
+        char *machine;
+        DirectoryText text; /* that runs there */
+        uint32_t address;   /* as that machine says; 0: it has none */
+        uint64_t index;     /* of its state */
+        Fitness fitness;    /* by its state */
+        bool stateless;     /* its state went together with all others of its machine */
+        Usec doubted;       /* since when it is stateless or its machine is away; 0: it is not */
+} Instance;
+
+typedef struct DirectoryUnit {
+        char *name;
+        DirectoryText wanted; /* zeroed if the unit is gone, or has none of the keys any more */
+        Instance *instances;
+        size_t n_instances, capacity;
+} DirectoryUnit;
+
+/* Zero it, and set the first two. */
+typedef struct Directory {
+        const Registry *registry;
+        Usec grace; /* for which an instance is doubtful, before it is taken for dead */
+        Map units;  /* name → DirectoryUnit */
+        Usec next;  /* when a doubt ends; 0: there is none */
+        bool stale; /* an event could not be taken over */
+} Directory;
+
+void directory_deinit(Directory *directory);
+
+/* Takes an event of the registry over. Returns whether it may have changed a document or a route. */
+bool directory_update(Directory *directory, RegistryChange change, const char *subject);
+
+/* Call it before what follows. It begins and ends doubts. -ENOMEM. */
+int directory_settle(Directory *directory, Usec now);
+
+/* Whether the store wants the unit on that machine. */
+bool directory_is_placed(const Directory *directory, const char *unit, const char *machine);
+
+Fitness directory_fitness(const Directory *directory, const DirectoryUnit *unit, const Instance *instance);
+
+/* Whether an instance other than that of `unit` on `machine` takes connections for one of these names. */
+bool directory_has_substitute(const Directory *directory, const char *unit, const char *machine,
+                              const UnitNetworking *networking);
+
+/* Look a name up in the keys of a unit. */
+bool networking_has_name(const UnitNetworking *networking, const char *network, const char *name);
+const UnitPublished *networking_find_published(const UnitNetworking *networking, const UnitPublished *like);
+
+/* Refuses a file that publishes a name of another owner. -EEXIST with `error`, -ENOMEM. */
+int directory_admit(const Directory *directory, const UnitFile *file, const char *name, Error *error);

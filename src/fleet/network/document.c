@@ -1,0 +1,344 @@
+/*
+ * Writes the document. The engine takes it whole or not at all, so whatever one machine has reported wrongly is left
+ * out here: it must not keep the others from working.
+ */
+#include "fleet/network/document.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+
+#include "base/array.h"
+#include "base/json-write.h"
+#include "fleet/copy/fields.h"
+
+#define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
+
+enum { KEY_DIGITS = 43 }; /* of 32 bytes, before the "=" */
+
+typedef struct Member {
+        uint32_t address;
+        uint64_t index;       /* the latest claim to an address counts */
+        const OwnMember *own; /* NULL: it is on another machine */
+        const UnitNetworking *networking;
+        const DirectoryUnit *unit; /* these two are NULL while the mirror does not show an own member */
+        const Instance *instance;
+} Member;
+
+/* A service, and one instance of it. Each also has one without an address. */
+typedef struct Offer {
+        const RegistryGrant *service;
+        Fitness fitness;
+        uint32_t address;
+} Offer;
+
+typedef struct Draft {
+        const Directory *directory;
+        const Registry *registry;
+        const char *machine;
+        JsonWriter json;
+        Map peers; /* their IDs */
+        Map services;
+        Member *members;
+        Offer *offers;
+        size_t n_members, members_capacity, n_offers, offers_capacity;
+} Draft;
+
+static void draft_deinit(Draft *draft) {
+        map_deinit(&draft->peers);
+        map_deinit(&draft->services);
+        free(draft->members);
+        free(draft->offers);
+}
+
+static int compare_numbers(uint64_t a, uint64_t b) {
+        return (a > b) - (a < b);
+}
+
+/* ---- machines ---- */
+
+static int compare_ages(const void *a, const void *b) {
+        return compare_numbers(((const RegistryGrant *)a)->index, ((const RegistryGrant *)b)->index);
+}
+
+int document_list_blocks(const Registry *registry, const char *machine, uint32_t **ret, size_t *ret_count) {
+        const RegistryNetwork *network = registry_network(registry);
+        _cleanup_free_ RegistryGrant *grants = calloc(network->grants[GRANT_BLOCK].length + 1, sizeof(*grants));
+        size_t count = 0;
+
+        if (!grants)
+                return -ENOMEM;
+        map_foreach (&network->grants[GRANT_BLOCK], entry) {
+                const RegistryGrant *grant = entry->value;
+
+                if (registry_grant_is_valid(registry, GRANT_BLOCK, grant) && str_equals(grant->holder, machine))
+                        grants[count++] = *grant;
+        }
+        qsort(grants, count, sizeof(*grants), compare_ages);
+        *ret = calloc(count + 1, sizeof(**ret));
+        if (!*ret)
+                return -ENOMEM;
+        for (size_t i = 0; i < count; i++)
+                (*ret)[i] = address_plan_block(&network->plan, grants[i].number);
+        *ret_count = count;
+        return 0;
+}
+
+static void write_blocks(JsonWriter *json, const uint32_t *blocks, size_t count) {
+        json_key(json, "blocks");
+        json_begin_array(json);
+        for (size_t i = 0; i < count; i++)
+                json_write_string(json, slice_from(address_text(blocks[i], 24).text));
+        json_end_array(json);
+}
+
+/* WireGuard knows a peer by its key, so of two machines with one key only the first counts. */
+static bool is_peer(const Draft *draft, const RegistryTunnel *tunnel) {
+        const char *key = field_text(tunnel->json, "key"), *address = field_text(tunnel->json, "address");
+        struct in6_addr parsed;
+
+        if (str_equals(tunnel->machine, draft->machine) || strspn(key, BASE64) != KEY_DIGITS ||
+            !str_equals(key + KEY_DIGITS, "=") || !strchr("AEIMQUYcgkosw048", key[KEY_DIGITS - 1]) ||
+            (!address_from_text(address) && inet_pton(AF_INET6, address, &parsed) != 1))
+                return false;
+        map_foreach (&registry_network(draft->registry)->tunnels, entry) {
+                const RegistryTunnel *other = entry->value;
+
+                if ((other->index < tunnel->index || str_equals(other->machine, draft->machine)) &&
+                    str_equals(field_text(other->json, "key"), key))
+                        return false;
+        }
+        return true;
+}
+
+static int write_peer(Draft *draft, RegistryTunnel *tunnel) {
+        _cleanup_free_ uint32_t *blocks = NULL;
+        size_t count;
+
+        if (document_list_blocks(draft->registry, tunnel->machine, &blocks, &count) < 0)
+                return -ENOMEM;
+        if (count == 0)
+                return 0;
+        json_begin_object(&draft->json);
+        json_field_string(&draft->json, "name", tunnel->machine);
+        json_field_string(&draft->json, "key", field_text(tunnel->json, "key"));
+        json_field_string(&draft->json, "address", field_text(tunnel->json, "address"));
+        write_blocks(&draft->json, blocks, count);
+        json_end_object(&draft->json);
+        return map_put(&draft->peers, slice_from(tunnel->machine), tunnel, NULL);
+}
+
+static int write_machines(Draft *draft) {
+        const Map *tunnels = &registry_network(draft->registry)->tunnels;
+        _cleanup_string_list_ StringList peers = {0};
+        _cleanup_free_ uint32_t *blocks = NULL;
+        size_t count;
+
+        if (document_list_blocks(draft->registry, draft->machine, &blocks, &count) < 0)
+                return -ENOMEM;
+        write_blocks(&draft->json, blocks, count);
+        map_foreach (tunnels, entry) {
+                const RegistryTunnel *tunnel = entry->value;
+
+                if (is_peer(draft, tunnel) && string_list_add(&peers, tunnel->machine) < 0)
+                        return -ENOMEM;
+        }
+        string_list_sort(&peers);
+        json_key(&draft->json, "peers");
+        json_begin_array(&draft->json);
+        for (size_t i = 0; i < peers.length; i++)
+                if (write_peer(draft, map_get(tunnels, slice_from(peers.items[i]))) < 0)
+                        return -ENOMEM;
+        json_end_array(&draft->json);
+        return 0;
+}
+
+/* ---- members ---- */
+
+static int add_member(Draft *draft, const char *machine, Member member) {
+        if (member.networking->n_networks == 0 || !registry_machine_owns(draft->registry, machine, member.address))
+                return 0;
+        if (array_reserve(&draft->members, &draft->members_capacity, draft->n_members + 1) < 0)
+                return -ENOMEM;
+        draft->members[draft->n_members++] = member;
+        return 0;
+}
+
+static int add_own_member(Draft *draft, const OwnMember *own) {
+        const DirectoryUnit *unit = map_get(&draft->directory->units, slice_from(own->unit));
+        Member member = {.address = own->address, .own = own, .networking = &own->networking};
+
+        for (size_t i = 0; unit && i < unit->n_instances; i++)
+                if (str_equals(unit->instances[i].machine, draft->machine) &&
+                    unit->instances[i].address == own->address) {
+                        member.unit = unit;
+                        member.instance = &unit->instances[i];
+                }
+        return add_member(draft, draft->machine, member);
+}
+
+static int compare_members(const void *x, const void *y) {
+        const Member *a = x, *b = y;
+
+        return compare_numbers(a->address, b->address) ?: compare_numbers(b->index, a->index);
+}
+
+static int find_members(Draft *draft, const Map *own) {
+        size_t kept = 0;
+
+        map_foreach (own, entry)
+                if (add_own_member(draft, entry->value) < 0)
+                        return -ENOMEM;
+        map_foreach (&draft->directory->units, entry) {
+                const DirectoryUnit *unit = entry->value;
+
+                for (size_t i = 0; i < unit->n_instances; i++) {
+                        const Instance *one = &unit->instances[i];
+                        const Member member = {one->address, one->index, NULL, &one->text.networking, unit, one};
+
+                        if (map_get(&draft->peers, slice_from(one->machine)) &&
+                            add_member(draft, one->machine, member) < 0)
+                                return -ENOMEM;
+                }
+        }
+        if (draft->n_members > 0)
+                qsort(draft->members, draft->n_members, sizeof(*draft->members), compare_members);
+        for (size_t i = 0; i < draft->n_members; i++)
+                if (kept == 0 || draft->members[i].address != draft->members[kept - 1].address)
+                        draft->members[kept++] = draft->members[i];
+        draft->n_members = kept;
+        return 0;
+}
+
+static void write_member(JsonWriter *json, const Member *member) {
+        const UnitNetworking *networking = member->networking;
+        bool internal = true;
+
+        json_begin_object(json);
+        json_field_string(json, "address", address_text(member->address, 0).text);
+        json_key(json, "networks");
+        json_begin_array(json);
+        for (size_t i = 0; i < networking->n_networks; i++) {
+                json_write_string(json, slice_from(networking->networks[i].name));
+                internal &= networking->networks[i].internal;
+        }
+        json_end_array(json);
+        if (member->own) {
+                json_field_string(json, "unit", member->own->unit);
+                json_field_bool(json, "internal", internal);
+                json_key(json, "names");
+                json_begin_array(json);
+                for (size_t i = 0; i < networking->n_networks; i++)
+                        for (size_t k = 0; k < networking->networks[i].names.length; k++)
+                                json_write_string(json, slice_from(networking->networks[i].names.items[k]));
+                json_end_array(json);
+        }
+        json_end_object(json);
+}
+
+/* ---- services ---- */
+
+/* Adds an offer for each of the unit's names that `member` has, too. Without a member they are the services' own. 1: a name has no address. */
+static int add_offers(Draft *draft, const DirectoryUnit *unit, const Member *member, Fitness fitness) {
+        const UnitNetworking *wanted = &unit->wanted.networking;
+        bool lacks = false;
+
+        for (size_t i = 0; i < wanted->n_networks; i++)
+                for (size_t k = 0; k < wanted->networks[i].names.length; k++) {
+                        const char *network = wanted->networks[i].name, *name = wanted->networks[i].names.items[k];
+                        char room[SERVICE_KEY_SIZE];
+                        const RegistryGrant *service =
+                                map_get(&draft->services, registry_service_key(network, name, room));
+
+                        lacks |= !service;
+                        if (!service || (member && !networking_has_name(member->networking, network, name)))
+                                continue;
+                        if (array_reserve(&draft->offers, &draft->offers_capacity, draft->n_offers + 1) < 0)
+                                return -ENOMEM;
+                        draft->offers[draft->n_offers++] = (Offer){service, fitness, member ? member->address : 0};
+                }
+        return lacks;
+}
+
+static int compare_offers(const void *x, const void *y) {
+        const Offer *a = x, *b = y;
+
+        return compare_numbers(a->service->number, b->service->number)
+                       ?: compare_numbers(b->fitness, a->fitness) ?: compare_numbers(a->address, b->address);
+}
+
+/* 1: a name has no address. */
+static int find_offers(Draft *draft) {
+        bool lacks = false;
+
+        if (registry_index_services(draft->registry, &draft->services) < 0)
+                return -ENOMEM;
+        map_foreach (&draft->directory->units, entry) {
+                const int r = add_offers(draft, entry->value, NULL, FITNESS_NONE);
+
+                if (r < 0)
+                        return r;
+                lacks |= r;
+        }
+        for (size_t i = 0; i < draft->n_members; i++) {
+                const Member *member = &draft->members[i];
+                const Fitness fitness = member->unit
+                                                ? directory_fitness(draft->directory, member->unit, member->instance)
+                                                : FITNESS_NONE;
+
+                if (fitness != FITNESS_NONE && add_offers(draft, member->unit, member, fitness) < 0)
+                        return -ENOMEM;
+        }
+        if (draft->n_offers > 0)
+                qsort(draft->offers, draft->n_offers, sizeof(*draft->offers), compare_offers);
+        return lacks;
+}
+
+/* Returns the position of the next service's offers. */
+static size_t write_service(Draft *draft, size_t at) {
+        const Offer *best = &draft->offers[at];
+        const char *holder = best->service->holder, *blank = strchr(holder, ' ');
+        const AddressPlan *plan = &registry_network(draft->registry)->plan;
+        JsonWriter *json = &draft->json;
+
+        json_begin_object(json);
+        json_field_string(json, "address", address_text(address_plan_service(plan, best->service->number), 0).text);
+        json_field_slice(json, "network", (Slice){holder, (size_t)(blank - holder)});
+        json_field_string(json, "name", blank + 1);
+        json_key(json, "instances");
+        json_begin_array(json);
+        for (; at < draft->n_offers && draft->offers[at].service == best->service; at++)
+                if (draft->offers[at].address && draft->offers[at].fitness == best->fitness)
+                        json_write_string(json, slice_from(address_text(draft->offers[at].address, 0).text));
+        json_end_array(json);
+        json_end_object(json);
+        return at;
+}
+
+int document_write(const Directory *directory, const char *machine, const Map *own, Buffer *to) {
+        _cleanup_(draft_deinit) Draft draft = {
+                .directory = directory, .registry = directory->registry, .machine = machine, .json = json_writer(to)};
+        const AddressPlan *plan = &registry_network(directory->registry)->plan;
+        JsonWriter *json = &draft.json;
+        int lacks;
+
+        json_begin_object(json);
+        json_field_u64(json, "format", NETWORK_FORMAT);
+        json_field_string(json, "range", address_text(plan->start, plan->prefix).text);
+        json_field_u64(json, "port", plan->port);
+        json_field_u64(json, "mtu", plan->mtu);
+        lacks = write_machines(&draft) ?: find_members(&draft, own) ?: find_offers(&draft);
+        if (lacks < 0)
+                return lacks;
+        json_key(json, "members");
+        json_begin_array(json);
+        for (size_t i = 0; i < draft.n_members; i++)
+                write_member(json, &draft.members[i]);
+        json_end_array(json);
+        json_key(json, "services");
+        json_begin_array(json);
+        for (size_t at = 0; at < draft.n_offers;)
+                at = write_service(&draft, at);
+        json_end_array(json);
+        json_end_object(json);
+        return buffer_failed(to) ?: lacks;
+}

@@ -1,0 +1,18 @@
+#pragma once
+/* The seam for what the cluster network asks of its machine. fleet/agent/local-network.h is the real one. */
+#include "base/buffer.h"
+#include "base/error.h"
+
+typedef struct NetworkHost NetworkHost;
+
+/* Either `key`, the machine's public key, or `problem` is set. Both are borrowed. */
+typedef void (*NetworkApplied)(void *userdata, const char *key, const char *problem);
+
+struct NetworkHost {
+        /* The text of the ledger. Reading appends nothing if there is none. */
+        int (*read_ledger)(NetworkHost *host, Buffer *to, Error *error);
+        int (*write_ledger)(NetworkHost *host, Slice text, Error *error);
+
+        /* Gives the document to the container engine, one at a time. Unless it fails, `applied` is called once, and never from within. */
+        int (*apply)(NetworkHost *host, Slice document, NetworkApplied applied, void *userdata);
+};

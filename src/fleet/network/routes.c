@@ -1,0 +1,97 @@
+/* Sorts all claims of published names, and makes one route of those for each host and path. */
+#include "fleet/network/routes.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+
+#include "base/array.h"
+
+typedef struct Claim {
+        const DirectoryUnit *unit;
+        const UnitPublished *published;
+        uint64_t order;
+} Claim;
+
+static int compare_names(const Claim *a, const Claim *b) {
+        return strcmp(a->published->host, b->published->host) ?: strcmp(a->published->path, b->published->path);
+}
+
+static int compare_claims(const void *x, const void *y) {
+        const Claim *a = x, *b = y;
+
+        return compare_names(a, b) ?: (a->order > b->order) - (a->order < b->order);
+}
+
+/* NULL: the instance cannot be reached. */
+static const char *address_of(const Registry *registry, const Instance *instance, AddressText *room) {
+        const RegistryMachine *machine = registry_machine(registry, instance->machine);
+        const char *address = machine ? machine->record.address : NULL;
+        struct in6_addr parsed;
+
+        if (instance->text.networking.n_networks > 0) {
+                *room = address_text(instance->address, 0);
+                return registry_machine_owns(registry, instance->machine, instance->address) ? room->text : NULL;
+        }
+        return address && (address_from_text(address) || inet_pton(AF_INET6, address, &parsed) == 1) ? address : NULL;
+}
+
+/* Replaces the backends as soon as it finds a fitter instance. An instance of an earlier text keeps that text's port. */
+static int add_backends(const Directory *directory, const Claim *claim, Fitness *best, json_t *backends) {
+        for (size_t i = 0; i < claim->unit->n_instances; i++) {
+                const Instance *instance = &claim->unit->instances[i];
+                const UnitPublished *own = networking_find_published(&instance->text.networking, claim->published);
+                const Fitness fitness = directory_fitness(directory, claim->unit, instance);
+                AddressText room;
+                const char *address = address_of(directory->registry, instance, &room);
+
+                if (!own || !address || fitness < *best)
+                        continue;
+                if (fitness > *best)
+                        (void)json_array_clear(backends);
+                *best = fitness;
+                if (json_array_append_new(backends, json_pack("{s:s, s:s, s:i}", "unit", claim->unit->name, "address",
+                                                              address, "port", own->port)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* The first of the claims is the oldest. */
+static json_t *make_route(const Directory *directory, const Claim *claims, size_t count) {
+        const char *owner = claims[0].unit->wanted.owner;
+        json_auto_t *backends = json_array();
+        Fitness best = FITNESS_DOUBTFUL;
+
+        for (size_t i = 0; i < count; i++)
+                if (str_equals(claims[i].unit->wanted.owner, owner) &&
+                    add_backends(directory, &claims[i], &best, backends) < 0)
+                        return NULL;
+        return json_pack("{s:s, s:s, s:o, s:O}", "host", claims[0].published->host, "path", claims[0].published->path,
+                         "owner", json_string(owner) ?: json_string(""), "backends", backends);
+}
+
+json_t *routes_derive(const Directory *directory) {
+        _cleanup_free_ Claim *claims = NULL;
+        json_auto_t *routes = json_array();
+        size_t length = 0, capacity = 0;
+
+        map_foreach (&directory->units, entry) {
+                const DirectoryUnit *unit = entry->value;
+                const UnitNetworking *networking = &unit->wanted.networking;
+                const RegistryUnit *known = registry_unit(directory->registry, unit->name);
+
+                if (array_reserve(&claims, &capacity, length + networking->n_published) < 0)
+                        return NULL;
+                for (size_t i = 0; known && i < networking->n_published; i++)
+                        claims[length++] = (Claim){unit, &networking->published[i], known->order};
+        }
+        if (length > 0)
+                qsort(claims, length, sizeof(*claims), compare_claims);
+        for (size_t first = 0, end = 0; first < length; first = end) {
+                while (end < length && compare_names(&claims[first], &claims[end]) == 0)
+                        end++;
+                if (json_array_append_new(routes, make_route(directory, &claims[first], end - first)) < 0)
+                        return NULL;
+        }
+        return take_ptr(routes);
+}
