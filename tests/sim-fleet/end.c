@@ -4,6 +4,7 @@
 
 #include "fleet/schedule/move.h"
 #include "applications.h"
+#include "network.h"
 #include "volumes.h"
 
 #define SAY(...) ((void)snprintf(ret, size, __VA_ARGS__), false)
@@ -172,7 +173,7 @@ bool end_is_reached(World *world, char *ret, size_t size) {
         store_run(world);
         if (!people_rest(world))
                 return SAY("somebody's order is not over");
-        if (!machines_are_there(world, ret, size) ||
+        if (!machines_are_there(world, ret, size) || !network_is_settled(world, ret, size) ||
             !(world->plan.applications ? applications_are_settled : volumes_are_settled)(world, ret, size))
                 return false;
         for (size_t i = 0; i < world->plan.units; i++)

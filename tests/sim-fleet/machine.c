@@ -4,6 +4,7 @@
 #include "fleet/registry/text-guard.h"
 #include "fleet/timing.h"
 #include "applications.h"
+#include "network.h"
 #include "transfers.h"
 #include "volumes.h"
 
@@ -118,6 +119,7 @@ static const CopyingEvents copying_events = {.note = on_note, .wake = on_wake, .
 static const RegistryEvents registry_events = {on_changed, on_reachable};
 static const EngineEvents engine_events = {.note = on_note, .wake = on_wake};
 static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rests = rests, .lingers = lingers};
+static const NetworkingEvents networking_events = {.note = on_note, .wake = on_wake};
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 /* ---- turns ---- */
@@ -260,6 +262,7 @@ static void watched_start(Supervisor *supervisor, const char *name, SupervisorDo
         world_count(machine->world, COUNT_STARTS);
         world_tell(machine->world, machine, "starts %s", name);
         applications_watch_start(machine, name);
+        network_watch_start(machine, name);
         if (unit != NOBODY)
                 volumes_watch_start(machine, (size_t)unit);
         (void)fake_supervisor_script_delay(machine->fake, name, random_below(&machine->world->chance, machine->world->plan.start + 1));
@@ -294,6 +297,7 @@ static void on_unit_changed(void *userdata, const char *name, const SupervisorSt
         if (unit != NOBODY)
                 watch_unit_changed(machine, (size_t)unit, state);
         applications_watch_unit(machine, name, state);
+        network_watch_unit(machine, name, state);
         transfers_watch_unit(machine, name, state);
         if (machine->alive)
                 agent_supervisor_events.changed(machine->agent, name, state);
@@ -365,6 +369,7 @@ void machine_start_daemon(Machine *machine) {
                 agent_enable_volumes(machine->agent, &machine->disk.base, machine->instance);
         if (machine->shelf)
                 machine->copying = copying_new(machine->id, machine->instance, &machine->cluster, shelf_copier(machine->shelf), &copying_events, machine);
+        network_daemon_starts(machine, timing.grace, &networking_events);
         agent_start(machine->agent, fake_supervisor_base(machine->fake));
         registry_start(machine->registry);
         machine_turn(machine);
@@ -390,6 +395,7 @@ void machine_crash(Machine *machine) {
         machine->copying = copying_free(machine->copying);
         machine->engine = engine_free(machine->engine);
         machine->agent = agent_free(machine->agent);
+        network_daemon_ends(machine);
         machine->presence = presence_free(machine->presence);
         cluster_deinit(&machine->cluster);
         machine_arm(machine);
@@ -402,6 +408,7 @@ void machine_power_off(Machine *machine) {
         machine_drop_supervisor(machine);
         machine->up = false;
         transfers_watch_power_off(machine);
+        network_watch_power_off(machine);
         world_tell(machine->world, machine, "has no power");
         world_cancel(machine->world, &machine->run);
         world_cancel(machine->world, &machine->units);
@@ -473,7 +480,7 @@ void machine_init(Machine *machine, World *world, int index) {
                                           .cpu = 4000,
                                           .metadata = &machine->zone,
                                           .n_metadata = 1,
-                                          .applications = APPLICATIONS_KEYS};
+                                          .applications = APPLICATIONS_NETWORK};
         fake_volume_disk_init(&machine->disk);
         machine->pace = (int64_t)random_below(&world->chance, 18001) - 9000;
         machine->retry = TIMER_INIT(on_retry);

@@ -8,6 +8,7 @@ sim_fleet_sources = files(
   'link.c',
   'machine.c',
   'main.c',
+  'network.c',
   'old-release.c',
   'people.c',
   'transfers-watch.c',

@@ -7,6 +7,7 @@
 
 #include "applications.h"
 #include "fleet/timing.h"
+#include "network.h"
 #include "transfers.h"
 #include "volumes.h"
 
@@ -48,6 +49,7 @@ const char *count_name(Count count) {
                 [COUNT_COPIES] = "copies made",
                 [COUNT_SWITCHES] = "moves, rewinds and recoveries",
                 [COUNT_STEPS_HIT] = "faults in a step of a transfer",
+                [COUNT_ADDRESSES] = "starts in the cluster network",
         };
 
         return names[count];
@@ -186,7 +188,7 @@ static void world_draw_plan(World *world) {
                 world->plan.fault_interval *= 8;
                 world->plan.think = 2 * USEC_PER_SEC;
         }
-        if (seed % APPLICATION_SEEDS == 9) {
+        if (seed % APPLICATION_SEEDS == 9 || seed % NETWORK_SEEDS == 5) {
                 world->plan.applications = true;
                 world->plan.loses_machine = false; /* it might be the one with the data */
                 world->plan.busy = 0;
@@ -323,6 +325,8 @@ void world_run(World *world, uint64_t seed, bool verbose) {
         world_init(world, seed, verbose, NULL);
         if (world->plan.applications)
                 applications_begin(world);
+        if (seed % NETWORK_SEEDS == 5)
+                network_begin(world);
         for (size_t i = 0; i < world->plan.machines; i++)
                 machine_power_on(&world->machines[i]);
         faults_init(world);
@@ -339,4 +343,5 @@ void world_run(World *world, uint64_t seed, bool verbose) {
         if (!world->failed)
                 check_is_quiet(world);
         world_deinit(world);
+        network_end(world);
 }

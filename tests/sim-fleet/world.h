@@ -32,6 +32,7 @@ enum {
         STORY_LINE_MAX = 240,
         FAILOVER_SEEDS = 10, /* one of so many is for failover.c */
         TRANSFER_SEEDS = 40, /* and for transfers.c */
+        NETWORK_SEEDS = 20,  /* and for network.c */
         REPLIES_LOST_MAX = 100000, /* a million: all */
 };
 
@@ -43,6 +44,7 @@ typedef struct World World;
 typedef struct Machine Machine;
 typedef struct Shelf Shelf;
 typedef struct Truth Truth;
+typedef struct Tenants Tenants;
 
 /* Something that happens at a point of virtual time; embedded in what it happens to. */
 typedef struct Timer Timer;
@@ -81,6 +83,7 @@ typedef enum Count {
         COUNT_COPIES,
         COUNT_SWITCHES,
         COUNT_STEPS_HIT,
+        COUNT_ADDRESSES,
         COUNT_KINDS,
 } Count;
 
@@ -296,6 +299,7 @@ struct World {
         Person people[PEOPLE];
         Volumes volumes;
         Applications applications;
+        Tenants *tenants; /* NULL unless the seed is for network.c */
         Truth *truth; /* NULL unless the seed is for transfers.c */
         Timer fault, look;
         uint64_t writes, turns; /* that reached the store; of all daemons */

@@ -1,0 +1,20 @@
+#pragma once
+/* The cluster network in the simulation. It shares some of the seeds of applications.c, and does nothing in others. */
+
+#include "world.h"
+
+/* Before any daemon starts, and after the last has ended. */
+void network_begin(World *world);
+void network_end(World *world);
+
+/* The machine's daemon is put together, or taken apart after its agent. */
+void network_daemon_starts(Machine *machine, Usec grace, const NetworkingEvents *events);
+void network_daemon_ends(Machine *machine);
+
+/* An agent starts a unit; a unit's state has changed; all units of the machine are gone. */
+void network_watch_start(Machine *machine, const char *name);
+void network_watch_unit(Machine *machine, const char *name, const SupervisorState *state);
+void network_watch_power_off(Machine *machine);
+
+/* As end_is_reached(). */
+bool network_is_settled(World *world, char *ret, size_t size);
