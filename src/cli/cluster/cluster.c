@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/confirm.h"
+#include "cli/fleet/fleet.h"
 #include "cluster/rules/keys.h"
 #include "cluster/system.h"
 
@@ -19,6 +20,8 @@ const Verb cluster_verbs[] = {
         {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3"},
         {"readdress", "[ADDRESS…]", "go on with this machine's new address; ADDRESS: where other members are now",
          cluster_verb_readdress, "readdress 10.9.0.1 10.9.0.2 10.9.0.3"},
+        {"network", "", "show or change the range, port and MTU of the containers' network", cluster_verb_network,
+         "network --range 10.211.0.0/16"},
         {"renew", "", "replace all certificates, so that those of earlier machines and clients are refused",
          cluster_verb_renew, "renew"},
         {"restart", "", "restart this machine's store when no other machine restarts its own", cluster_verb_restart,
@@ -129,6 +132,8 @@ int cluster_group_main_of(const Verb *verbs, const char *about, const char *prog
         group.verb = cli_find_verb(verbs, program, about, argc, argv, &code);
         if (!group.verb)
                 return code;
+        if (group.verb->run == cluster_verb_network)
+                return fleet_group_main_of(verbs, about, program, argc, argv);
         code = refuse_context(&group, argc - 1, argv + 1);
         if (code != CLI_OK)
                 return code;

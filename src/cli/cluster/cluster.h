@@ -58,6 +58,8 @@ int cluster_join(const ClusterGroup *group, const char *voter, const Token *toke
 int cluster_verb_init(void *group, int argc, char **argv);
 int cluster_verb_join(void *group, int argc, char **argv);
 int cluster_verb_assemble(void *group, int argc, char **argv);
+/* It gets a FleetGroup. */
+int cluster_verb_network(void *group, int argc, char **argv);
 int cluster_verb_status(void *group, int argc, char **argv);
 int cluster_verb_leave(void *group, int argc, char **argv);
 int cluster_verb_remove(void *group, int argc, char **argv);

@@ -9,6 +9,7 @@ cli_sources += files(
   'join.c',
   'keep.c',
   'leave.c',
+  'network.c',
   'readdress.c',
   'recover.c',
   'renew.c',

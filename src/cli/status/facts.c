@@ -1,4 +1,4 @@
-/* Asks the cluster's machines, fleet's daemon, and through that daemon all machines for their load and disks. */
+/* Asks the cluster's machines, fleet's daemon, and through that daemon all machines for their load, disks and tunnels. */
 #include "cli/status/facts.h"
 
 #include <errno.h>
@@ -99,7 +99,7 @@ static void on_usage(HttpCall *call, int r, const Error *error) {
 }
 
 /* All at once, so that the machines which are off cost one time limit together. */
-static json_t *ask_usage(FleetGroup *group, const json_t *machines) {
+static json_t *ask_machines(FleetGroup *group, const char *resource, const json_t *machines) {
         static const HttpCallOps ops = {.done = on_usage};
         _cleanup_free_ UsageCall *calls = calloc(json_array_size(machines) + 1, sizeof(*calls));
         json_t *answers = json_object();
@@ -112,7 +112,7 @@ static json_t *ask_usage(FleetGroup *group, const json_t *machines) {
                         .url = &group->endpoint, .head_timeout = USAGE_TIMEOUT, .idle_timeout = USAGE_TIMEOUT};
                 HttpCall *call;
 
-                (void)buffer_append_string(&target, "/faering/v1/usage?machine=");
+                (void)buffer_printf(&target, "/faering/v1/%s?machine=", resource);
                 (void)url_encode(&target, URL_SEGMENT, slice_from(cli_text(machine, "id")));
                 spec.target = buffer_string(&target);
                 if (!calls || !spec.target || !json_is_true(json_object_get(machine, "present")))
@@ -138,16 +138,15 @@ static int connect_to_fleet(FleetGroup *group, Error *error) {
         return fleet_group_connect(group, error);
 }
 
-/* An older daemon has no volumes, and one without a majority does not answer. */
-static int add_volumes(FleetGroup *group, json_t *facts, Error *error) {
-        const HttpCallSpec spec = {
-                .url = &group->endpoint, .target = "/faering/v1/volumes", .head_timeout = OVERVIEW_TIMEOUT};
+/* The fact gets the last word of `target`. An older daemon may not know it, and one without a majority does not answer. */
+static int add_resource(FleetGroup *group, const char *target, json_t *facts, Error *error) {
+        const HttpCallSpec spec = {.url = &group->endpoint, .target = target, .head_timeout = OVERVIEW_TIMEOUT};
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int r = cli_request(&group->loop, group->http, &spec, &answer, error);
 
         if (r < 0 || answer.status != 200)
                 return r;
-        return json_object_set(facts, "volumes", answer.json) < 0 ? -ENOMEM : 0;
+        return json_object_set(facts, strrchr(target, '/') + 1, answer.json) < 0 ? -ENOMEM : 0;
 }
 
 static int add_fleet(json_t *facts, Error *error) {
@@ -170,10 +169,15 @@ static int add_fleet(json_t *facts, Error *error) {
                 return error_set(error, -EBADMSG, "faering-fleet answers with HTTP status %u%s%s", answer.status,
                                  *message ? ": " : "", message);
         (void)json_object_set(facts, "fleet", answer.json);
-        r = add_volumes(&group, facts, error);
+        r = add_resource(&group, "/faering/v1/volumes", facts, error)
+                    ?: add_resource(&group, "/faering/v1/network", facts, error);
         if (r < 0)
                 return r;
-        return json_object_set_new(facts, "usage", ask_usage(&group, json_object_get(answer.json, "machines"))) < 0
+        if (json_integer_value(json_object_get(json_object_get(facts, "network"), "units")) > 0)
+                (void)json_object_set_new(facts, "tunnels",
+                                          ask_machines(&group, "tunnel", json_object_get(answer.json, "machines")));
+        return json_object_set_new(facts, "usage",
+                                   ask_machines(&group, "usage", json_object_get(answer.json, "machines"))) < 0
                        ? -ENOMEM
                        : 0;
 }

@@ -20,5 +20,8 @@ void judge_add_note(Judge *judge, const char *format, ...) _printf_(2, 3);
 /* Adds the problems and notes about volumes, their copies and their transfers. */
 void judge_data(Judge *judge);
 
+/* Adds the problems of the cluster network. */
+void judge_network(Judge *judge);
+
 /* The report's "volumes". NULL without memory. */
 json_t *judge_list_volumes(const Judge *judge);

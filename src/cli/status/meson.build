@@ -3,6 +3,7 @@ cli_sources += files(
   'facts.c',
   'machine-group.c',
   'machines.c',
+  'network.c',
   'print.c',
   'problems.c',
   'status.c',

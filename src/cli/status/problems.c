@@ -299,6 +299,7 @@ static void judge_all(Judge *judge) {
         judge_margin(judge);
         json_array_foreach (judge->machines, i, item)
                 judge_disk(judge, item);
+        judge_network(judge);
         judge_data(judge);
         json_array_foreach (json_object_get(judge->fleet, "troubles"), i, item)
                 judge_unit(judge, item);

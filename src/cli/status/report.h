@@ -9,6 +9,8 @@
  *     fleet       the answer of /faering/v1/overview; fleetTrouble says why there is none
  *     volumes     the answer of /faering/v1/volumes
  *     usage       the answers of /faering/v1/usage, by the machine's ID
+ *     network     the answer of /faering/v1/network
+ *     tunnels     the answers of /faering/v1/tunnel, by the machine's ID
  *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
  *     offsite     the notes of cli/offsite/notes.h
  */

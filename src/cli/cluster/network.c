@@ -1,0 +1,147 @@
+/* network: shows and changes the settings of the cluster network. Unlike the other verbs of this group, it talks to fleet. */
+#include <stdio.h>
+
+#include "cli/cluster/cluster.h"
+#include "cli/confirm.h"
+#include "cli/fleet/fleet.h"
+
+typedef struct NetworkOptions {
+        char *range, *port, *mtu;
+        bool yes, as_json;
+} NetworkOptions;
+
+static void options_deinit(NetworkOptions *options) {
+        free(options->range);
+        free(options->port);
+        free(options->mtu);
+}
+
+static long long number(const json_t *object, const char *key) {
+        return json_integer_value(json_object_get(object, key));
+}
+
+/* `change` NULL only reads. Returns the exit code. */
+static int ask(FleetGroup *group, const json_t *change, CliAnswer *answer) {
+        _cleanup_free_ char *body = change ? json_dumps(change, JSON_COMPACT) : NULL;
+        const int code = fleet_request_any(group, change ? "PUT" : "GET", "/faering/v1/network", body, answer);
+
+        if (code != 0 || answer->status < 400)
+                return code;
+        fleet_complain(group, "%s",
+                       answer->status == 404 ? "this machine's fleet has no cluster network: upgrade it"
+                                             : cli_text(json_object_get(answer->json, "error"), "message"));
+        return CLI_FAILED;
+}
+
+static void add_machine(Table *table, const json_t *machine) {
+        const json_t *blocks = json_object_get(machine, "blocks");
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        if (json_array_size(blocks) == 0)
+                return;
+        for (size_t i = 0; i < json_array_size(blocks); i++)
+                (void)buffer_printf(&text, "%s%s", i ? "," : "", json_string_value(json_array_get(blocks, i)) ?: "");
+        (void)table_add(table, cli_text(machine, *cli_text(machine, "hostname") ? "hostname" : "id"));
+        (void)table_add(table, buffer_string(&text) ?: "");
+        (void)table_add(table, !cli_flag(machine, "present")    ? "away"
+                               : !cli_flag(machine, "able")     ? "runs an older release"
+                               : *cli_text(machine, "problem")  ? cli_text(machine, "problem")
+                               : !*cli_text(machine, "address") ? "starting"
+                                                                : "ready");
+}
+
+static void print_network(const json_t *network) {
+        static const char *const headings[] = {"MACHINE", "ADDRESSES", "STATE"};
+        _cleanup_table_ Table table;
+        const json_t *machine;
+        size_t i;
+
+        if (*cli_text(network, "problem")) {
+                printf("The settings are not known: %s.\n", cli_text(network, "problem"));
+                return;
+        }
+        printf("Range %s, UDP port %lld, MTU %lld\n", cli_text(network, "range"), number(network, "port"),
+               number(network, "mtu"));
+        if (number(network, "blocks") == 0) {
+                printf("No unit uses the cluster network yet.\n");
+                return;
+        }
+        table_init(&table, ARRAY_SIZE(headings));
+        for (i = 0; i < ARRAY_SIZE(headings); i++)
+                (void)table_add(&table, headings[i]);
+        json_array_foreach (json_object_get(network, "machines"), i, machine)
+                add_machine(&table, machine);
+        table_print(&table, TABLE_SPACES, true);
+}
+
+/* fleet judges the values. What is no number reaches it as text, and is refused there. */
+static json_t *to_value(const char *text) {
+        uint64_t value;
+
+        if (!text)
+                return NULL;
+        return str_parse_u64(slice_from(text), INT32_MAX, &value) < 0 ? json_string(text) ?: json_null()
+                                                                      : json_integer((json_int_t)value);
+}
+
+static int confirm_change(const json_t *network, const NetworkOptions *options, Error *error) {
+        _cleanup_buffer_ Buffer facts = BUFFER_INIT;
+
+        if (options->range && !str_equals(options->range, cli_text(network, "range")) && number(network, "units") > 0)
+                (void)buffer_printf(&facts,
+                                    "All containers of the cluster network get new addresses, so fleet starts "
+                                    "their units again, all at once. There are %lld such units. ",
+                                    number(network, "units"));
+        if (options->port && number(network, "units") > 0)
+                (void)buffer_printf(&facts, "UDP port %.20s must be open between all machines. ", options->port);
+        if (buffer_length(&facts) == 0)
+                return 0;
+        buffer_truncate(&facts, buffer_length(&facts) - 1);
+        return cli_confirm(buffer_string(&facts) ?: "", options->yes, error);
+}
+
+static int change_network(FleetGroup *group, const json_t *network, const NetworkOptions *options) {
+        json_auto_t *change = json_pack("{s:o*, s:o*, s:o*}", "range",
+                                        options->range ? json_string(options->range) ?: json_null() : NULL, "port",
+                                        to_value(options->port), "mtu", to_value(options->mtu));
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        Error error = {"out of memory"};
+
+        if (!change || confirm_change(network, options, &error) < 0) {
+                fleet_complain(group, "%s", error.text);
+                return CLI_FAILED;
+        }
+        return ask(group, change, &answer);
+}
+
+int cluster_verb_network(void *userdata, int argc, char **argv) {
+        FleetGroup *group = userdata;
+        _cleanup_(options_deinit) NetworkOptions given = {0};
+        const Option options[] = {
+                {"range", 0, OPTION_STRING, "CIDR", NULL, "take the containers' addresses from this range",
+                 &given.range, NULL},
+                {"port", 0, OPTION_STRING, "PORT", NULL, "the UDP port of the tunnel on all machines", &given.port,
+                 NULL},
+                {"mtu", 0, OPTION_STRING, "BYTES", NULL, "the largest packet in the tunnel", &given.mtu, NULL},
+                {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &given.yes, NULL},
+                VERB_FORM_OPTION(given.as_json),
+                {0}};
+        _cleanup_cli_answer_ CliAnswer before = {0}, after = {0};
+        _cleanup_string_list_ StringList arguments = {0};
+        const json_t *network;
+        int code;
+
+        if (cli_parse_exactly(verb_find(cluster_verbs, "network", false), group->program, options, argc, argv,
+                              &arguments, 0, &code) < 0)
+                return code;
+        code = ask(group, NULL, &before);
+        if (code == 0 && (given.range || given.port || given.mtu))
+                code = change_network(group, before.json, &given) ?: ask(group, NULL, &after);
+        if (code != 0)
+                return code;
+        network = after.json ?: before.json;
+        if (given.as_json)
+                return cli_print_json(json_deep_copy(network));
+        print_network(network);
+        return CLI_OK;
+}

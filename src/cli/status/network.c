@@ -1,0 +1,119 @@
+/* What the report says of the cluster network: machines where it does not work, and pairs whose tunnel is blocked. */
+#include "cli/request.h"
+#include "cli/status/judge.h"
+
+static long long number(const json_t *object, const char *key) {
+        return json_integer_value(json_object_get(object, key));
+}
+
+/* The machine's own answer; NULL: it has given none. */
+static const json_t *tunnel_of(const Judge *judge, const char *id) {
+        return json_object_get(json_object_get(judge->facts, "tunnels"), id);
+}
+
+static const char *problem_of(const Judge *judge, const json_t *machine) {
+        return *cli_text(machine, "problem") ? cli_text(machine, "problem")
+                                             : cli_text(tunnel_of(judge, cli_text(machine, "id")), "problem");
+}
+
+static void judge_member(Judge *judge, const json_t *network, const json_t *machine) {
+        const char *id = cli_text(machine, "id");
+
+        if (!cli_flag(machine, "present") || !cli_flag(machine, "able"))
+                return;
+        if (*problem_of(judge, machine))
+                judge_add_problem(
+                        judge, "network", id,
+                        str_printf("The cluster network does not work on %s: %s.", id, problem_of(judge, machine)),
+                        strdup("Units with Network= wait there, and start by themselves when it works."));
+        else if (json_array_size(json_object_get(machine, "blocks")) == 0 &&
+                 number(network, "blocks") >= number(network, "blocksMax"))
+                judge_add_problem(
+                        judge, "network", id,
+                        str_printf("The range %s has no addresses left for %s.", cli_text(network, "range"), id),
+                        strdup("Choose a larger one with \"faering cluster network --range\"."));
+}
+
+static bool finds_silent(const Judge *judge, const char *id, const char *other) {
+        const json_t *name;
+        size_t i;
+
+        json_array_foreach (json_object_get(tunnel_of(judge, id), "silent"), i, name)
+                if (str_equals(json_string_value(name) ?: "", other))
+                        return true;
+        return false;
+}
+
+/* A machine that is down, or has a problem of its own, has been reported. */
+static bool are_cut_off(const Judge *judge, const json_t *a, const json_t *b) {
+        const char *one = cli_text(a, "id"), *other = cli_text(b, "id");
+
+        return a != b && !*problem_of(judge, a) && !*problem_of(judge, b) && finds_silent(judge, one, other) &&
+               finds_silent(judge, other, one);
+}
+
+/* Lists those that the machine does not reach, and returns their number. `names` may be NULL. */
+static size_t list_unreached(const Judge *judge, const json_t *machines, const json_t *machine, Buffer *names) {
+        const json_t *other;
+        size_t count = 0, i;
+
+        json_array_foreach (machines, i, other) {
+                if (!are_cut_off(judge, machine, other))
+                        continue;
+                if (names)
+                        (void)buffer_printf(names, "%s%s", count ? ", " : "", cli_text(other, "id"));
+                count++;
+        }
+        return count;
+}
+
+/* One closed port cuts a machine off from all others. So the machine with the most such pairs speaks for them. */
+static bool judge_worst(Judge *judge, const json_t *network, json_t *machines) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        size_t most = 0, worst = 0, i;
+        const json_t *machine;
+
+        json_array_foreach (machines, i, machine) {
+                const size_t count = list_unreached(judge, machines, machine, NULL);
+
+                worst = count > most ? i : worst;
+                most = max_of(most, count);
+        }
+        if (most == 0)
+                return false;
+        machine = json_array_get(machines, worst);
+        (void)list_unreached(judge, machines, machine, &names);
+        judge_add_problem(
+                judge, "tunnel", cli_text(machine, "id"),
+                str_printf("The tunnel between %s and %s is blocked, so their containers cannot reach each other.",
+                           cli_text(machine, "id"), buffer_string(&names) ?: ""),
+                str_printf("Open UDP port %lld between these machines, in their firewalls and in that of "
+                           "your provider.",
+                           number(network, "port")));
+        return json_array_remove(machines, worst) == 0;
+}
+
+void judge_network(Judge *judge) {
+        const json_t *network = json_object_get(judge->facts, "network"), *machine;
+        json_auto_t *machines = json_copy(json_object_get(network, "machines"));
+        size_t i;
+
+        if (number(network, "units") == 0)
+                return;
+        if (*cli_text(network, "problem") || number(network, "unreadable") > 0)
+                judge_add_problem(judge, "network", "",
+                                  str_printf("The cluster network cannot change: %s.",
+                                             *cli_text(network, "problem")
+                                                     ? cli_text(network, "problem")
+                                                     : "some keys below network/ are of a later release"),
+                                  strdup("Bring all machines to the release that has written them."));
+        json_array_foreach (machines, i, machine)
+                judge_member(judge, network, machine);
+        if (number(network, "names") >= number(network, "namesMax"))
+                judge_add_problem(
+                        judge, "network", "",
+                        str_printf("The range %s has no addresses left for names.", cli_text(network, "range")),
+                        strdup("Choose a larger one with \"faering cluster network --range\"."));
+        while (judge_worst(judge, network, machines))
+                ;
+}
