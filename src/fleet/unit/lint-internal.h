@@ -17,5 +17,8 @@ int lint_container_limits(const UnitFile *file, LintReport *report);
 /* lint-volumes.c: data that a move would leave behind. */
 int lint_volumes(const UnitFile *file, LintReport *report);
 
+/* lint-network.c: Network= and the container that it is for. */
+int lint_network(const UnitFile *file, LintReport *report);
+
 /* lint-placement.c: whether a machine of the cluster could run it. */
 int lint_placement(const UnitFile *file, const char *name, const LintCluster *cluster, LintReport *report);

@@ -243,7 +243,7 @@ int lint_unit(const char *name, Slice text, const LintCluster *cluster, LintRepo
         if (r >= 0)
                 r = lint_fleet_whole(&file, name, report);
         if (r >= 0)
-                r = lint_container_limits(&file, report);
+                r = lint_container_limits(&file, report) ?: lint_network(&file, report);
         if (r >= 0 && cluster)
                 r = lint_placement(&file, name, cluster, report);
         sort_findings(report);

@@ -7,6 +7,7 @@ fleet_unit_sources = files(
   'health-check.c',
   'lint-fleet.c',
   'lint-habits.c',
+  'lint-network.c',
   'lint-placement.c',
   'lint-systemd.c',
   'lint-volumes.c',

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "fleet/unit/application-keys.h"
+#include "fleet/unit/lint.h"
 
 static void read_lines(const char *lines, UnitRequirements *ret) {
         _cleanup_free_ char *text = str_printf("[X-Fleet]\n%s\n", lines);
@@ -89,11 +90,36 @@ static void test_refusals_say_why(void **state) {
         }
 }
 
+static void test_lint_wants_the_key_and_the_container_together(void **state) {
+        static const char *const cases[][3] = {
+                {"docker run --network cluster:%n web", "Network=shop", NULL},
+                {"docker run --net=cluster:%n web", "InternalNetwork=shop", NULL},
+                {"docker run web", "Network=shop", "holds only for a container"},
+                {"docker run --network cluster:%n web", "Publish=shop.example 80", "has no Network="},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                _cleanup_free_ char *text =
+                        str_printf("[Service]\nExecStart=/usr/bin/%s\n[X-Fleet]\n%s\n", cases[i][0], cases[i][1]);
+                _cleanup_(lint_report_deinit) LintReport report = {0};
+                const char *found = "";
+
+                assert_int_equal(lint_unit("web.service", slice_from(text), NULL, &report), 0);
+                for (size_t k = 0; k < report.length; k++)
+                        if (strstr(report.items[k].text, "Network="))
+                                found = report.items[k].text;
+                if (cases[i][2] ? !strstr(found, cases[i][2]) : *found)
+                        fail_msg("%s: \"%s\"", cases[i][0], found);
+        }
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_lines_of_one_network_add_up),
                 cmocka_unit_test(test_published_names_have_one_form),
                 cmocka_unit_test(test_refusals_say_why),
+                cmocka_unit_test(test_lint_wants_the_key_and_the_container_together),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
