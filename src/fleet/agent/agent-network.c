@@ -101,7 +101,7 @@ bool agent_network_holds(AgentUnit *unit, char **ret_progress) {
                 return false;
         problem = networking_problem(networking);
         *ret_progress = problem                 ? str_printf("the cluster network does not work: %s", problem)
-                        : unit->network.address ? strdup(PROGRESS_WAITING "the cluster network")
+                        : unit->network.address ? strdup(PROGRESS_NETWORK)
                                                 : strdup(PROGRESS_WAITING "an address in the cluster network");
         return true;
 }

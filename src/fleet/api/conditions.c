@@ -1,6 +1,8 @@
 /* Judges units by the mirror and the scheduler's picture. */
 #include "fleet/api/conditions.h"
 
+#include "fleet/registry/stage.h"
+
 #include <errno.h>
 
 #include "fleet/api/volume-waits.h"
@@ -17,13 +19,17 @@ const char *condition_name(Condition condition) {
         return names[condition];
 }
 
+static bool is_held(const StateRecord *state) {
+        return *(state->awaits ?: "") && !str_equals(state->progress ?: "", PROGRESS_NETWORK);
+}
+
 Condition condition_of_state(const StateRecord *state, bool is_oneshot) {
         const bool is_refused = str_equals(state->load, "error") || str_equals(state->load, "bad-setting") ||
                                 str_equals(state->load, "masked");
 
         if (is_refused || str_equals(state->active, "failed") || str_starts_with(state->sub, "auto-restart"))
                 return CONDITION_FAILED;
-        if (*(state->awaits ?: ""))
+        if (is_held(state))
                 return CONDITION_HELD;
         if (*(state->progress ?: "")) /* its container does not run yet */
                 return state->retries > 0 || *(state->ended ?: "") ? CONDITION_FAILED : CONDITION_STARTING;
@@ -49,7 +55,7 @@ static void look_at_machine(const Registry *registry, const RegistryUnit *unit, 
         if (state && str_equals(state->record.hash, registry_unit_hash_on(registry, unit, machine)))
                 condition = condition_of_state(&state->record,
                                                str_equals(state->record.active, "inactive") && is_oneshot(unit));
-        if (state && *state->record.awaits) /* also while the earlier text runs on */
+        if (state && is_held(&state->record)) /* also while the earlier text runs on */
                 condition = CONDITION_HELD;
         if (condition < found->condition)
                 return;

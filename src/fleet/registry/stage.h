@@ -5,6 +5,7 @@
 
 /* How every progress begins that is not the unit's own doing. */
 #define PROGRESS_WAITING "waiting for "
+#define PROGRESS_NETWORK PROGRESS_WAITING "the cluster network" /* a part of each start, and no trouble */
 #define PROGRESS_PULLING "pulling image "
 
 bool state_meets_need(const StateRecord *state, NeedKind kind, bool is_oneshot);
