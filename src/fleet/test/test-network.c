@@ -1,0 +1,227 @@
+/* What machine "a" derives from what the machines "b" and "c" report: its document, and the routes. */
+#include <errno.h>
+
+#include "fleet/network/document.h"
+#include "fleet/network/routes.h"
+#include "fleet/test/bench.h"
+
+#define GRACE (10 * USEC_PER_SEC)
+#define TTL (30 * USEC_PER_SEC)
+#define WEB "[X-Fleet]\nNetwork=shop web\nPublish=shop.example 80\n"
+#define OTHER_HASH "1111111111111111111111111111111111111111"
+#define KEY(digit) digit "000000000000000000000000000000000000000000="
+
+typedef struct Scene {
+        Bench bench;
+        Directory directory;
+        Usec now;
+} Scene;
+
+static void on_changed(void *userdata, RegistryChange change, const char *subject) {
+        Scene *scene = userdata;
+
+        if (scene->directory.registry)
+                (void)directory_update(&scene->directory, change, subject);
+}
+
+static void on_reachable(void *userdata, int r, const Error *error) {
+        (void)userdata;
+        (void)r;
+        (void)error;
+}
+
+static void put_tunnel(Scene *scene, const char *machine, const char *key) {
+        json_auto_t *json = json_pack("{s:i, s:s, s:s}", "format", 1, "key", key, "address", "192.0.2.1");
+
+        assert_int_equal(registry_put_tunnel(scene->bench.registry, machine, json, NULL, NULL), 0);
+}
+
+static void put_unit(Scene *scene, const char *name, const char *hash, const char *text, const char *machine) {
+        Registry *registry = scene->bench.registry;
+
+        assert_int_equal(registry_put_text(registry, hash, text, NULL, NULL), 0);
+        assert_int_equal(registry_create_unit(registry, name, hash, NULL, NULL), 0);
+        assert_int_equal(registry_set_desired(registry, name, UNIT_LAUNCHED, NULL, NULL), 0);
+        assert_int_equal(registry_place(registry, name, machine, "", NULL, NULL), 0);
+}
+
+static void report(Scene *scene, const char *machine, const char *unit, StateRecord state) {
+        state.load = "loaded";
+        state.active = "active";
+        state.sub = "running";
+        state.hash = state.hash ?: BENCH_HASH;
+        assert_int_equal(registry_put_state(scene->bench.registry, machine, unit, &state, NULL, NULL), 0);
+}
+
+/* web@1 runs on b, and web@2 on c. */
+static int set_up(void **state) {
+        static const RegistryEvents events = {on_changed, on_reachable};
+        static const char *const machines[] = {"a", "b", "c"};
+        Scene *scene = *state = calloc(1, sizeof(*scene));
+
+        bench_init(&scene->bench, &events, scene, 1000);
+        scene->directory = (Directory){.registry = scene->bench.registry, .grace = GRACE};
+        scene->now = USEC_PER_SEC;
+        for (uint32_t i = 0; i < ARRAY_SIZE(machines); i++) {
+                bench_put_machine(&scene->bench, machines[i], TTL);
+                assert_int_equal(registry_create_grant(scene->bench.registry, GRANT_BLOCK, i, machines[i], NULL, NULL),
+                                 0);
+        }
+        assert_int_equal(registry_create_grant(scene->bench.registry, GRANT_SERVICE, 1, "shop web", NULL, NULL), 0);
+        put_tunnel(scene, "b", KEY("b"));
+        put_tunnel(scene, "c", KEY("c"));
+        put_unit(scene, "web@1.service", BENCH_HASH, WEB, "b");
+        put_unit(scene, "web@2.service", BENCH_HASH, WEB, "c");
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2"});
+        report(scene, "c", "web@2.service", (StateRecord){.address = "10.210.2.2"});
+        return 0;
+}
+
+static int tear_down(void **state) {
+        Scene *scene = *state;
+
+        directory_deinit(&scene->directory);
+        bench_deinit(&scene->bench);
+        free(scene);
+        return 0;
+}
+
+/* The addresses of a list, without "10.210.". */
+static void check_addresses(const json_t *list, const char *expected) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        const json_t *item;
+        size_t i;
+
+        json_array_foreach (list, i, item)
+                (void)buffer_printf(&text, "%s%s", i ? " " : "",
+                                    json_string_value(json_object_get(item, "address") ?: item) + strlen("10.210."));
+        assert_string_equal(buffer_string(&text), expected);
+}
+
+static json_t *derive(Scene *scene) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        bench_settle(&scene->bench);
+        assert_int_equal(directory_settle(&scene->directory, scene->now), 0);
+        assert_true(document_write(&scene->directory, "a", &(Map){0}, &text) >= 0);
+        return json_loads(buffer_string(&text), 0, NULL);
+}
+
+/* The name and the route must agree. */
+static void check(Scene *scene, const char *members, const char *instances) {
+        json_auto_t *document = derive(scene), *routes = routes_derive(&scene->directory);
+
+        check_addresses(json_object_get(document, "members"), members);
+        check_addresses(json_object_get(json_array_get(json_object_get(document, "services"), 0), "instances"),
+                        instances);
+        check_addresses(json_object_get(json_array_get(routes, 0), "backends"), instances);
+}
+
+static void test_the_fittest_instances_get_the_connections(void **state) {
+        Scene *scene = *state;
+
+        check(scene, "1.2 2.2", "1.2 2.2");
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2", .health = "failing"});
+        check(scene, "1.2 2.2", "2.2");
+        report(scene, "c", "web@2.service", (StateRecord){.address = "10.210.2.2", .health = "pending"});
+        check(scene, "1.2 2.2", "1.2 2.2");
+        report(scene, "c", "web@2.service", (StateRecord){.address = "10.210.2.2", .leaving = true});
+        check(scene, "1.2 2.2", "1.2");
+}
+
+static void test_a_destroyed_unit_may_finish_its_work(void **state) {
+        Scene *scene = *state;
+
+        assert_int_equal(registry_destroy_unit(scene->bench.registry, "web@1.service", NULL, NULL), 0);
+        check(scene, "1.2 2.2", "2.2");
+        assert_int_equal(registry_drop_state(scene->bench.registry, "b", "web@1.service", NULL, NULL), 0);
+        check(scene, "2.2", "2.2");
+}
+
+static void test_a_machine_cannot_claim_what_is_not_its_own(void **state) {
+        Scene *scene = *state;
+
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.2.9"});
+        check(scene, "2.2", "2.2");
+        report(scene, "b", "web@2.service", (StateRecord){.address = "10.210.1.3"});
+        check(scene, "1.3 2.2", "2.2");
+        put_unit(scene, "blog.service", OTHER_HASH, "[X-Fleet]\nNetwork=blog\n", "b");
+        report(scene, "b", "blog.service", (StateRecord){.address = "10.210.1.4", .hash = BENCH_HASH});
+        check(scene, "1.3 1.4 2.2", "2.2");
+}
+
+static void test_a_bad_key_costs_only_its_machine_the_tunnel(void **state) {
+        static const char *const keys[] = {KEY("c"), "", "short=", KEY("\n"), KEY("b") "="};
+        Scene *scene = *state;
+
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+                json_auto_t *document = NULL;
+
+                put_tunnel(scene, "b", keys[i]);
+                document = derive(scene);
+                assert_int_equal(json_array_size(json_object_get(document, "peers")), 1);
+                check_addresses(json_object_get(document, "members"), "2.2");
+        }
+}
+
+static void expire(Scene *scene, const char *machine) {
+        assert_int_equal(registry_remove_machine(scene->bench.registry, machine, NULL, NULL), 0);
+        assert_int_equal(registry_drop_states(scene->bench.registry, machine, NULL, NULL), 0);
+}
+
+static void test_instances_outlast_an_outage_of_the_store(void **state) {
+        Scene *scene = *state;
+
+        expire(scene, "b");
+        expire(scene, "c");
+        check(scene, "1.2 2.2", "1.2 2.2");
+        bench_put_machine(&scene->bench, "b", TTL);
+        report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2"});
+        check(scene, "1.2 2.2", "1.2");
+        assert_int_equal(scene->directory.next, scene->now + GRACE);
+        scene->now += GRACE;
+        check(scene, "1.2", "1.2");
+        assert_int_equal(scene->directory.next, 0);
+}
+
+static void test_a_dead_instance_goes_with_its_place(void **state) {
+        Scene *scene = *state;
+
+        expire(scene, "b");
+        check(scene, "1.2 2.2", "2.2");
+        assert_int_equal(registry_unplace(scene->bench.registry, "web@1.service", "b", NULL, NULL), 0);
+        check(scene, "2.2", "2.2");
+}
+
+static void test_a_name_has_one_owner(void **state) {
+        _cleanup_unitfile_ UnitFile same = {0}, below = {0};
+        Error error = ERROR_NONE;
+        Scene *scene = *state;
+
+        check(scene, "1.2 2.2", "1.2 2.2");
+        assert_int_equal(unitfile_parse(&same, slice_from("[X-Fleet]\nPublish=SHOP.example./ 81\n"), NULL, NULL), 0);
+        assert_int_equal(unitfile_parse(&below, slice_from("[X-Fleet]\nPublish=shop.example/b 81\n"), NULL, NULL), 0);
+        assert_int_equal(directory_admit(&scene->directory, &same, "web@3.service", &error), 0);
+        assert_int_equal(directory_admit(&scene->directory, &below, "blog.service", &error), 0);
+        assert_int_equal(directory_admit(&scene->directory, &same, "blog.service", &error), -EEXIST);
+        assert_non_null(strstr(error.text, "web@.service has that name"));
+
+        /* Two daemons have admitted one each. */
+        put_unit(scene, "blog.service", OTHER_HASH, "[X-Fleet]\nNetwork=blog\nPublish=shop.example 80\n", "b");
+        report(scene, "b", "blog.service", (StateRecord){.address = "10.210.1.4", .hash = OTHER_HASH});
+        check(scene, "1.2 1.4 2.2", "1.2 2.2");
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(test_the_fittest_instances_get_the_connections, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_destroyed_unit_may_finish_its_work, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_machine_cannot_claim_what_is_not_its_own, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_bad_key_costs_only_its_machine_the_tunnel, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_instances_outlast_an_outage_of_the_store, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_dead_instance_goes_with_its_place, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_name_has_one_owner, set_up, tear_down),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
