@@ -40,9 +40,14 @@ static int ask_firewalld(const char *option, const StringList *bridges, Error *e
                 return 0;
         if (string_list_add(&argv, "firewall-cmd") < 0 || string_list_add(&argv, "--zone=trusted") < 0)
                 return -ENOMEM;
-        for (size_t i = 0; i < bridges->length; i++)
-                if (string_list_take(&argv, str_printf("%s=%s", option, bridges->items[i])) < 0)
+        for (size_t i = 0; i < bridges->length; i++) {
+                const char *name = bridges->items[i];
+
+                /* its wildcard is a plus */
+                if (string_list_take(&argv, str_printf("%s=%.*s%s", option, (int)strcspn(name, "*"), name,
+                                                       strchr(name, '*') ? "+" : "")) < 0)
                         return -ENOMEM;
+        }
         return run_program((const char *const *)argv.items, (Slice){NULL, 0}, error);
 }
 
@@ -120,8 +125,9 @@ static void on_event(uv_poll_t *poll, int status, int events) {
         Firewall *firewall = poll->data;
         static char bytes[EVENTS_SIZE];
 
-        (void)status;
         (void)events;
+        if (status < 0) /* a large change has overrun the socket, and libuv has stopped watching it */
+                (void)uv_poll_start(poll, UV_READABLE, on_event);
         while (recv(firewall->fd, bytes, sizeof(bytes), MSG_DONTWAIT) > 0 || errno == ENOBUFS)
                 ;
         if (!uv_is_active((uv_handle_t *)&firewall->timer))
