@@ -7,7 +7,8 @@
 #include "base/str.h"
 #include "machine/enter.h"
 
-static const char *const devices[] = {"null", "zero", "full", "random", "urandom", "tty"};
+/* net/tun is for wireguard-go. The links that it makes belong to the machine's own network namespace. */
+static const char *const devices[] = {"null", "zero", "full", "random", "urandom", "tty", "net/tun"};
 
 static const struct {
         const char *name, *target;
@@ -15,6 +16,12 @@ static const struct {
         {"fd", "/proc/self/fd"},       {"stdin", "/proc/self/fd/0"}, {"stdout", "/proc/self/fd/1"},
         {"stderr", "/proc/self/fd/2"}, {"ptmx", "pts/ptmx"},
 };
+
+static int make_folder_of(const char *path) {
+        _cleanup_free_ char *folder = slice_dup((Slice){path, (size_t)(strrchr(path, '/') - path)});
+
+        return folder ? mkdir(folder, 0755) : -1;
+}
 
 /* Bound from the host: that needs no right to make devices. */
 static int bind_device(const char *path, const char *name, Error *error) {
@@ -25,6 +32,8 @@ static int bind_device(const char *path, const char *name, Error *error) {
                 return -ENOMEM;
         if (access(source, F_OK) < 0)
                 return 0;
+        if (strchr(name, '/') && make_folder_of(target) < 0)
+                return error_set_errno(error, -errno, "cannot create the folder of %s", target);
         fd = open(target, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
         if (fd < 0)
                 return error_set_errno(error, -errno, "cannot create %s", target);
