@@ -20,6 +20,7 @@
 
 #include "base/cleanup.h"
 #include "base/str.h"
+#include "os/file.h"
 
 enum { MESSAGE_MAX = 4096 };
 
@@ -84,7 +85,7 @@ static int find_index(const char *name, unsigned *ret, Error *error) {
 
 /* ---- links ---- */
 
-int link_add_bridge(const char *name, Error *error) {
+static int add_link(const char *name, const char *kind, Error *error) {
         LinkMessage message;
         struct nlmsghdr *header = message_begin(&message, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
         struct nlattr *info;
@@ -95,13 +96,26 @@ int link_add_bridge(const char *name, Error *error) {
         (void)mnl_nlmsg_put_extra_header(header, sizeof(struct ifinfomsg));
         mnl_attr_put_strz(header, IFLA_IFNAME, name);
         info = mnl_attr_nest_start(header, IFLA_LINKINFO);
-        mnl_attr_put_strz(header, IFLA_INFO_KIND, "bridge");
+        mnl_attr_put_strz(header, IFLA_INFO_KIND, kind);
         mnl_attr_nest_end(header, info);
         r = message_send(&message);
-        return r < 0 ? error_set_errno(error, r, "cannot create the bridge %s", name) : 0;
+        return r < 0 ? error_set_errno(error, r, "cannot create the %s %s", kind, name) : 0;
+}
+
+int link_add_bridge(const char *name, Error *error) {
+        return add_link(name, "bridge", error);
+}
+
+int link_add_wireguard(const char *name, Error *error) {
+        return add_link(name, "wireguard", error);
 }
 
 int link_add_veth(const char *name, const char *peer, int peer_namespace, const uint8_t *peer_mac, Error *error) {
+        return link_add_veth_with_mac(name, NULL, peer, peer_namespace, peer_mac, error);
+}
+
+int link_add_veth_with_mac(const char *name, const uint8_t *mac, const char *peer, int peer_namespace,
+                           const uint8_t *peer_mac, Error *error) {
         LinkMessage message;
         struct nlmsghdr *header = message_begin(&message, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
         struct nlattr *info, *data, *other;
@@ -113,6 +127,8 @@ int link_add_veth(const char *name, const char *peer, int peer_namespace, const 
                 return r;
         (void)mnl_nlmsg_put_extra_header(header, sizeof(struct ifinfomsg));
         mnl_attr_put_strz(header, IFLA_IFNAME, name);
+        if (mac)
+                mnl_attr_put(header, IFLA_ADDRESS, LINK_MAC_LENGTH, mac);
         info = mnl_attr_nest_start(header, IFLA_LINKINFO);
         mnl_attr_put_strz(header, IFLA_INFO_KIND, "veth");
         data = mnl_attr_nest_start(header, IFLA_INFO_DATA);
@@ -205,6 +221,13 @@ int link_set_mtu(const char *name, unsigned bytes, Error *error) {
         mnl_attr_put_u32(header, IFLA_MTU, bytes);
         r = message_send(&message);
         return r < 0 ? error_set_errno(error, r, "cannot give the link %s an MTU of %u", name, bytes) : 0;
+}
+
+void link_disable_ipv6(const char *name) {
+        char path[64];
+
+        (void)snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/disable_ipv6", name);
+        (void)file_write(path, "1"); /* the file is missing if the link has no IPv6 anyway */
 }
 
 unsigned link_retire(const char *name) {
@@ -300,28 +323,82 @@ static int parse_address(const char *text, LinkAddress *ret, Error *error) {
         return 0;
 }
 
-int link_add_address(const char *name, const char *address, Error *error) {
+static int change_address(uint16_t type, const char *name, const char *address, const char *peer, Error *error) {
         LinkMessage message;
-        struct nlmsghdr *header = message_begin(&message, RTM_NEWADDR, NLM_F_CREATE | NLM_F_EXCL);
+        struct nlmsghdr *header = message_begin(&message, type, type == RTM_NEWADDR ? NLM_F_CREATE | NLM_F_EXCL : 0);
         struct ifaddrmsg *body = mnl_nlmsg_put_extra_header(header, sizeof(*body));
-        LinkAddress parsed;
+        LinkAddress parsed, other;
         unsigned index = 0;
         int r;
 
-        r = parse_address(address, &parsed, error);
-        if (r >= 0)
-                r = find_index(name, &index, error);
+        r = parse_address(address, &parsed, error) ?: parse_address(peer, &other, error) ?: find_index(name, &index, error);
         if (r < 0)
                 return r;
         body->ifa_family = parsed.family;
         body->ifa_prefixlen = parsed.prefix;
         body->ifa_index = index;
         mnl_attr_put(header, IFA_LOCAL, parsed.length, parsed.bytes);
-        mnl_attr_put(header, IFA_ADDRESS, parsed.length, parsed.bytes);
+        mnl_attr_put(header, IFA_ADDRESS, other.length, other.bytes);
         r = message_send(&message);
         return r < 0 && r != -EEXIST
                        ? error_set_errno(error, r, "cannot give the link %s the address %s", name, address)
                        : 0;
+}
+
+int link_add_address(const char *name, const char *address, Error *error) {
+        return change_address(RTM_NEWADDR, name, address, address, error);
+}
+
+int link_add_peer_address(const char *name, const char *address, const char *peer, Error *error) {
+        return change_address(RTM_NEWADDR, name, address, peer, error);
+}
+
+int link_remove_address(const char *name, const char *address) {
+        return change_address(RTM_DELADDR, name, address, address, NULL);
+}
+
+/* Does nothing if `text` is NULL. */
+static int put_address(struct nlmsghdr *header, uint16_t type, const char *text, Error *error) {
+        LinkAddress parsed;
+        int r = text ? parse_address(text, &parsed, error) : 0;
+
+        if (text && r >= 0)
+                mnl_attr_put(header, type, parsed.length, parsed.bytes);
+        return r;
+}
+
+static int change_route(uint16_t type, const char *name, const char *destination, const char *gateway,
+                        const char *source, Error *error) {
+        LinkMessage message;
+        struct nlmsghdr *header = message_begin(&message, type, type == RTM_NEWROUTE ? NLM_F_CREATE | NLM_F_REPLACE : 0);
+        struct rtmsg *body = mnl_nlmsg_put_extra_header(header, sizeof(*body));
+        LinkAddress parsed;
+        unsigned index = 0;
+        int r = parse_address(destination, &parsed, error)
+                        ?: find_index(name, &index, error)
+                        ?: put_address(header, RTA_GATEWAY, gateway, error)
+                        ?: put_address(header, RTA_PREFSRC, source, error);
+
+        if (r < 0)
+                return r;
+        *body = (struct rtmsg){.rtm_family = parsed.family,
+                               .rtm_dst_len = parsed.prefix,
+                               .rtm_table = RT_TABLE_MAIN,
+                               .rtm_protocol = RTPROT_STATIC,
+                               .rtm_scope = gateway ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
+                               .rtm_type = RTN_UNICAST};
+        mnl_attr_put(header, RTA_DST, parsed.length, parsed.bytes);
+        mnl_attr_put_u32(header, RTA_OIF, index);
+        r = message_send(&message);
+        return r < 0 ? error_set_errno(error, r, "cannot change the route to %s on the link %s", destination, name) : 0;
+}
+
+int link_add_route(const char *name, const char *destination, const char *gateway, const char *source, Error *error) {
+        return change_route(RTM_NEWROUTE, name, destination, gateway, source, error);
+}
+
+int link_remove_route(const char *name, const char *destination, Error *error) {
+        return change_route(RTM_DELROUTE, name, destination, NULL, NULL, error);
 }
 
 int link_add_default_route(const char *gateway, Error *error) {

@@ -16,9 +16,16 @@
 /* A bridge. -EEXIST: there is a link of that name. */
 int link_add_bridge(const char *name, Error *error);
 
+/* A link of the kernel's WireGuard. -EOPNOTSUPP: the kernel has none. */
+int link_add_wireguard(const char *name, Error *error);
+
 /* A pair of veth links: `name` here, `peer` in the network namespace of `peer_namespace` (a file descriptor; -1: here). `peer_mac`:
  * LINK_MAC_LENGTH bytes, or NULL for one that the kernel draws. -EEXIST. */
 int link_add_veth(const char *name, const char *peer, int peer_namespace, const uint8_t *peer_mac, Error *error);
+
+/* The same with a hardware address for `name`, too. udev replaces one that the kernel draws, and the peer may remember the old one. */
+int link_add_veth_with_mac(const char *name, const uint8_t *mac, const char *peer, int peer_namespace,
+                           const uint8_t *peer_mac, Error *error);
 
 /* Makes `name` a port of the bridge. */
 int link_set_master(const char *name, const char *bridge, Error *error);
@@ -31,6 +38,9 @@ int link_set_hairpin(const char *name, Error *error);
 int link_set_isolated(const char *name, Error *error);
 int link_set_up(const char *name, Error *error);
 int link_set_mtu(const char *name, unsigned bytes, Error *error);
+
+/* It then has no link-local address, and takes no IPv6 packets. */
+void link_disable_ipv6(const char *name);
 
 /* Removal in two steps, as the kernel takes tens of milliseconds for it. The first sets the link down and gives its
  * index, 0 if there is none; the second may run on another thread. */
@@ -46,6 +56,15 @@ bool link_has_other_bridge(const char *name);
 
 /* "10.0.0.1/24" or with IPv6. One that is there already is success. */
 int link_add_address(const char *name, const char *address, Error *error);
+
+/* An IPv4 address for a link that leads only to `peer`. The route there comes with it. */
+int link_add_peer_address(const char *name, const char *address, const char *peer, Error *error);
+int link_remove_address(const char *name, const char *address);
+
+/* A route to `destination` ("10.0.0.0/16") on this link. One that is there already is replaced. `gateway`, and `source` for what
+ * this machine sends, may be NULL. */
+int link_add_route(const char *name, const char *destination, const char *gateway, const char *source, Error *error);
+int link_remove_route(const char *name, const char *destination, Error *error);
 
 /* Default route by way of a gateway that is directly reachable, "10.0.0.1". One that is there already is replaced. */
 int link_add_default_route(const char *gateway, Error *error);

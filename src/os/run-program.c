@@ -121,6 +121,9 @@ static int run_to_end(Run *run, const char *path, const int fds[3], Error *error
                                         .environment = program->environment ?: environment,
                                         .directory = program->directory,
                                         .fds = {fds[0], fds[1], fds[2]},
+                                        .new_session = program->new_session,
+                                        .cgroup_fds = program->cgroup_fds,
+                                        .n_cgroup_fds = program->n_cgroup_fds,
                                         .parent_death_signal = program->stop_signal ?: SIGKILL};
         int r = uv_loop_init(&run->loop);
 

@@ -30,6 +30,9 @@ typedef struct RunProgram {
         int out;          /* gets its standard output; -1: nothing does */
         unsigned seconds; /* the time limit */
         int stop_signal;  /* what it gets if this process ends first; 0: SIGKILL */
+        bool new_session;
+        const int *cgroup_fds; /* open cgroup.procs files of a group that it enters */
+        size_t n_cgroup_fds;
         /* Is called every `tick_seconds` while the program runs. May be NULL. */
         void (*tick)(void *userdata);
         void *userdata;

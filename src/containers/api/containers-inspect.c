@@ -90,7 +90,7 @@ static void write_addresses(JsonWriter *json, const Container *container, const 
         const Subnet6 *ipv6 = up ? container_network_ipv6(network) : NULL;
 
         json_field_string(json, "Gateway",
-                          up && !container_network_is_internal(network) ? container_network_gateway(network) : "");
+                          up && !container_network_is_internal(network) && !endpoint->internal ? container_network_gateway(network) : "");
         json_field_string(json, "IPAddress", up ? endpoint->address : "");
         json_field_u64(json, "IPPrefixLen", up ? container_network_prefix(network) : 0);
         json_field_string(json, "IPv6Gateway", ipv6 ? ipv6->gateway : "");

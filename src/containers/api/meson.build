@@ -7,6 +7,7 @@ container_api_sources = files(
   'build-query.c',
   'build.c',
   'buildkit.c',
+  'cluster-network.c',
   'commit.c',
   'container-filter.c',
   'containers-change.c',

@@ -96,6 +96,9 @@ static const Route routes[] = {
         {"POST", "/networks/*/disconnect", api_network_disconnect, NULL},
         {"GET", "/networks/*", api_network_inspect, NULL},
         {"DELETE", "/networks/*", api_network_remove, NULL},
+        {"GET", "/faering/network", api_cluster_network_get, NULL},
+        {"PUT", "/faering/network", api_cluster_network_put, NULL},
+        {"DELETE", "/faering/network", api_cluster_network_remove, NULL},
         {"GET", "/volumes", api_volumes, NULL},
         {"POST", "/volumes/create", api_volume_create, NULL},
         {"POST", "/volumes/prune", api_volumes_prune, NULL},
@@ -230,6 +233,8 @@ static HttpBodyLimit body_limit(void *userdata, const HttpRequest *request) {
         (void)userdata;
         if (takes_archive(request))
                 return (HttpBodyLimit){.bytes = UPLOAD_MAX, .refuse = api_fail};
+        if (http_request_method(request) == HTTP_METHOD_PUT && slice_equals(path, slice_from("/faering/network")))
+                return (HttpBodyLimit){.bytes = CLUSTER_DOCUMENT_MAX, .json_values = CLUSTER_VALUES_MAX, .refuse = api_fail};
         for (size_t i = 0; i < ARRAY_SIZE(large); i++)
                 if (http_request_method(request) == HTTP_METHOD_POST &&
                     route_matches(&(const Route){.pattern = large[i]}, path, &name))

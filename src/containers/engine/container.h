@@ -42,7 +42,7 @@ typedef struct ContainerVolume {
 } ContainerVolume;
 
 typedef struct Endpoint {
-        char *network;              /* its id, or "bridge" */
+        char *network;              /* its id, "bridge", or "cluster:UNIT" */
         char address[ADDRESS_TEXT]; /* which it has, or had last; "": none yet */
         bool fixed;                 /* no other address will do */
         char address6[ADDRESS6_TEXT]; /* "": the network has no IPv6, or it is not in it yet */
@@ -52,6 +52,7 @@ typedef struct Endpoint {
         StringList more;      /* further addresses, with a prefix */
         json_t *ipam, *options; /* as they were asked for; NULL: not at all */
         unsigned index; /* of its link on the machine's side */
+        bool internal; /* a place in the cluster network that has no way out */
         bool up;
 } Endpoint;
 

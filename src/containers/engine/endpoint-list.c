@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "containers/engine/cluster-place.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
 #include "containers/runtime/json-fields.h"
@@ -133,7 +134,7 @@ int endpoint_add(Container *container, char *network, const json_t *config, Erro
                 r = error_set(error, -EINVAL,
                               "network-scoped alias is supported only for containers in user defined networks");
         (void)snprintf(endpoint->mac, sizeof(endpoint->mac), "%s", json_text(config, "MacAddress"));
-        return r < 0 ? r : read_address(config, endpoint, error);
+        return r < 0 ? r : read_address(config, endpoint, error) ?: cluster_place_check(container, endpoint, error);
 }
 
 /* The settings of the network that the container is in first may stand under its name, its id, or "default". */
@@ -199,6 +200,8 @@ json_t *endpoints_to_json(const Container *container) {
                                          (int)endpoint->index, "Up", endpoint->up, "Aliases",
                                          list_to_json(&endpoint->aliases), "Links", list_to_json(&endpoint->links),
                                          "IPAMConfig", endpoint->ipam, "DriverOpts", endpoint->options));
+                if (endpoint->internal)
+                        (void)json_object_set_new(json_array_get(array, i), "Internal", json_true());
         }
         return array;
 }
@@ -235,6 +238,7 @@ int endpoints_load(Container *container, const json_t *record, Error *error) {
                 endpoint->fixed = json_is_true(json_object_get(item, "Fixed"));
                 if (endpoint->fixed && !endpoint->ipam) /* earlier engines kept the address alone */
                         endpoint->ipam = json_pack("{s:s}", "IPv4Address", endpoint->address);
+                endpoint->internal = json_is_true(json_object_get(item, "Internal"));
                 endpoint->up = json_is_true(json_object_get(item, "Up"));
                 endpoint->index =
                         (unsigned)json_integer_value(json_object_get(item, "Index")) % (NETWORK_INDEX_MAX + 1);
@@ -249,6 +253,8 @@ ContainerNetwork *endpoint_network(const Container *container, const Endpoint *e
 
         if (str_equals(endpoint->network, NETWORK_BRIDGE_ID))
                 return container->engine->network;
+        if (cluster_place_unit(endpoint))
+                return cluster_network_routed(container->engine->cluster);
         return network_find(container->engine, endpoint->network, &network, NULL) >= 0 ? network->network : NULL;
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/app-labels.h"
+#include "containers/engine/cluster-place.h"
 #include "containers/engine/endpoint-names.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
@@ -19,7 +20,7 @@ static Endpoint *find_lead(Container *container) {
         for (size_t i = 0; i < container->n_endpoints; i++) {
                 const ContainerNetwork *network = endpoint_network(container, &container->endpoints[i]);
 
-                if (network && !container_network_is_internal(network))
+                if (network && !container_network_is_internal(network) && !container->endpoints[i].internal)
                         return &container->endpoints[i];
         }
         return NULL;
@@ -28,11 +29,11 @@ static Endpoint *find_lead(Container *container) {
 /* ---- names ---- */
 
 static bool find_name(void *owner, const char *name, StringList *addresses) {
-        return endpoint_names_find(owner, name, addresses);
+        return cluster_place_resolve(owner, name, addresses) || endpoint_names_find(owner, name, addresses);
 }
 
 static char *find_by_address(void *owner, const char *address) {
-        return endpoint_names_find_by_address(owner, address);
+        return cluster_place_find_name(owner, address) ?: endpoint_names_find_by_address(owner, address);
 }
 
 /* Starts its name server if it needs one, and gives that the servers that go with its networks as they are now. */
@@ -80,7 +81,7 @@ static void bind_ports(Container *container, const ContainerNetwork *network) {
 /* An instance of an application keeps its address, because programs such as nginx resolve a name only once. */
 static const char *address_owner(const Container *container, const Endpoint *endpoint) {
         return json_object_get(json_object_get(container->config, "Labels"), APPLICATION_LABEL) &&
-                               !str_equals(endpoint->network, NETWORK_BRIDGE_ID)
+                               !str_equals(endpoint->network, NETWORK_BRIDGE_ID) && !cluster_place_unit(endpoint)
                        ? container->name
                        : NULL;
 }
@@ -92,7 +93,7 @@ static int join_one(Container *container, Endpoint *endpoint, bool leads, Error 
                               .index = endpoint->index,
                               .no_route = !leads,
                               .owner = address_owner(container, endpoint),
-                              .exact = endpoint->fixed,
+                              .exact = endpoint->fixed || cluster_place_unit(endpoint),
                               .more = &endpoint->more};
         int r;
 
@@ -118,11 +119,17 @@ static int join_one(Container *container, Endpoint *endpoint, bool leads, Error 
 
 int endpoints_join(Container *container, Error *error) {
         ContainerNetwork *first = container->engine->network;
-        const Endpoint *lead = find_lead(container);
+        const Endpoint *lead;
         int r;
 
         if (container->spec.network == NETWORK_HOST || container->spec.network == NETWORK_CONTAINER || !first)
                 return 0;
+        for (size_t i = 0; i < container->n_endpoints; i++) {
+                r = cluster_place_take(container, &container->endpoints[i], error);
+                if (r < 0)
+                        return r;
+        }
+        lead = find_lead(container);
         r = container_network_make(first, container->id, error);
         if (r < 0)
                 return r;
@@ -207,7 +214,7 @@ static int join_running(Container *container, Endpoint *endpoint, Error *error) 
         int r;
 
         endpoint->index = free_index(container);
-        r = join_one(container, endpoint, find_lead(container) == endpoint, error);
+        r = cluster_place_take(container, endpoint, error) ?: join_one(container, endpoint, find_lead(container) == endpoint, error);
         if (r < 0)
                 return r;
         r = update_resolver(container, error);

@@ -1,3 +1,4 @@
+#include "containers/engine/cluster-place.h"
 #include "containers/engine/dependents.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
@@ -43,6 +44,28 @@ static int make_network(Engine *engine, Error *error) {
         return engine->settings->no_network ? 0 : container_network_new(&settings, &engine->network, error);
 }
 
+/* wireguard-go runs beside the shims. */
+static int find_lasting_group(void *userdata, const int **ret_fds, size_t *ret_n, Error *error) {
+        Engine *engine = userdata;
+        int r = engine_renew_shim_group(engine, error);
+
+        *ret_fds = engine->shim_fds;
+        *ret_n = engine->n_shim_fds;
+        return r;
+}
+
+static int open_cluster_network(Engine *engine, Error *error) {
+        const ClusterSettings settings = {.loop = engine->loop,
+                                          .first = engine->network,
+                                          .state_dir = engine->settings->state_dir,
+                                          .note = engine->settings->note,
+                                          .find_group = find_lasting_group,
+                                          .make_room = cluster_places_make_room,
+                                          .userdata = engine};
+
+        return engine->network ? cluster_network_new(&settings, &engine->cluster, error) : 0;
+}
+
 static void on_image_event(void *engine, const char *action, const char *id, json_t *attributes) {
         engine_emit_event(engine, "image", action, id, attributes);
 }
@@ -76,7 +99,7 @@ int engine_new(uv_loop_t *loop, const EngineSettings *settings, ImageStore *imag
         if (r >= 0)
                 r = engine_look_at_host(engine, error);
         if (r >= 0)
-                r = make_network(engine, error);
+                r = make_network(engine, error) ?: open_cluster_network(engine, error);
         if (r >= 0)
                 networks_start(engine);
         if (r >= 0)
@@ -122,6 +145,7 @@ static void close_now(Engine *engine) {
         map_foreach (&engine->by_id, entry)
                 container_free(entry->value);
         networks_close(engine, !runs);
+        engine->cluster = cluster_network_free(engine->cluster);
         engine->network = container_network_free(engine->network, !runs);
         for (size_t i = 0; i < engine->n_shim_fds; i++)
                 (void)close(engine->shim_fds[i]);

@@ -9,6 +9,7 @@
 #include "containers/engine/exec.h"
 #include "containers/image/image-pull.h"
 #include "containers/image/image-store.h"
+#include "containers/network/cluster.h"
 #include "containers/runtime/bundle.h"
 #include "os/cgroup.h"
 
@@ -50,6 +51,7 @@ struct Engine {
         const EngineSettings *settings;
         ImageStore *images;
         ContainerNetwork *network; /* NULL with no_network */
+        ClusterNetwork *cluster;   /* likewise */
         BundleHost host;
         char *runtime, *runtime_name, *runtime_version, *init_program;
         char *hide; /* mount that the runtime must not see */
@@ -165,6 +167,9 @@ char *container_group(const Container *container);
 
 /* The same as folders. -ENOMEM. */
 int container_group_open(const Container *container, Cgroup *ret);
+
+/* Makes the shims' control group again if somebody has removed it. */
+int engine_renew_shim_group(Engine *engine, Error *error);
 
 int container_prepare(Container *container, Error *error);
 int container_start_shim(Container *container, const ShimLinkEvents *events, Error *error);

@@ -332,7 +332,7 @@ static int write_log_settings(const Container *container, Error *error) {
 }
 
 /* While no container runs, the shims' control group is empty, and whoever clears away empty groups takes it. */
-static int renew_shim_group(Engine *engine, Error *error) {
+int engine_renew_shim_group(Engine *engine, Error *error) {
         bool is_whole = true;
         int r;
 
@@ -373,7 +373,7 @@ int container_start_shim(Container *container, const ShimLinkEvents *events, Err
                 .log_compress = spec->log_compress,
                 .cgroup_fds = engine->shim_fds,
         };
-        int r = renew_shim_group(engine, error);
+        int r = engine_renew_shim_group(engine, error);
 
         if (r < 0)
                 return r;

@@ -2,6 +2,7 @@ container_engine_sources = files(
   'attach.c',
   'call.c',
   'cgroup-gate.c',
+  'cluster-place.c',
   'container-record.c',
   'container.c',
   'dependents.c',

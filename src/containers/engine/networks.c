@@ -9,7 +9,9 @@
 #include "base/app-labels.h"
 #include "base/encode.h"
 #include "base/random.h"
+#include "containers/engine/cluster-place.h"
 #include "containers/engine/engine.h"
+#include "containers/network/rules.h"
 #include "containers/network/subnet.h"
 #include "containers/runtime/json-fields.h"
 #include "os/file.h"
@@ -128,8 +130,12 @@ static int read_record(const char *path, Network **ret, Error *error) {
 /* ---- bridges ---- */
 
 static int check_overlap(const Engine *engine, const char *address, Error *error) {
+        const ContainerNetwork *routed = cluster_network_routed(engine->cluster);
         bool found = container_network_overlaps(engine->network, address);
 
+        if (routed && container_network_overlaps(routed, address))
+                return error_set(error, -EINVAL, "Pool overlaps with the cluster network's range %s: choose another subnet",
+                                 container_network_subnet(routed));
         map_foreach (&engine->networks, entry) {
                 const Network *other = entry->value;
 
@@ -334,7 +340,7 @@ static int check_body(const Engine *engine, const json_t *body, Error *error) {
                                  "invalid network name: \"%.128s\" must have 1 to %d characters, and no slash", name,
                                  NAME_MAX_LENGTH);
         if (str_equals(name, "bridge") || str_equals(name, "host") || str_equals(name, "none") ||
-            str_equals(name, "default"))
+            str_equals(name, "default") || str_starts_with(name, CLUSTER_PLACE_PREFIX))
                 return error_set(error, -EPERM, "operation is not permitted on predefined %s network", name);
         if (driver[0] && !str_equals(driver, "bridge") && !str_equals(driver, "default"))
                 return error_set(error, -EOPNOTSUPP, "network driver \"%.64s\" is not supported: use bridge", driver);
@@ -445,6 +451,8 @@ static int choose_link(const Engine *engine, Network *network, Error *error) {
         network->link = network->bridge.name[0] ? strdup(network->bridge.name) : str_printf("br-%.12s", network->id);
         if (!network->link)
                 return -ENOMEM;
+        if (str_starts_with(network->link, RULES_CLUSTER_LINKS))
+                return error_set(error, -EINVAL, "a bridge's name cannot begin with " RULES_CLUSTER_LINKS ": the cluster network's links do");
         if (is_link_taken(engine, network->link))
                 return error_set(error, -EINVAL, "\"%.64s\" cannot be the name of a new bridge, because it is in use",
                                  network->link);

@@ -1,3 +1,4 @@
+/* Reads all flows that the kernel tracks, and deletes those that are meant. */
 #include "containers/network/conntrack.h"
 
 #include <arpa/inet.h>
@@ -11,7 +12,10 @@
 enum { REQUEST_MAX = 256, DUMP_MAX = 32768 };
 
 typedef struct Sweep {
+        bool (*is_meant)(const struct Sweep *sweep, const struct nlmsghdr *flow);
         PortSet ports;
+        const uint32_t *addresses; /* sorted */
+        size_t n_addresses;
         int fd; /* for deletions; the socket of the dump is busy */
 } Sweep;
 
@@ -49,41 +53,78 @@ static bool is_own_address(in_addr_t address) {
         return fd >= 0 && bind(fd, (const struct sockaddr *)&local, sizeof(local)) >= 0;
 }
 
+static const struct nlattr *find_tuple(const struct nlmsghdr *flow, uint16_t type) {
+        return find_between(mnl_nlmsg_get_payload_offset(flow, sizeof(struct nfgenmsg)), mnl_nlmsg_get_payload_tail(flow), type);
+}
+
 static int on_flow(const struct nlmsghdr *header, void *userdata) {
         const Sweep *sweep = userdata;
-        const struct nlattr *tuple = find_between(mnl_nlmsg_get_payload_offset(header, sizeof(struct nfgenmsg)),
-                                                  mnl_nlmsg_get_payload_tail(header), CTA_TUPLE_ORIG);
-        const struct nlattr *address = find_nested(find_nested(tuple, CTA_TUPLE_IP), CTA_IP_V4_DST);
-        const struct nlattr *protocol = find_nested(find_nested(tuple, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
-        const struct nlattr *port = find_nested(find_nested(tuple, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT);
+        const struct nlattr *tuple = find_tuple(header, CTA_TUPLE_ORIG);
 
-        if (address && protocol && port && mnl_attr_get_u8(protocol) == IPPROTO_UDP &&
-            port_set_has(&sweep->ports, ntohs(mnl_attr_get_u16(port)), "udp") &&
-            is_own_address(mnl_attr_get_u32(address)))
+        if (tuple && sweep->is_meant(sweep, header))
                 (void)send_request(sweep->fd, IPCTNL_MSG_CT_DELETE, tuple);
         return MNL_CB_OK;
 }
 
-static void sweep_flows(const NetworkPort *ports, size_t n_ports) {
+static void sweep_flows(Sweep *sweep) {
         _cleanup_close_ int dump = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
         _cleanup_close_ int deletions = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
         _Alignas(struct nlmsghdr) char bytes[DUMP_MAX];
-        Sweep sweep = {.fd = deletions};
         ssize_t n;
 
         if (dump < 0 || deletions < 0 || !send_request(dump, IPCTNL_MSG_CT_GET, NULL))
                 return;
-        for (size_t i = 0; i < n_ports; i++)
-                port_set_add(&sweep.ports, ports[i].host, ports[i].protocol);
+        sweep->fd = deletions;
         do
                 n = recv(dump, bytes, sizeof(bytes), 0);
-        while (n > 0 && mnl_cb_run(bytes, (size_t)n, 0, 0, on_flow, &sweep) > MNL_CB_STOP);
+        while (n > 0 && mnl_cb_run(bytes, (size_t)n, 0, 0, on_flow, sweep) > MNL_CB_STOP);
+}
+
+static bool is_to_port(const Sweep *sweep, const struct nlmsghdr *flow) {
+        const struct nlattr *tuple = find_tuple(flow, CTA_TUPLE_ORIG);
+        const struct nlattr *address = find_nested(find_nested(tuple, CTA_TUPLE_IP), CTA_IP_V4_DST);
+        const struct nlattr *protocol = find_nested(find_nested(tuple, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
+        const struct nlattr *port = find_nested(find_nested(tuple, CTA_TUPLE_PROTO), CTA_PROTO_DST_PORT);
+
+        return address && protocol && port && mnl_attr_get_u8(protocol) == IPPROTO_UDP &&
+               port_set_has(&sweep->ports, ntohs(mnl_attr_get_u16(port)), "udp") &&
+               is_own_address(mnl_attr_get_u32(address));
 }
 
 void conntrack_forget_udp(const NetworkPort *ports, size_t n_ports) {
-        for (size_t i = 0; i < n_ports; i++)
-                if (str_equals(ports[i].protocol, "udp")) {
-                        sweep_flows(ports, n_ports);
-                        return;
-                }
+        Sweep sweep = {.is_meant = is_to_port};
+        bool has_udp = false;
+
+        for (size_t i = 0; i < n_ports; i++) {
+                port_set_add(&sweep.ports, ports[i].host, ports[i].protocol);
+                has_udp = has_udp || str_equals(ports[i].protocol, "udp");
+        }
+        if (has_udp)
+                sweep_flows(&sweep);
+}
+
+static int compare_addresses(const void *a, const void *b) {
+        const uint32_t *one = a, *other = b;
+
+        return (*one > *other) - (*one < *other);
+}
+
+static bool comes_from_address(const Sweep *sweep, const struct nlattr *tuple) {
+        const struct nlattr *source = find_nested(find_nested(tuple, CTA_TUPLE_IP), CTA_IP_V4_SRC);
+
+        return source && bsearch(&(uint32_t){ntohl(mnl_attr_get_u32(source))}, sweep->addresses, sweep->n_addresses,
+                                 sizeof(*sweep->addresses), compare_addresses);
+}
+
+/* The sources of both directions are the real ends, whatever was translated. */
+static bool has_address(const Sweep *sweep, const struct nlmsghdr *flow) {
+        return comes_from_address(sweep, find_tuple(flow, CTA_TUPLE_ORIG)) ||
+               comes_from_address(sweep, find_tuple(flow, CTA_TUPLE_REPLY));
+}
+
+void conntrack_forget_addresses(uint32_t *addresses, size_t n_addresses) {
+        if (n_addresses == 0)
+                return;
+        qsort(addresses, n_addresses, sizeof(*addresses), compare_addresses);
+        sweep_flows(&(Sweep){.is_meant = has_address, .addresses = addresses, .n_addresses = n_addresses});
 }

@@ -5,3 +5,6 @@
 /* Drops the tracked flows to the UDP ones among these ports of the machine. Call it after their rules have changed.
  * Best effort: the kernel may lack the interface. */
 void conntrack_forget_udp(const NetworkPort *ports, size_t n_ports);
+
+/* Drops the tracked flows from or to these IPv4 addresses (host byte order), also those that were translated to them. Sorts `addresses`. */
+void conntrack_forget_addresses(uint32_t *addresses, size_t n_addresses);

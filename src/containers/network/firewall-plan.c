@@ -137,7 +137,11 @@ static Way follow(const json_t *table, const char *chain, unsigned depth) {
 static bool is_wanted(const json_t *base, const FirewallOpening *opening) {
         const bool is_ipv6 = str_equals(text_of(base, "family"), "ip6");
 
-        return str_equals(text_of(base, "hook"), "input") ? opening->store && !is_ipv6 : opening->ipv6 || !is_ipv6;
+        return str_equals(text_of(base, "hook"), "input") ? (opening->store || opening->tunnel) && !is_ipv6 : opening->ipv6 || !is_ipv6;
+}
+
+static size_t count_rules(const json_t *base, const FirewallOpening *opening) {
+        return opening->tunnel && str_equals(text_of(base, "hook"), "input") ? 1 : RULES_PER_BRIDGE;
 }
 
 static const char *mark_of(const char *bridge, char room[static MARK_TEXT]) {
@@ -147,12 +151,12 @@ static const char *mark_of(const char *bridge, char room[static MARK_TEXT]) {
 
 /* Whether the chain has our rules for just these networks, and nothing between them and their place. */
 static bool is_in_place(const Plan *plan, const json_t *base, const Way *way) {
-        size_t at = 0, seen = 0, wanted = 0, i;
+        size_t at = 0, seen = 0, seen_at = 0, wanted = 0, i;
         bool is_behind = false;
         json_t *entry;
 
         for (i = 0; i < plan->n_openings; i++)
-                wanted += is_wanted(base, &plan->openings[i]) ? RULES_PER_BRIDGE : 0;
+                wanted += is_wanted(base, &plan->openings[i]) ? count_rules(base, &plan->openings[i]) : 0;
         json_array_foreach (plan->table, i, entry) {
                 const json_t *rule = rule_in(entry, way->chain);
                 char room[MARK_TEXT];
@@ -171,7 +175,9 @@ static bool is_in_place(const Plan *plan, const json_t *base, const Way *way) {
                         at++;
                 if (!str_equals(text_of(rule, "comment"), mark_of(plan->openings[at].bridge, room)))
                         return false;
-                at += ++seen % RULES_PER_BRIDGE == 0;
+                seen++;
+                seen_at = (seen_at + 1) % count_rules(base, &plan->openings[at]);
+                at += seen_at == 0;
         }
         return seen == wanted;
 }
@@ -189,14 +195,18 @@ static void begin_rule(const Plan *plan, const json_t *base, const Way *way) {
 
 /* Only what iptables can read, too: it refuses to work on a table with anything else, such as sets. What may pass the
  * bridge is for the network's own table to say. */
-static void add_rules(const Plan *plan, const json_t *base, const Way *way, const char *bridge) {
+static void add_rules(const Plan *plan, const json_t *base, const Way *way, const FirewallOpening *opening) {
         static const char *const sides[RULES_PER_BRIDGE] = {"iifname", "oifname"};
         static const int ports[RULES_PER_BRIDGE] = {RULES_STORE_PORT, RULES_STORE_OLD_PORT};
+        const bool is_input = str_equals(text_of(base, "hook"), "input");
+        const char *bridge = opening->bridge;
         char room[MARK_TEXT];
 
-        for (size_t i = 0; i < RULES_PER_BRIDGE; i++) {
+        for (size_t i = 0; i < count_rules(base, opening); i++) {
                 begin_rule(plan, base, way);
-                if (str_equals(text_of(base, "hook"), "input"))
+                if (is_input && opening->tunnel)
+                        (void)buffer_append_string(plan->commands, "iifname \"" RULES_CLUSTER_TUNNEL "*\" meta l4proto icmp");
+                else if (is_input)
                         (void)buffer_printf(plan->commands, "iifname \"%s\" ip daddr 127.0.0.1 tcp dport %d", bridge,
                                             ports[i]);
                 else
@@ -228,7 +238,7 @@ static int plan_chain(Plan *plan, const json_t *base, Error *error) {
                                          "elsewhere. Add rules that "
                                          "accept what comes from and goes to the bridge %s",
                                          text_of(base, "name"), plan->openings[i].bridge);
-                add_rules(plan, base, &way, plan->openings[i].bridge);
+                add_rules(plan, base, &way, &plan->openings[i]);
         }
         return 0;
 }

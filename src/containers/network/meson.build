@@ -3,10 +3,14 @@ nftables = dependency('libnftables')
 container_network_sources = files(
   'address-pool.c',
   'bridge-options.c',
+  'cluster-document.c',
+  'cluster-rules.c',
+  'cluster.c',
   'conntrack.c',
   'dns-forward.c',
   'dns-message.c',
   'dns-servers.c',
+  'echo.c',
   'firewall-plan.c',
   'firewall.c',
   'network.c',
@@ -16,6 +20,8 @@ container_network_sources = files(
   'rules.c',
   'subnet.c',
   'subnet6.c',
+  'tunnel-plan.c',
+  'tunnel.c',
   'udp-relay.c',
 )
 libcontainer_network = static_library('container-network', container_network_sources, include_directories: source_root,

@@ -27,6 +27,8 @@
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"
 #define FORWARDING_MARK ".forwarding" /* beside the namespaces: forwarding was off until we switched it on */
 
+#define KEEPALIVE_SEC "60"
+
 enum { LETTERED_LINKS = 16 };
 
 /* A published port's IPv6 side. At most one is set. */
@@ -66,6 +68,9 @@ struct ContainerNetwork {
         Firewall *firewall;    /* likewise */
         char *trouble;         /* with it, as it was last noted */
         void (*note)(const char *text);
+        bool routed; /* `bridge` is then a pattern for the names of its links */
+        void (*rules_lost)(void *userdata);
+        void *userdata;
 };
 
 static Member *member_free(Member *member) {
@@ -110,13 +115,17 @@ static int member_new(const char *id, const NetworkPlace *place, Member **ret) {
 
 /* ---- rules ---- */
 
+static bool has_store(const ContainerNetwork *network) {
+        return (network->first ?: network)->store_at_gateway && !network->internal && !network->routed;
+}
+
 static int format_rules(const ContainerNetwork *network, Buffer *text) {
         _cleanup_free_ PublishedPort *ports = calloc(network->n_ports + 1, sizeof(*ports));
         RulesInput input = {.ipv6 = network->ipv6.gateway[0] != '\0', .table = network->table, .bridge = network->bridge, .subnet = network->subnet,
-                            .isolates = network->options.isolates, .no_masquerade = network->options.no_masquerade,
+                            .routed = network->routed, .isolates = network->options.isolates, .no_masquerade = network->options.no_masquerade,
                             .source = network->options.source[0] ? network->options.source : NULL,
                             .internal = network->internal, .no_router = network->no_router, .ports = ports,
-                            .store_gateway = (network->first ?: network)->store_at_gateway ? network->gateway : NULL};
+                            .store_gateway = has_store(network) ? network->gateway : NULL};
 
         if (!ports)
                 return -ENOMEM;
@@ -165,7 +174,8 @@ static void note_trouble(ContainerNetwork *first, const Error *error) {
 static FirewallOpening opening_of(const ContainerNetwork *network) {
         return (FirewallOpening){.bridge = network->bridge,
                                  .ipv6 = network->ipv6.gateway[0] != '\0',
-                                 .store = (network->first ?: network)->store_at_gateway && !network->internal};
+                                 .store = has_store(network),
+                                 .tunnel = network->routed};
 }
 
 /* In one transaction, as libnftables takes longer for each with every table that there is. If that fails, each network gets a
@@ -211,7 +221,7 @@ void container_network_update_firewall(ContainerNetwork *first) {
 
 /* `flush ruleset`, the first line of Debian's /etc/nftables.conf, takes our tables away. */
 static bool has_lost_rules(const ContainerNetwork *network, const StringList *tables) {
-        _cleanup_free_ char *name = str_printf("ip %s", network->table);
+        _cleanup_free_ char *name = str_printf("ip %s", network->routed ? RULES_CLUSTER_TABLE : network->table);
 
         return name && !string_list_contains(tables, name);
 }
@@ -231,6 +241,10 @@ static void on_rules_changed(void *userdata) {
                 ContainerNetwork *network = container_of(node, ContainerNetwork, link);
 
                 network->lacks_rules = has_lost_rules(network, &tables);
+                if (network->routed && network->lacks_rules)
+                        network->rules_lost(network->userdata);
+                /* A new document may have brought that table back, but not the one with the ports. */
+                network->lacks_rules |= network->routed && has_lost_rules(first, &tables);
         }
         container_network_update_firewall(first);
 }
@@ -391,6 +405,40 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
         return 0;
 }
 
+int container_network_new_routed(ContainerNetwork *first, const char *address, void (*rules_lost)(void *userdata),
+                                 void *userdata, ContainerNetwork **ret, Error *error) {
+        ContainerNetwork *network = calloc(1, sizeof(*network));
+        int r;
+
+        if (!network)
+                return -ENOMEM;
+        *network = (ContainerNetwork){.first = first,
+                                      .bridge = strdup(RULES_CLUSTER_LINKS "*"),
+                                      .table = strdup(RULES_CLUSTER_PORTS_TABLE),
+                                      .directory = strdup(first->directory),
+                                      .loop = first->loop,
+                                      .note = first->note,
+                                      .lacks_rules = true,
+                                      .routed = true,
+                                      .rules_lost = rules_lost,
+                                      .userdata = userdata};
+        list_init(&network->others);
+        list_append(&first->others, &network->link);
+        r = network->bridge && network->table && network->directory ? address_pool_init(&network->pool, address, error) : -ENOMEM;
+        if (r < 0) {
+                container_network_free(network, false);
+                return r;
+        }
+        address_pool_gateway(&network->pool, network->gateway);
+        address_pool_subnet(&network->pool, network->subnet);
+        *ret = network;
+        return 0;
+}
+
+void container_network_set_gateway(ContainerNetwork *network, const char *address) {
+        (void)snprintf(network->gateway, sizeof(network->gateway), "%s", address);
+}
+
 ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove) {
         if (!network)
                 return NULL;
@@ -422,7 +470,7 @@ const char *container_network_gateway(const ContainerNetwork *network) {
 }
 
 unsigned container_network_prefix(const ContainerNetwork *network) {
-        return network->pool.prefix;
+        return network->routed ? 32 : network->pool.prefix;
 }
 
 const char *container_network_subnet(const ContainerNetwork *network) {
@@ -503,6 +551,16 @@ static void veth_name(const char *id, unsigned index, char name[static LINK_NAME
                 (void)snprintf(name, LINK_NAME_MAX + 1, "v%03x%.11s", index % (NETWORK_INDEX_MAX + 1), id);
 }
 
+/* In a routed network the link is named after the address, whose range is a /8 at most. */
+static void member_link(const ContainerNetwork *network, const Member *member, char name[static LINK_NAME_MAX + 1]) {
+        uint8_t mac[LINK_MAC_LENGTH];
+
+        if (network->routed && address_to_mac(member->address, mac) >= 0)
+                (void)snprintf(name, LINK_NAME_MAX + 1, RULES_CLUSTER_VETHS "%02x%02x%02x", mac[3], mac[4], mac[5]);
+        else
+                veth_name(member->id, member->index, name);
+}
+
 typedef struct Inside {
         char link[LINK_NAME_MAX + 1], address[ADDRESS_TEXT + 3];
         const char *prefix;  /* of the link's name */
@@ -510,6 +568,7 @@ typedef struct Inside {
         const char *address6; /* "": none */
         unsigned prefix6, mtu;
         const StringList *more;
+        const ContainerNetwork *routed; /* NULL: the link leads to a bridge */
 } Inside;
 
 /* The lowest number that is free behind the prefix. */
@@ -525,6 +584,13 @@ static int name_inside(void *userdata, Error *error) {
         return 0;
 }
 
+/* A program that only reads learns by keepalive that its peer's machine has died, and by default only after two hours. */
+static int route_inside(const Inside *inside, Error *error) {
+        (void)file_write("/proc/sys/net/ipv4/tcp_keepalive_time", KEEPALIVE_SEC);
+        return link_add_route(inside->link, inside->routed->gateway, NULL, NULL, error)
+                       ?: link_add_route(inside->link, inside->routed->subnet, inside->routed->gateway, NULL, error);
+}
+
 static int configure_inside(void *userdata, Error *error) {
         const Inside *inside = userdata;
         int r = link_add_address(inside->link, inside->address, error);
@@ -537,6 +603,8 @@ static int configure_inside(void *userdata, Error *error) {
                 r = link_set_mtu(inside->link, inside->mtu, error);
         if (r >= 0)
                 r = link_set_up(inside->link, error);
+        if (r >= 0 && inside->routed)
+                r = route_inside(inside, error);
         return r < 0 || !inside->gateway ? r : link_add_default_route(inside->gateway, error);
 }
 
@@ -550,6 +618,22 @@ static int parse_mac(const char *text, uint8_t mac[static LINK_MAC_LENGTH], Erro
         return error_set(error, -EINVAL, "invalid MAC address: %.64s", text);
 }
 
+static int attach_to_bridge(const ContainerNetwork *network, const char *name, Error *error) {
+        return link_set_master(name, network->bridge, error)
+                       ?: link_set_hairpin(name, error)
+                       ?: network->options.isolates ? link_set_isolated(name, error) : 0;
+}
+
+/* The rules know only IPv4. route_localnet is for published ports, as on a bridge. */
+static int route_to_member(const ContainerNetwork *network, const Member *member, const char *name, Error *error) {
+        _cleanup_free_ char *localnet = str_printf("/proc/sys/net/ipv4/conf/%s/route_localnet", name);
+
+        if (!localnet)
+                return -ENOMEM;
+        link_disable_ipv6(name);
+        return set_sysctl(localnet, error) ?: link_add_peer_address(name, network->gateway, member->address, error);
+}
+
 static int connect_namespace(ContainerNetwork *network, const Member *member, const NetworkPlace *place,
                              Error *error) {
         _cleanup_free_ char *path = container_network_namespace(network, member->id);
@@ -559,29 +643,27 @@ static int connect_namespace(ContainerNetwork *network, const Member *member, co
                          .prefix6 = network->ipv6.prefix,
                          .prefix = network->options.prefix[0] ? network->options.prefix : "eth",
                          .mtu = network->options.mtu,
-                         .more = place->more};
+                         .more = place->more,
+                         .routed = network->routed ? network : NULL};
         char name[LINK_NAME_MAX + 1];
-        uint8_t mac[LINK_MAC_LENGTH];
+        uint8_t mac[LINK_MAC_LENGTH], own_mac[LINK_MAC_LENGTH];
+        const bool has_own_mac = network->routed && address_to_mac(network->gateway, own_mac) >= 0;
         int r;
 
         if (fd < 0)
                 return error_set_errno(error, path ? -errno : -ENOMEM, "cannot open the container's network namespace");
-        veth_name(member->id, member->index, name);
-        (void)snprintf(inside.address, sizeof(inside.address), "%s/%u", member->address, network->pool.prefix);
+        member_link(network, member, name);
+        (void)snprintf(inside.address, sizeof(inside.address), "%s/%u", member->address, container_network_prefix(network));
         (void)link_remove(name, NULL);
         r = place->mac[0] ? parse_mac(place->mac, mac, error) : address_to_mac(member->address, mac);
         if (r >= 0)
                 r = net_namespace_run(fd, name_inside, &inside, error);
         if (r >= 0)
-                r = link_add_veth(name, inside.link, fd, mac, error);
+                r = link_add_veth_with_mac(name, has_own_mac ? own_mac : NULL, inside.link, fd, mac, error);
         if (r >= 0 && inside.mtu > 0)
                 r = link_set_mtu(name, inside.mtu, error);
         if (r >= 0)
-                r = link_set_master(name, network->bridge, error);
-        if (r >= 0)
-                r = link_set_hairpin(name, error);
-        if (r >= 0 && network->options.isolates)
-                r = link_set_isolated(name, error);
+                r = network->routed ? route_to_member(network, member, name, error) : attach_to_bridge(network, name, error);
         if (r >= 0)
                 r = link_set_up(name, error);
         if (r >= 0)
@@ -731,7 +813,7 @@ int container_network_join(ContainerNetwork *network, const char *id, NetworkPla
         if (r < 0) {
                 char name[LINK_NAME_MAX + 1];
 
-                veth_name(id, member->index, name);
+                member_link(network, member, name);
                 (void)link_remove(name, NULL);
                 drop_member(network, take_ptr(member));
                 return r;
@@ -809,7 +891,7 @@ static void part(ContainerNetwork *network, const char *id, bool has_ended) {
                 return;
         n_ports = member->n_ports;
         /* before the namespace goes, which takes its end of the pair only some time later */
-        veth_name(id, member->index, name);
+        member_link(network, member, name);
         if (!has_ended || remove_link_later(network->loop, name) < 0)
                 (void)link_remove(name, NULL);
         ports = take_ptr(member->ports);

@@ -2,6 +2,8 @@
 /*
  * A network of containers on this machine: a bridge with a subnet, a veth for each container, addresses, and published ports by
  * NAT. The first one, "bridge", also keeps the containers' network namespaces. All calls are short (milliseconds) and block.
+ *
+ * The cluster network is *routed*: it has no bridge, and each container is alone on its link.
  */
 #include <uv.h>
 
@@ -62,6 +64,14 @@ typedef struct NetworkPlace {
 
 /* Makes bridge and rules, unless they are there. Others than the first end before it. */
 int container_network_new(const NetworkSettings *settings, ContainerNetwork **ret, Error *error);
+
+/* `address`: this machine's, with the prefix of the range. Nothing is written before container_network_update_firewall(). The caller
+ * keeps the table RULES_CLUSTER_TABLE, and `rules_lost` tells it when somebody has removed that. */
+int container_network_new_routed(ContainerNetwork *first, const char *address, void (*rules_lost)(void *userdata),
+                                 void *userdata, ContainerNetwork **ret, Error *error);
+
+/* For containers that join a routed network from now on. */
+void container_network_set_gateway(ContainerNetwork *network, const char *address);
 
 /* With `remove` the bridge and the rules go; else they stay for what runs. */
 ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove);

@@ -47,6 +47,8 @@ static void format_no_router(Buffer *buffer) {
         (void)buffer_append_string(buffer,
                                    "  chain router {\n    type filter hook forward priority filter; policy accept;\n"
                                    "    meta iifkind \"bridge\" accept\n    meta oifkind \"bridge\" accept\n"
+                                   "    iifname \"" RULES_CLUSTER_LINKS "*\" accept\n"
+                                   "    oifname \"" RULES_CLUSTER_LINKS "*\" accept\n"
                                    "    drop\n  }\n");
 }
 
@@ -72,6 +74,20 @@ static void format_internal(const RulesInput *input, Buffer *buffer) {
         (void)buffer_printf(buffer, "    iifname \"%s\" drop\n    oifname \"%s\" drop\n  }\n", input->bridge, input->bridge);
 }
 
+static void format_output(const RulesInput *input, Buffer *buffer) {
+        (void)buffer_append_string(buffer,
+                                   "  chain output {\n    type nat hook output priority -100; policy accept;\n");
+        format_ports(input, buffer);
+        (void)buffer_append_string(buffer, "  }\n");
+}
+
+static void format_routed(const RulesInput *input, Buffer *buffer) {
+        format_map(input, true, buffer);
+        format_map(input, false, buffer);
+        format_prerouting(input, buffer);
+        format_output(input, buffer);
+}
+
 static void format_bridge(const RulesInput *input, Buffer *buffer) {
         format_map(input, true, buffer);
         format_map(input, false, buffer);
@@ -81,11 +97,9 @@ static void format_bridge(const RulesInput *input, Buffer *buffer) {
                                    "  chain guard {\n    type filter hook prerouting priority raw; policy accept;\n"
                                    "    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n  }\n");
         format_prerouting(input, buffer);
+        format_output(input, buffer);
         (void)buffer_append_string(buffer,
-                                   "  chain output {\n    type nat hook output priority -100; policy accept;\n");
-        format_ports(input, buffer);
-        (void)buffer_append_string(buffer,
-                                   "  }\n  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n");
+                                   "  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n");
         if (!input->no_masquerade)
                 (void)buffer_printf(buffer, "    ip saddr %s oifname != \"%s\" %s%s\n", input->subnet, input->bridge,
                                     input->source ? "snat to " : "masquerade", input->source ?: "");
@@ -107,7 +121,9 @@ static void format_bridge(const RulesInput *input, Buffer *buffer) {
 int rules_format(const RulesInput *input, Buffer *buffer) {
         (void)rules_format_removal(input->table, input->ipv6, buffer);
         (void)buffer_printf(buffer, "table ip %s {\n", input->table);
-        if (input->bridge && input->internal)
+        if (input->routed)
+                format_routed(input, buffer);
+        else if (input->bridge && input->internal)
                 format_internal(input, buffer);
         else if (input->bridge)
                 format_bridge(input, buffer);

@@ -5,6 +5,15 @@
 
 #define RULES_TABLE "faering" /* of the network "bridge"; the names of others begin so, too */
 
+/* The cluster network's tables. Their endings are too long for the name of a bridge. */
+#define RULES_CLUSTER_TABLE RULES_TABLE "-cluster-networks"
+#define RULES_CLUSTER_PORTS_TABLE RULES_TABLE "-cluster-published"
+
+/* How the names of its links begin: all of them, those to containers, and the tunnel. */
+#define RULES_CLUSTER_LINKS "faering-"
+#define RULES_CLUSTER_VETHS RULES_CLUSTER_LINKS "c"
+#define RULES_CLUSTER_TUNNEL RULES_CLUSTER_LINKS "wg"
+
 enum { RULES_STORE_PORT = 2379, RULES_STORE_OLD_PORT = 4001 };
 
 typedef struct PublishedPort {
@@ -17,6 +26,7 @@ typedef struct PublishedPort {
 typedef struct RulesInput {
         const char *table;
         const char *bridge, *subnet; /* bridge NULL: there is none, only `no_router` counts */
+        bool routed;    /* the cluster network: only `ports` count, and cluster-rules.h has the rest */
         bool ipv6;      /* the bridge has it: it stays there, whatever the machine passes on */
         bool internal;  /* nothing leaves the bridge, nor comes to it but from the machine itself */
         bool isolates;  /* the machine passes nothing on between its containers, except to published ports */

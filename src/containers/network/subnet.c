@@ -41,12 +41,17 @@ static bool is_free(const Range *range, Slice routes) {
         return true;
 }
 
-static void format(const Range *range, char ret[static SUBNET_TEXT]) {
-        struct in_addr gateway = {.s_addr = htonl(range->network + 1)};
+/* The range's address number `at`, with its prefix. */
+static void format_at(const Range *range, uint32_t at, char ret[static SUBNET_TEXT]) {
+        struct in_addr address = {.s_addr = htonl(range->network + at)};
         char text[INET_ADDRSTRLEN];
 
-        (void)snprintf(ret, SUBNET_TEXT, "%s/%d", inet_ntop(AF_INET, &gateway, text, sizeof(text)) ?: "",
+        (void)snprintf(ret, SUBNET_TEXT, "%s/%d", inet_ntop(AF_INET, &address, text, sizeof(text)) ?: "",
                        __builtin_popcount(range->mask));
+}
+
+static void format(const Range *range, char ret[static SUBNET_TEXT]) {
+        format_at(range, 1, ret);
 }
 
 bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[static SUBNET_TEXT]) {
@@ -104,5 +109,32 @@ bool subnet_choose_small(Slice routes, unsigned first, char ret[static SUBNET_TE
                 format(&(Range){block.network | part << SHIFT, mask}, ret);
                 return true;
         }
+        return false;
+}
+
+bool subnet_find_route(Slice routes, const char *link, char ret[static SUBNET_TEXT]) {
+        Slice line, name;
+        Range route;
+
+        while (routes.length > 0 && slice_split(&routes, '\n', &line))
+                if (parse_route(line, &name, &route) && slice_equals(name, slice_from(link))) {
+                        format_at(&route, 0, ret);
+                        return true;
+                }
+        return false;
+}
+
+bool subnet_find_overlap(Slice routes, uint32_t first, unsigned prefix, const char *except, Slice *ret_link,
+                         char ret[static SUBNET_TEXT]) {
+        const Range range = {first, UINT32_MAX << (32 - prefix)};
+        Slice line;
+        Range route;
+
+        while (routes.length > 0 && slice_split(&routes, '\n', &line))
+                if (parse_route(line, ret_link, &route) && route.mask >= 0xff000000 && overlap(&range, &route) &&
+                    !slice_equals((Slice){ret_link->data, min_of(ret_link->length, strlen(except))}, slice_from(except))) {
+                        format_at(&route, 0, ret);
+                        return true;
+                }
         return false;
 }

@@ -19,3 +19,11 @@ bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[s
  * the rest of it may lie behind the machine's router. False: all are taken.
  */
 bool subnet_choose_small(Slice routes, unsigned first, char ret[static SUBNET_TEXT]);
+
+/* Finds the first route on `link`, as "10.210.0.0/16". False: it has none. */
+bool subnet_find_route(Slice routes, const char *link, char ret[static SUBNET_TEXT]);
+
+/* Finds a route that has addresses in common with the range from `first` (host byte order), on a link whose name does not begin with
+ * `except`. Routes wider than a /8 do not count: VPN clients replace the default route with such. */
+bool subnet_find_overlap(Slice routes, uint32_t first, unsigned prefix, const char *except, Slice *ret_link,
+                         char ret[static SUBNET_TEXT]);

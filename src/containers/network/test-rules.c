@@ -72,6 +72,7 @@ static void test_a_machine_that_is_no_router_without_a_bridge(void **state) {
                             "table ip faering\ndelete table ip faering\ntable ip faering {\n"
                             "  chain router {\n    type filter hook forward priority filter; policy accept;\n"
                             "    meta iifkind \"bridge\" accept\n    meta oifkind \"bridge\" accept\n"
+                            "    iifname \"faering-*\" accept\n    oifname \"faering-*\" accept\n"
                             "    drop\n  }\n}\n");
 }
 

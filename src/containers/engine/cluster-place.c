@@ -1,0 +1,138 @@
+/* Matches the engine's containers with the members of the cluster network's document. */
+#include "containers/engine/cluster-place.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+
+#include "containers/engine/engine.h"
+
+enum { SHORT_ID_LENGTH = 12 };
+
+const char *cluster_place_unit(const Endpoint *endpoint) {
+        return str_starts_with(endpoint->network, CLUSTER_PLACE_PREFIX) ? endpoint->network + strlen(CLUSTER_PLACE_PREFIX) : NULL;
+}
+
+/* A container has one at most. */
+static Endpoint *find_place(const Container *container) {
+        for (size_t i = 0; i < container->n_endpoints; i++)
+                if (cluster_place_unit(&container->endpoints[i]))
+                        return &container->endpoints[i];
+        return NULL;
+}
+
+static uint32_t parse_address(const char *text) {
+        struct in_addr address;
+
+        return inet_pton(AF_INET, text, &address) == 1 ? ntohl(address.s_addr) : 0;
+}
+
+int cluster_place_check(const Container *container, const Endpoint *endpoint, Error *error) {
+        const char *unit = cluster_place_unit(endpoint);
+
+        if (!unit)
+                return 0;
+        if (!unit[0])
+                return error_set(error, -EINVAL, "the network " CLUSTER_PLACE_PREFIX " needs the name of a unit, as in --network cluster:%%n");
+        if (find_place(container) != endpoint)
+                return error_set(error, -EINVAL, "a container can take the place of only one unit in the cluster network");
+        if (endpoint->fixed || endpoint->address6[0] || endpoint->more.length > 0)
+                return error_set(error, -EINVAL, "addresses in the cluster network cannot be chosen: fleet gives each unit its own");
+        return 0;
+}
+
+int cluster_place_take(const Container *container, Endpoint *endpoint, Error *error) {
+        const ClusterDocument *document = cluster_network_document(container->engine->cluster);
+        const char *unit = cluster_place_unit(endpoint);
+        const ClusterMember *member = document && unit ? cluster_document_unit(document, unit) : NULL;
+
+        if (!unit)
+                return 0;
+        if (!member)
+                return error_set(error, -ENODEV,
+                                 "the cluster network has no place for the unit %.255s on this machine. Only a unit that fleet runs "
+                                 "here, with Network= in its section [X-Fleet], can use --network cluster:%%n", unit);
+        map_foreach (&container->engine->by_id, entry) {
+                const Container *other = entry->value;
+                const Endpoint *place = find_place(other);
+
+                if (place && place->up && str_equals(place->network, endpoint->network))
+                        return error_set(error, -EBUSY,
+                                         "the container %s has the place of %s in the cluster network. Stop it first, or share its "
+                                         "address with --network container:%s", other->name, unit, other->name);
+        }
+        (void)cluster_address_format(member->address, endpoint->address);
+        endpoint->internal = member->internal;
+        return 0;
+}
+
+/* ---- names ---- */
+
+/* NULL: the container has no place, or the document has dropped it. */
+static const ClusterMember *find_member(const Container *container) {
+        const ClusterDocument *document = cluster_network_document(container->engine->cluster);
+        const Endpoint *place = find_place(container);
+
+        return document && place && place->up ? cluster_document_unit(document, cluster_place_unit(place)) : NULL;
+}
+
+bool cluster_place_resolve(const Container *container, const char *name, StringList *addresses) {
+        const ClusterMember *member = find_member(container);
+        _cleanup_string_list_ StringList own = {0};
+        char room[ADDRESS_TEXT];
+        uint32_t address;
+
+        if (!member || string_list_add(&own, container->name) < 0 ||
+            string_list_add(&own, container->spec.host_name ?: container->name) < 0 ||
+            string_list_add_slice(&own, (Slice){container->id, SHORT_ID_LENGTH}) < 0 ||
+            string_list_add_all(&own, &find_place(container)->aliases) < 0)
+                return false;
+        return cluster_document_resolve(cluster_network_document(container->engine->cluster), member, &own, name, &address) &&
+               string_list_add(addresses, cluster_address_format(address, room)) >= 0;
+}
+
+char *cluster_place_find_name(const Container *container, const char *address) {
+        const ClusterDocument *document = cluster_network_document(container->engine->cluster);
+        const ClusterMember *member = find_member(container);
+        const uint32_t wanted = parse_address(address);
+
+        if (member && member->address == wanted)
+                return strdup(container->name);
+        for (size_t i = 0; member && i < document->n_services; i++)
+                if (document->services[i].address == wanted && cluster_member_is_in(member, document->services[i].network))
+                        return str_printf("%s.%s", document->services[i].name, document->services[i].network);
+        return NULL;
+}
+
+/* ---- a new document ---- */
+
+/* A container that the document merely lacks keeps its link: the rules let nothing through, and it may be listed again. */
+static bool is_displaced(const ClusterDocument *document, const Endpoint *place) {
+        const ClusterMember *of_address = cluster_document_member(document, parse_address(place->address));
+
+        return of_address != cluster_document_unit(document, cluster_place_unit(place));
+}
+
+static void displace(Container *container, Endpoint *place) {
+        Error error = ERROR_NONE;
+
+        container_network_part(cluster_network_routed(container->engine->cluster), container->id);
+        place->up = false;
+        (void)error_set(&error, 0, "the container %s has lost its address %s in the cluster network: restart the unit %s",
+                        container->name, place->address, cluster_place_unit(place));
+        container->engine->settings->note(error.text);
+        if (container_save(container, &error) < 0)
+                container->engine->settings->note(error.text);
+}
+
+void cluster_places_make_room(void *engine, const ClusterDocument *document, bool all) {
+        const Engine *own = engine;
+
+        if (!cluster_network_routed(own->cluster))
+                return;
+        map_foreach (&own->by_id, entry) {
+                Endpoint *place = find_place(entry->value);
+
+                if (place && place->up && (all || is_displaced(document, place)))
+                        displace(entry->value, place);
+        }
+}

@@ -1,0 +1,25 @@
+#pragma once
+/* A container's place in the cluster network: the endpoint "cluster:UNIT", which takes the address that the document has for that unit. */
+#include "containers/engine/container.h"
+#include "containers/network/cluster-document.h"
+
+#define CLUSTER_PLACE_PREFIX "cluster:"
+
+/* The unit of such an endpoint; NULL for any other. */
+const char *cluster_place_unit(const Endpoint *endpoint);
+
+/* For a new endpoint of any kind. -EINVAL: it asks for what a place does not allow. */
+int cluster_place_check(const Container *container, const Endpoint *endpoint, Error *error);
+
+/* Before the endpoint joins: gives it the unit's address, and says whether it is internal. Does nothing for other endpoints.
+ * -ENODEV: the document has no such unit; -EBUSY: another container has the place. */
+int cluster_place_take(const Container *container, Endpoint *endpoint, Error *error);
+
+/* Adds the address that `name` has for this container. False: it has none in the cluster network. */
+bool cluster_place_resolve(const Container *container, const char *name, StringList *addresses);
+
+/* The name of the container's own address, or of a service in its networks. The caller frees it. NULL: it is neither. */
+char *cluster_place_find_name(const Container *container, const char *address);
+
+/* ClusterSettings' `make_room`, for the Engine. */
+void cluster_places_make_room(void *engine, const ClusterDocument *document, bool all);

@@ -1,0 +1,72 @@
+#pragma once
+/*
+ * The document that describes the cluster network (docs/formats/network.md), read and checked. Addresses are in host byte
+ * order, and all texts belong to the document's JSON. Pure.
+ */
+#include <jansson.h>
+
+#include "base/error.h"
+#include "base/map.h"
+#include "containers/network/address-pool.h"
+
+#define CLUSTER_BLOCK_MASK UINT32_C(0xffffff00)
+
+enum { CLUSTER_DOCUMENT_MAX = 32 * 1024 * 1024, CLUSTER_VALUES_MAX = 2000000, CLUSTER_KEY_LENGTH = 44 };
+
+typedef struct ClusterPeer {
+        const char *name, *key, *address;
+        const json_t *blocks; /* at least one, each as "10.210.2.0/24" */
+        uint32_t own;         /* the machine's address in the range */
+} ClusterPeer;
+
+typedef struct ClusterMember {
+        uint32_t address;
+        const json_t *networks; /* strings */
+        const char *unit;       /* NULL: it is on another machine */
+        const json_t *names;    /* strings; may be NULL */
+        bool internal;
+} ClusterMember;
+
+typedef struct ClusterService {
+        uint32_t address;
+        const char *network, *name;
+        uint32_t *instances;
+        size_t n_instances;
+} ClusterService;
+
+typedef struct ClusterDocument {
+        json_t *json;
+        const char *range; /* "10.210.0.0/16" */
+        uint32_t first;    /* of the range */
+        unsigned prefix, port, mtu;
+        uint32_t own;         /* this machine's address */
+        const json_t *blocks; /* as those of a peer */
+        ClusterPeer *peers;
+        ClusterMember *members;
+        ClusterService *services; /* sorted by network and name */
+        size_t n_peers, n_members, n_services;
+        Map by_address, by_unit; /* of members */
+} ClusterDocument;
+
+/* -EINVAL with `error`; -ENOMEM. */
+int cluster_document_parse(Slice text, ClusterDocument **ret, Error *error);
+ClusterDocument *cluster_document_free(ClusterDocument *document);
+
+CLEANUP_DEFINE(ClusterDocument, cluster_document_free)
+
+/* These three return NULL if there is none. */
+const ClusterMember *cluster_document_member(const ClusterDocument *document, uint32_t address);
+const ClusterMember *cluster_document_unit(const ClusterDocument *document, const char *unit);
+const ClusterService *cluster_document_service(const ClusterDocument *document, const char *network, const char *name);
+
+/* Whether `document` still allows all connections that an earlier document allowed this member. */
+bool cluster_document_keeps(const ClusterDocument *document, const ClusterMember *earlier);
+
+bool cluster_member_is_in(const ClusterMember *member, const char *network);
+
+/* The address that `name`, in lower case, has for `member`. `more_names` are its own, too. False: it has none. */
+bool cluster_document_resolve(const ClusterDocument *document, const ClusterMember *member,
+                              const StringList *more_names, const char *name, uint32_t *ret);
+
+/* Returns `room`. */
+const char *cluster_address_format(uint32_t address, char room[static ADDRESS_TEXT]);

@@ -1,0 +1,296 @@
+/*
+ * The chains hardly depend on the document. Members and services are elements of hashed sets and maps, so a packet costs the
+ * same in a cluster of any size, and a change writes only the elements that differ. No text of a user gets into the rules:
+ * networks are numbers there.
+ *
+ * Two members may talk if they have a network in common. A set of all such pairs would grow with the square of a network's
+ * size. Instead the map network_N gives the N-th network of a member of this machine, and the set `members` says whether the
+ * other end is in it. nft cannot use the result of one look-up as the key of another, so the number is parked in the packet's
+ * priority, which the kernel has just derived from the TOS field. Only the first packet of a connection gets that far.
+ */
+#include "containers/network/cluster-rules.h"
+
+#include <errno.h>
+
+#define TABLE "ip " RULES_CLUSTER_TABLE
+#define LINKS "\"" RULES_CLUSTER_LINKS "*\""
+#define VETHS "\"" RULES_CLUSTER_VETHS "*\""
+#define TUNNEL "\"" RULES_CLUSTER_TUNNEL "*\""
+
+/* There are always maps for this many networks of a member, and chains for this many instances of a service. */
+enum { USUAL_NETWORKS = 4, USUAL_INSTANCES = 8, TCP_IP_HEADERS = 40 };
+
+void cluster_rules_deinit(ClusterRules *rules) {
+        free(rules->chains);
+        string_list_deinit(&rules->elements);
+        json_decref(rules->numbers);
+        *rules = (ClusterRules){0};
+}
+
+/* ---- chains ---- */
+
+static void format_sets(size_t n_networks, Buffer *to) {
+        (void)buffer_append_string(to, "  set blocks { type ipv4_addr; }\n"
+                                       "  set machines { type ipv4_addr; }\n"
+                                       "  set outward { type ipv4_addr; }\n"
+                                       "  set itself { type ipv4_addr . ipv4_addr; }\n"
+                                       "  set members { type classid . ipv4_addr; }\n"
+                                       "  map services { type ipv4_addr : verdict; }\n"
+                                       "  map instances { typeof ip daddr . numgen random mod 2 : ip daddr; }\n");
+        for (size_t i = 0; i < n_networks; i++)
+                (void)buffer_printf(to, "  map network_%zu { type ipv4_addr : classid; }\n", i);
+}
+
+static int format_spreading(const ClusterDocument *document, Buffer *to) {
+        _cleanup_free_ bool *is_used = NULL;
+        size_t most = USUAL_INSTANCES;
+
+        for (size_t i = 0; i < document->n_services; i++)
+                most = max_of(most, document->services[i].n_instances);
+        is_used = calloc(most + 1, sizeof(*is_used));
+        if (!is_used)
+                return -ENOMEM;
+        for (size_t i = 0; i < document->n_services; i++)
+                is_used[document->services[i].n_instances] = true;
+        for (size_t n = 1; n <= most; n++)
+                if (n <= USUAL_INSTANCES || is_used[n])
+                        (void)buffer_printf(to, "  chain one_of_%zu { dnat ip to ip daddr . numgen random mod %zu map @instances; }\n", n, n);
+        return 0;
+}
+
+/* `here` and `there` are "saddr" and "daddr": the end that is on this machine, and the other. */
+static void format_common_network(size_t n_networks, const char *here, const char *there, Buffer *to) {
+        for (size_t i = 0; i < n_networks; i++)
+                (void)buffer_printf(to, "    meta priority set ip %s map @network_%zu meta priority . ip %s @members meta priority set none accept\n",
+                                    here, i, there);
+}
+
+static void format_translation(const char *range, const char *services, Buffer *to) {
+        (void)buffer_printf(to,
+                            "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n"
+                            "    iifname " VETHS " ip daddr vmap @services\n  }\n"
+                            "  chain output {\n    type nat hook output priority -100; policy accept;\n"
+                            "    ip daddr vmap @services\n  }\n"
+                            "  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n"
+                            "    ip saddr %s ip daddr != %s oifname != \"lo\" masquerade\n"
+                            /* Without the next two, the answer would not come back the way that undoes the translation. */
+                            "    ip saddr . ip daddr @itself masquerade\n"
+                            "    oifname " TUNNEL " ip saddr != %s masquerade\n"
+                            /* to a published port, from the machine's loopback or from a container */
+                            "    oifname " VETHS " ip saddr 127.0.0.0/8 masquerade\n"
+                            "    oifname " VETHS " ip saddr %s ct status dnat ct original ip daddr != %s masquerade\n  }\n",
+                            range, range, range, range, services);
+}
+
+/* The range exists only on our own links. That holds also while the tunnel is away, and its route with it. */
+static void format_borders(const char *range, Buffer *to) {
+        (void)buffer_printf(to,
+                            "  chain guard {\n    type filter hook prerouting priority raw; policy accept;\n"
+                            "    iifname " VETHS " fib saddr . iif oif missing drop\n"
+                            "    iifname " LINKS " accept\n    iifname \"lo\" accept\n"
+                            "    ip daddr %s drop\n    ip saddr %s drop\n  }\n"
+                            "  chain leak {\n    type filter hook postrouting priority filter; policy accept;\n"
+                            "    ip daddr %s oifname != " LINKS " oifname != \"lo\" drop\n  }\n",
+                            range, range, range);
+}
+
+/* The tunnel brings this machine only answers and the other machines' echo requests, so it opens no port that a firewall has
+ * closed. An address of our blocks is routed to the tunnel if no container has it. */
+static void format_machine(const char *services, Buffer *to) {
+        (void)buffer_printf(to,
+                            "  chain input {\n    type filter hook input priority filter; policy accept;\n"
+                            "    iifname != " LINKS " accept\n    ct state established,related accept\n"
+                            "    iifname " TUNNEL " ip saddr @machines ip protocol icmp accept\n"
+                            "    iifname " TUNNEL " drop\n"
+                            "    ip saddr != @outward goto refuse\n  }\n"
+                            "  chain local {\n    type filter hook output priority filter; policy accept;\n"
+                            "    ip daddr %s goto refuse\n"
+                            "    oifname " TUNNEL " ct state new ct status ! dnat ip daddr & 255.255.255.0 @blocks goto refuse\n  }\n",
+                            services);
+}
+
+static void format_forward(const ClusterDocument *document, const char *services, size_t n_networks, Buffer *to) {
+        (void)buffer_printf(to, "  chain outward { ip saddr @outward accept; goto refuse; }\n"
+                                "  chain from_container {\n"
+                                "    ip daddr != %s goto outward\n"
+                                "    ct status dnat ct original ip daddr != %s goto outward\n",
+                            document->range, services);
+        format_common_network(n_networks, "saddr", "daddr", to);
+        /* The receiver drops, because it may hear of a new sender a moment later. */
+        (void)buffer_append_string(to, "    goto refuse\n  }\n  chain from_tunnel {\n    oifname != " VETHS " drop\n"
+                                       "    ct status dnat drop\n    ip saddr @machines accept\n");
+        format_common_network(n_networks, "daddr", "saddr", to);
+        (void)buffer_printf(to,
+                            "    drop\n  }\n"
+                            "  chain forward {\n    type filter hook forward priority filter; policy accept;\n"
+                            "    oifname " TUNNEL " tcp flags & syn == syn tcp option maxseg size set %u\n"
+                            "    ct state established,related accept\n"
+                            "    iifname != " LINKS " oifname != " LINKS " accept\n"
+                            "    ct state invalid drop\n"
+                            "    oifname " TUNNEL " ip daddr & 255.255.255.0 @blocks goto refuse\n"
+                            "    iifname " VETHS " goto from_container\n"
+                            "    iifname " TUNNEL " goto from_tunnel\n"
+                            "    oifname " VETHS " ct status dnat accept\n"
+                            "    drop\n  }\n",
+                            document->mtu - TCP_IP_HEADERS);
+}
+
+static char *format_chains(const ClusterDocument *document) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        char room[ADDRESS_TEXT];
+        _cleanup_free_ char *services =
+                str_printf("%s/%u", cluster_address_format(document->first | UINT32_C(1) << (31 - document->prefix), room),
+                           document->prefix + 1);
+        size_t n_networks = USUAL_NETWORKS;
+
+        for (size_t i = 0; i < document->n_members; i++)
+                if (document->members[i].unit)
+                        n_networks = max_of(n_networks, json_array_size(document->members[i].networks));
+        (void)buffer_append_string(&text, "table " TABLE " {\n");
+        format_sets(n_networks, &text);
+        (void)buffer_append_string(&text, "  chain refuse { meta l4proto tcp reject with tcp reset; reject; }\n");
+        if (!services || format_spreading(document, &text) < 0)
+                return NULL;
+        format_translation(document->range, services, &text);
+        format_borders(document->range, &text);
+        format_machine(services, &text);
+        format_forward(document, services, n_networks, &text);
+        (void)buffer_append_string(&text, "}\n");
+        return buffer_steal_string(&text, NULL);
+}
+
+/* ---- elements ---- */
+
+#define add_element(rules, ...) string_list_take(&(rules)->elements, str_printf(__VA_ARGS__))
+
+static uint32_t number_of(const ClusterRules *rules, const char *network) {
+        return (uint32_t)json_integer_value(json_object_get(rules->numbers, network));
+}
+
+static int add_own_member(ClusterRules *rules, const ClusterRules *before, const ClusterMember *member) {
+        char address[ADDRESS_TEXT];
+
+        (void)cluster_address_format(member->address, address);
+        for (size_t i = 0; i < json_array_size(member->networks); i++) {
+                const char *network = json_string_value(json_array_get(member->networks, i));
+                const uint32_t number = number_of(rules, network) ?: number_of(before, network) ?: ++rules->last_number;
+
+                if (json_object_set_new(rules->numbers, network, json_integer(number)) < 0 ||
+                    add_element(rules, "network_%zu %s : %x:%x", i, address, number >> 16, number & UINT16_MAX) < 0)
+                        return -ENOMEM;
+        }
+        if (!member->internal && add_element(rules, "outward %s", address) < 0)
+                return -ENOMEM;
+        return add_element(rules, "itself %s . %s", address, address);
+}
+
+static int add_members(ClusterRules *rules, const ClusterRules *before, const ClusterDocument *document) {
+        char room[ADDRESS_TEXT];
+
+        for (size_t i = 0; i < document->n_members; i++)
+                if (document->members[i].unit && add_own_member(rules, before, &document->members[i]) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < document->n_members; i++) {
+                const ClusterMember *member = &document->members[i];
+
+                for (size_t k = 0; k < json_array_size(member->networks); k++) {
+                        const uint32_t number = number_of(rules, json_string_value(json_array_get(member->networks, k)));
+
+                        if (number > 0 && add_element(rules, "members %x:%x . %s", number >> 16, number & UINT16_MAX,
+                                                      cluster_address_format(member->address, room)) < 0)
+                                return -ENOMEM;
+                }
+        }
+        return 0;
+}
+
+/* A service without instances gets no element. Its address then stays as it is, and the filters refuse that. */
+static int add_service(ClusterRules *rules, const ClusterService *service) {
+        char address[ADDRESS_TEXT], room[ADDRESS_TEXT];
+
+        (void)cluster_address_format(service->address, address);
+        for (size_t i = 0; i < service->n_instances; i++)
+                if (add_element(rules, "instances %s . %zu : %s", address, i, cluster_address_format(service->instances[i], room)) < 0)
+                        return -ENOMEM;
+        return service->n_instances > 0 ? add_element(rules, "services %s : goto one_of_%zu", address, service->n_instances) : 0;
+}
+
+static int add_machines(ClusterRules *rules, const ClusterDocument *document) {
+        char room[ADDRESS_TEXT];
+
+        for (size_t i = 0; i < json_array_size(document->blocks); i++) {
+                const char *block = json_string_value(json_array_get(document->blocks, i));
+
+                if (add_element(rules, "blocks %.*s", (int)strcspn(block, "/"), block) < 0)
+                        return -ENOMEM;
+        }
+        for (size_t i = 0; i < document->n_peers; i++)
+                if (add_element(rules, "machines %s", cluster_address_format(document->peers[i].own, room)) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+/* A member may list a network twice. */
+static void remove_repeats(StringList *sorted) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < sorted->length; i++) {
+                char *item = take_ptr(sorted->items[i]);
+
+                if (n > 0 && str_equals(sorted->items[n - 1], item))
+                        free(item);
+                else
+                        sorted->items[n++] = item;
+        }
+        sorted->length = n;
+}
+
+int cluster_rules_make(const ClusterDocument *document, const ClusterRules *before, ClusterRules *ret) {
+        *ret = (ClusterRules){.chains = format_chains(document), .numbers = json_object(), .last_number = before->last_number};
+        if (!ret->chains || !ret->numbers || add_machines(ret, document) < 0 || add_members(ret, before, document) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < document->n_services; i++)
+                if (add_service(ret, &document->services[i]) < 0)
+                        return -ENOMEM;
+        string_list_sort(&ret->elements);
+        remove_repeats(&ret->elements);
+        return 0;
+}
+
+/* ---- changes ---- */
+
+/* One command for each set, with the `elements` that `others` lacks. */
+static void format_difference(const char *verb, const StringList *elements, const StringList *others, Buffer *to) {
+        Slice open = {0};
+        size_t at = 0;
+
+        for (size_t i = 0; i < elements->length; i++) {
+                const char *element = elements->items[i];
+                const Slice set = {element, strcspn(element, " ")};
+
+                while (at < others->length && strcmp(others->items[at], element) < 0)
+                        at++;
+                if (at < others->length && str_equals(others->items[at], element))
+                        continue;
+                if (!slice_equals(set, open))
+                        (void)buffer_printf(to, "%s%s element " TABLE " %.*s {\n", open.data ? "}\n" : "", verb,
+                                            (int)set.length, set.data);
+                open = set;
+                (void)buffer_printf(to, "%s,\n", element + set.length);
+        }
+        if (open.data)
+                (void)buffer_append_string(to, "}\n");
+}
+
+int cluster_rules_format_change(const ClusterRules *before, const ClusterRules *rules, Buffer *to) {
+        if (!before->chains) {
+                (void)rules_format_removal(RULES_CLUSTER_TABLE, false, to);
+                (void)buffer_append_string(to, rules->chains);
+        } else if (!str_equals(before->chains, rules->chains)) {
+                /* This empties only the chains. They stay at their hooks, and the sets keep their elements. */
+                (void)buffer_printf(to, "flush table " TABLE "\n%s", rules->chains);
+        }
+        format_difference("delete", &before->elements, &rules->elements, to);
+        format_difference("add", &rules->elements, &before->elements, to);
+        return buffer_failed(to) ? -ENOMEM : 0;
+}

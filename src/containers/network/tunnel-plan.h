@@ -1,0 +1,7 @@
+#pragma once
+/* What wg has to change in the tunnel between the machines. Pure. */
+#include "containers/network/cluster-document.h"
+
+/* Adds the arguments for `wg set LINK` that lead from `dump`, the output of `wg show LINK dump`, to the document's port and
+ * peers. Peers that are right already are not named. -ENOMEM. */
+int tunnel_plan_peers(const ClusterDocument *document, Slice dump, StringList *arguments);

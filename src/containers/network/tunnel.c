@@ -1,0 +1,309 @@
+/*
+ * Makes the WireGuard link, and sets it up with wg. wireguard-go is started as a daemon, and is no child of ours. We keep an idle
+ * connection to its control socket, and so learn of its end also if an earlier engine started it.
+ */
+#include "containers/network/tunnel.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <ifaddrs.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include "containers/network/rules.h"
+#include "containers/network/subnet.h"
+#include "containers/network/tunnel-plan.h"
+#include "os/file.h"
+#include "os/link.h"
+#include "os/run-program.h"
+
+#define ROUTES "/proc/thread-self/net/route"
+#define CONTROL_FOLDER "/var/run/wireguard"
+
+enum { PROGRAM_SEC = 10, ROUTES_MAX = 256 * 1024 * 1024, WG_SET_WORDS = 3 };
+
+typedef struct Watch {
+        uv_poll_t poll;
+        int fd;
+} Watch;
+
+struct Tunnel {
+        const TunnelSettings *settings;
+        char link[LINK_NAME_MAX + 1];
+        char key[CLUSTER_KEY_LENGTH + 1];
+        Watch *watch; /* NULL: there is no wireguard-go */
+};
+
+int tunnel_new(const TunnelSettings *settings, Tunnel **ret, Error *error) {
+        struct stat namespace;
+        Tunnel *tunnel;
+
+        if (stat("/proc/thread-self/ns/net", &namespace) < 0)
+                return error_set_errno(error, -errno, "cannot look at the engine's network namespace");
+        tunnel = calloc(1, sizeof(*tunnel));
+        if (!tunnel)
+                return -ENOMEM;
+        tunnel->settings = settings;
+        /* The control socket is named after the link, and engines in different network namespaces may share its folder. */
+        (void)snprintf(tunnel->link, sizeof(tunnel->link), RULES_CLUSTER_TUNNEL "%05x", (unsigned)(namespace.st_ino & 0xfffff));
+        *ret = tunnel;
+        return 0;
+}
+
+const char *tunnel_key(const Tunnel *tunnel) {
+        return tunnel->key;
+}
+
+const char *tunnel_kind(const Tunnel *tunnel) {
+        return tunnel->watch ? "wireguard-go" : "kernel";
+}
+
+static int run_wg(const char *const *argv, Slice input, Buffer *output, Error *error) {
+        int r = run_program_with(&(RunProgram){.argv = argv, .input = input, .out = -1, .seconds = PROGRAM_SEC}, output, error);
+
+        return r == -ENOENT ? error_set(error, r, "the program wg is missing: install the package wireguard-tools") : r;
+}
+
+static int load_key(Tunnel *tunnel, Error *error) {
+        const char *path = tunnel->settings->key_file;
+        _cleanup_buffer_ Buffer private = BUFFER_INIT, public = BUFFER_INIT;
+        int r;
+
+        if (tunnel->key[0])
+                return 0;
+        r = file_read(path, FILE_SMALL_MAX, &private, NULL);
+        if (r == -ENOENT)
+                r = run_wg((const char *[]){"wg", "genkey", NULL}, (Slice){0}, &private, error)
+                            ?: file_replace(path, 0600, buffer_slice(&private), true, error);
+        else if (r < 0)
+                return error_set_errno(error, r, "cannot read %s", path);
+        if (r < 0)
+                return r;
+        r = run_wg((const char *[]){"wg", "pubkey", NULL}, buffer_slice(&private), &public, error);
+        if (r < 0)
+                return r == -EIO ? error_prefix(error, r, "cannot use the key in %s (if you remove it, a new one is made)", path) : r;
+        (void)snprintf(tunnel->key, sizeof(tunnel->key), "%s", buffer_string(&public) ?: "");
+        return 0;
+}
+
+/* ---- wireguard-go ---- */
+
+static void on_watch_closed(uv_handle_t *handle) {
+        Watch *watch = container_of((uv_poll_t *)handle, Watch, poll);
+
+        (void)close(watch->fd);
+        free(watch);
+}
+
+static void stop_watching(Tunnel *tunnel) {
+        if (tunnel->watch)
+                uv_close((uv_handle_t *)&take_ptr(tunnel->watch)->poll, on_watch_closed);
+}
+
+/* We ask nothing, so only the end of the connection can be read. */
+static void on_program_ended(uv_poll_t *poll, int status, int events) {
+        Tunnel *tunnel = poll->data;
+
+        (void)status;
+        (void)events;
+        stop_watching(tunnel);
+        tunnel->settings->lost(tunnel->settings->userdata);
+}
+
+/* Does nothing if no wireguard-go serves the link. */
+static void watch_program(Tunnel *tunnel) {
+        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        _cleanup_free_ Watch *watch = calloc(1, sizeof(*watch));
+        struct sockaddr_un address = {.sun_family = AF_UNIX};
+
+        (void)snprintf(address.sun_path, sizeof(address.sun_path), CONTROL_FOLDER "/%s.sock", tunnel->link);
+        if (tunnel->watch || fd < 0 || !watch || connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+            uv_poll_init(tunnel->settings->loop, &watch->poll, fd) < 0)
+                return;
+        watch->fd = take_fd(fd);
+        watch->poll.data = tunnel;
+        (void)uv_poll_start(&watch->poll, UV_READABLE, on_program_ended);
+        tunnel->watch = take_ptr(watch);
+}
+
+/* It returns once the link and the control socket are there. */
+static int start_program(Tunnel *tunnel, Error *error) {
+        static const char *const environment[] = {"WG_I_PREFER_BUGGY_USERSPACE_TO_POLISHED_KMOD=1", NULL};
+        RunProgram program = {.argv = (const char *[]){"wireguard-go", tunnel->link, NULL},
+                              .environment = environment,
+                              .seconds = PROGRAM_SEC,
+                              .new_session = true};
+        _cleanup_buffer_ Buffer said = BUFFER_INIT;
+        Slice line;
+        int r;
+
+        if (!run_program_is_there("wireguard-go"))
+                return error_set(error, -ENOENT, "this kernel has no WireGuard: install the package wireguard-go");
+        if (access("/dev/net/tun", R_OK | W_OK) < 0)
+                return error_set_errno(error, -errno, "this kernel has no WireGuard, and wireguard-go needs /dev/net/tun");
+        r = tunnel->settings->find_group(tunnel->settings->userdata, &program.cgroup_fds, &program.n_cgroup_fds, error);
+        if (r < 0)
+                return r;
+        r = run_program_with(&program, &said, error);
+        line = slice_trim(buffer_text(&said));
+        return r < 0 && line.length > 0 ? error_prefix(error, r, "%.*s", (int)line.length, line.data) : r;
+}
+
+/* ---- the link ---- */
+
+/* wireguard-go binds its port only when the link comes up, and tells nobody if that fails. */
+static int check_port(unsigned port, Error *error) {
+        const struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
+        _cleanup_close_ int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+        if (fd >= 0 && bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 && errno == EADDRINUSE)
+                return error_set(error, -EADDRINUSE,
+                                 "another program uses UDP port %u, which the tunnel needs. Stop that program, or choose another "
+                                 "port with `faering cluster network --port PORT`", port);
+        return 0;
+}
+
+static int make_link(Tunnel *tunnel, Error *error) {
+        int r;
+
+        stop_watching(tunnel);
+        r = link_add_wireguard(tunnel->link, NULL);
+        if (r == -EOPNOTSUPP)
+                return start_program(tunnel, error);
+        return r < 0 ? error_set_errno(error, r, "cannot create the WireGuard link %s", tunnel->link) : 0;
+}
+
+static void free_addresses(struct ifaddrs **list) {
+        if (*list)
+                freeifaddrs(*list);
+}
+
+/* 0: it is not of IPv4. */
+static uint32_t address_of(const struct ifaddrs *one) {
+        struct sockaddr_in address;
+
+        if (!one->ifa_addr || one->ifa_addr->sa_family != AF_INET)
+                return 0;
+        memcpy(&address, one->ifa_addr, sizeof(address));
+        return ntohl(address.sin_addr.s_addr);
+}
+
+/* A new address comes before the old one goes, because a link without addresses loses its routes. */
+static int set_route(const Tunnel *tunnel, const ClusterDocument *document, Error *error) {
+        _cleanup_(free_addresses) struct ifaddrs *addresses = NULL;
+        char own[ADDRESS_TEXT], room[ADDRESS_TEXT];
+        int r;
+
+        (void)cluster_address_format(document->own, own);
+        r = link_add_address(tunnel->link, own, error) ?: link_add_route(tunnel->link, document->range, NULL, own, error);
+        if (r < 0 || getifaddrs(&addresses) < 0)
+                return r;
+        for (const struct ifaddrs *one = addresses; one; one = one->ifa_next)
+                if (str_equals(one->ifa_name, tunnel->link) && address_of(one) != 0 && address_of(one) != document->own)
+                        (void)link_remove_address(tunnel->link, cluster_address_format(address_of(one), room));
+        return 0;
+}
+
+static int set_peers(const Tunnel *tunnel, const ClusterDocument *document, Error *error) {
+        _cleanup_string_list_ StringList argv = {0};
+        _cleanup_buffer_ Buffer dump = BUFFER_INIT, private = BUFFER_INIT;
+        int r = run_wg((const char *[]){"wg", "show", tunnel->link, "dump", NULL}, (Slice){0}, &dump, error);
+
+        if (r < 0)
+                return r;
+        if (string_list_add(&argv, "wg") < 0 || string_list_add(&argv, "set") < 0 || string_list_add(&argv, tunnel->link) < 0 ||
+            !buffer_string(&dump))
+                return -ENOMEM;
+        /* The key is passed as input: some distributions let wg read files only in /etc/wireguard. */
+        if (!memmem(buffer_string(&dump), strcspn(buffer_string(&dump), "\n"), tunnel->key, CLUSTER_KEY_LENGTH)) {
+                r = file_read(tunnel->settings->key_file, FILE_SMALL_MAX, &private, error)
+                            ?: string_list_add(&argv, "private-key") ?: string_list_add(&argv, "/proc/self/fd/0");
+                if (r < 0)
+                        return r;
+        }
+        r = tunnel_plan_peers(document, buffer_text(&dump), &argv);
+        if (r < 0 || argv.length == WG_SET_WORDS)
+                return r;
+        r = string_list_contains(&argv, "listen-port") ? check_port(document->port, error) : 0;
+        return r < 0 ? r : run_wg((const char *const *)argv.items, buffer_slice(&private), NULL, error);
+}
+
+/* The link has only one route. False: it has none. */
+static bool find_route(const Tunnel *tunnel, char ret[static SUBNET_TEXT]) {
+        _cleanup_buffer_ Buffer routes = BUFFER_INIT;
+
+        return file_read(ROUTES, ROUTES_MAX, &routes, NULL) >= 0 && subnet_find_route(buffer_slice(&routes), tunnel->link, ret);
+}
+
+bool tunnel_is_routed(const Tunnel *tunnel, const ClusterDocument *document) {
+        char range[SUBNET_TEXT];
+
+        return find_route(tunnel, range) && str_equals(range, document->range);
+}
+
+int tunnel_apply(Tunnel *tunnel, const ClusterDocument *document, Error *error) {
+        char range[SUBNET_TEXT];
+        int r = load_key(tunnel, error);
+
+        if (r < 0)
+                return r;
+        if (!link_exists(tunnel->link))
+                r = make_link(tunnel, error);
+        else if (find_route(tunnel, range) && !str_equals(range, document->range))
+                r = link_remove_route(tunnel->link, range, error);
+        if (r < 0)
+                return r;
+        watch_program(tunnel);
+        link_disable_ipv6(tunnel->link);
+        return link_set_mtu(tunnel->link, document->mtu, error)
+                       ?: link_set_up(tunnel->link, error)
+                       ?: set_route(tunnel, document, error)
+                       ?: set_peers(tunnel, document, error);
+}
+
+void tunnel_remove(Tunnel *tunnel) {
+        char path[sizeof(CONTROL_FOLDER "/.sock") + LINK_NAME_MAX];
+
+        stop_watching(tunnel);
+        (void)link_remove(tunnel->link, NULL);
+        (void)snprintf(path, sizeof(path), CONTROL_FOLDER "/%s.sock", tunnel->link);
+        (void)unlink(path);
+}
+
+Tunnel *tunnel_free(Tunnel *tunnel) {
+        if (tunnel)
+                stop_watching(tunnel);
+        free(tunnel);
+        return NULL;
+}
+
+/* ---- the range ---- */
+
+static int refuse_range(const ClusterDocument *document, const char *what, const char *text, Slice link, Error *error) {
+        return error_set(error, -EADDRINUSE,
+                         "the cluster network's range %s overlaps this machine's %s %s on %.*s. Choose another range with "
+                         "`faering cluster network --range CIDR`",
+                         document->range, what, text, (int)link.length, link.data);
+}
+
+int tunnel_check_range(const ClusterDocument *document, Error *error) {
+        _cleanup_(free_addresses) struct ifaddrs *addresses = NULL;
+        _cleanup_buffer_ Buffer routes = BUFFER_INIT;
+        char text[SUBNET_TEXT];
+        Slice link;
+        int r = file_read(ROUTES, ROUTES_MAX, &routes, error);
+
+        if (r < 0)
+                return r;
+        if (subnet_find_overlap(buffer_slice(&routes), document->first, document->prefix, RULES_CLUSTER_LINKS, &link, text))
+                return refuse_range(document, "route to", text, link, error);
+        if (getifaddrs(&addresses) < 0)
+                return error_set_errno(error, -errno, "cannot list this machine's addresses");
+        for (const struct ifaddrs *one = addresses; one; one = one->ifa_next)
+                if ((address_of(one) ^ document->first) >> (32 - document->prefix) == 0 &&
+                    !str_starts_with(one->ifa_name, RULES_CLUSTER_LINKS))
+                        return refuse_range(document, "address", cluster_address_format(address_of(one), text),
+                                            slice_from(one->ifa_name), error);
+        return 0;
+}
