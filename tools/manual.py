@@ -68,10 +68,11 @@ def collect(program: str, path: list[str]) -> Command:
     names: list[list[str]] = []
     for heading, rows in found.help.sections.items():
         if heading in ("Groups", "Commands") or heading.startswith("Local machines"):
-            for row, _ in rows:
+            for row, text in rows:
                 words = [word for word in row.split() if re.fullmatch(r"[a-z][a-z-]*", word)]
                 # "member add NAME": a command of two words
                 names.append(words[:2] if path == ["store"] and len(words) > 1 else words[:1])
+                names += [[name] for name in re.findall(r"see also ([a-z]+)$", text) if not path]  # a group without a row
     for name in names:
         found.below.append(collect(program, [*path, *name]))
     return found

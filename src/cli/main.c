@@ -9,6 +9,7 @@
 #include "cli/cluster/cluster.h"
 #include "cli/containers/containers.h"
 #include "cli/context/context.h"
+#include "cli/entrance/entrance.h"
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/host/host.h"
@@ -27,7 +28,7 @@ typedef struct TopCommand {
         const char *name;        /* faering NAME … */
         const char *program;     /* what the command calls itself then */
         const char *personality; /* name of the old program that it speaks as, or NULL */
-        const char *summary;
+        const char *summary;     /* NULL: the help is full, so another row ends with "see also NAME" */
         int (*main)(const char *program, int argc, char **argv);
         const Verb *verbs; /* NULL: it has none, or a table of another kind */
         bool is_local;     /* it is about this machine, and so refuses a context */
@@ -44,8 +45,9 @@ static const TopCommand commands[] = {
          status_main, NULL, false},
         {"deploy", "faering deploy", NULL, "run a Compose file on the cluster",
          deploy_main, NULL, false},
-        {"app", "faering app", NULL, "look at, stop, scale, roll back and remove what was deployed",
+        {"app", "faering app", NULL, "manage what was deployed; for its HTTPS, see also entrance",
          app_group_main, app_verbs, false},
+        {"entrance", "faering entrance", NULL, NULL, entrance_group_main, entrance_verbs, false},
         {"fleet", "faering fleet", "fleetctl", "start, update and stop units, and read their logs",
          fleet_group_main, fleet_verbs, false},
         {"machine", "faering machine", NULL, "list, drain and remove the cluster's machines",
@@ -85,8 +87,9 @@ static int print_help(void) {
                "Runs Compose applications and systemd units on a cluster of Linux machines.\n"
                "\"faering COMMAND --help\" says more. Four also run under the name in brackets.\n\nCommands:\n");
         for (const TopCommand *command = commands; command < commands + ARRAY_SIZE(commands); command++)
-                printf("  %-11s %s%s%s%s\n", command->name, command->summary, command->personality ? " (" : "",
-                       command->personality ?: "", command->personality ? ")" : "");
+                if (command->summary)
+                        printf("  %-11s %s%s%s%s\n", command->name, command->summary, command->personality ? " (" : "",
+                               command->personality ?: "", command->personality ? ")" : "");
         return CLI_OK;
 }
 

@@ -6,7 +6,7 @@ enum { LABEL_MAX = 63 };
 bool entrance_host_is_valid(const char *host) {
         Slice rest = slice_from(host), label;
 
-        if (rest.length > ENTRANCE_HOST_MAX || host[strspn(host, "abcdefghijklmnopqrstuvwxyz0123456789-_.")])
+        if (rest.length > ENTRANCE_HOST_MAX || host[strspn(host, "abcdefghijklmnopqrstuvwxyz0123456789-.")])
                 return false;
         while (slice_split(&rest, '.', &label))
                 if (label.length == 0 || label.length > LABEL_MAX)
@@ -14,16 +14,12 @@ bool entrance_host_is_valid(const char *host) {
         return true;
 }
 
-bool entrance_host_is_address(const char *host) {
-        return !host[strspn(host, "0123456789.")];
-}
-
 bool entrance_host_is_public(const char *host) {
         /* Those that are reserved for special use, and those that are common in private networks and not delegated. */
         static const char reserved[] = "alt arpa corp example example.com example.net example.org home internal "
                                        "intranet invalid lan local localdomain localhost onion private test";
 
-        if (entrance_host_is_address(host) || !strchr(host, '.') || strchr(host, '_'))
+        if (!host[strspn(host, "0123456789.")] || !strchr(host, '.'))
                 return false;
         for (const char *rest = host; rest; rest = strchr(rest, '.') ? strchr(rest, '.') + 1 : NULL)
                 if (slice_find_word(slice_from(reserved), ' ', slice_from(rest)) >= 0)

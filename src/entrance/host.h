@@ -8,10 +8,8 @@
 
 enum { ENTRANCE_HOST_MAX = 253 };
 
-/* Whether it consists of labels of lower-case letters, digits, - and _. Such a text is one word in any file. */
+/* Whether it consists of labels of lower-case letters, digits and -. Such a text is one word in any file. */
 bool entrance_host_is_valid(const char *host);
-
-bool entrance_host_is_address(const char *host);
 
 /* Whether a public CA could issue for it: it is not an address, a single label, or in a reserved domain. */
 bool entrance_host_is_public(const char *host);

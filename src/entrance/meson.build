@@ -1,7 +1,14 @@
 entrance_sources = files(
+  'failure.c',
+  'haproxy.c',
   'host.c',
+  'plan.c',
+  'settings.c',
 )
-entrance_dependencies = [base_dep, jansson, libcrypto]
+entrance_dependencies = [base_dep, jansson]
 libentrance = static_library('entrance', entrance_sources, include_directories: source_root,
                              dependencies: entrance_dependencies)
 entrance_dep = declare_dependency(link_with: libentrance, dependencies: entrance_dependencies)
+
+unit_tests += [{'folder': 'entrance', 'dependencies': [entrance_dep], 'names': ['haproxy', 'plan', 'settings']}]
+fuzzers += [{'name': 'entrance', 'dependencies': [entrance_dep]}]

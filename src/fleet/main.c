@@ -14,6 +14,7 @@
 #include "daemon/service-manager.h"
 #include "daemon/stop-signals.h"
 #include "fleet/agent/agent.h"
+#include "fleet/entrance/task.h"
 #include "fleet/server.h"
 #include "os/file.h"
 #include "supervisor/embedded/embedded-supervisor.h"
@@ -247,6 +248,8 @@ int main(int argc, char **argv) {
         _cleanup_(fleet_settings_deinit) FleetSettings settings = {0};
         Error error = ERROR_NONE;
 
+        if (argc == 2 && str_equals(argv[0], ENTRANCE_TASK_PROGRAM))
+                return entrance_task_main(argv[1]);
         /* answers about thousands of units give their memory back, and leave no holes between what stays */
         (void)mallopt(M_MMAP_THRESHOLD, BUFFERS_APART);
         (void)mallopt(M_ARENA_MAX, 1); /* an arena for each thread that opens bundles would keep what it once needed */

@@ -6,6 +6,7 @@ subdir('registry')
 subdir('network')
 subdir('files')
 subdir('agent')
+subdir('entrance')
 subdir('api')
 
 fleet_sources = files(

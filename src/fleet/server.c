@@ -5,6 +5,7 @@
 #include "base/files-paths.h"
 #include "base/log.h"
 #include "daemon/worker-check.h"
+#include "entrance/settings.h"
 #include "fleet/api/handlers.h"
 #include "fleet/agent/agent.h"
 #include "fleet/agent/health-probe.h"
@@ -19,6 +20,7 @@
 #include "fleet/copying.h"
 #include "fleet/dump.h"
 #include "fleet/engine.h"
+#include "fleet/entrance/entrance.h"
 #include "fleet/guarded-prefix.h"
 #include "fleet/listeners.h"
 #include "fleet/presence.h"
@@ -50,6 +52,7 @@ struct FleetServer {
         Networking *networking; /* of the agent and the API */
         Sealing *sealing;     /* of the agent and the API */
         char *files_dir, *prefix; /* for that */
+        Entrance *entrance;
         Supervisor *supervisor;
         HttpServer *http;
         HttpClient *others;   /* asks other machines' daemons */
@@ -164,7 +167,10 @@ static const AgentEvents agent_events = {.note = on_note, .wake = on_wake, .rest
 static const PresenceEvents presence_events = {.note = on_note, .wake = on_wake};
 
 static void on_routes_changed(void *userdata) {
-        fleet_api_changed(&((FleetServer *)userdata)->api, "");
+        FleetServer *server = userdata;
+
+        fleet_api_changed(&server->api, "");
+        entrance_routes_changed(server->entrance);
 }
 
 static const NetworkingEvents networking_events = {.note = on_note, .wake = on_wake, .routes_changed = on_routes_changed};
@@ -190,6 +196,14 @@ static bool runs_global(void *userdata, const char *unit, bool is_here) {
         FleetServer *server = userdata;
 
         return cluster_runs_global(&server->cluster, server->settings->machine.id, unit, is_here);
+}
+
+static const json_t *current_routes(void *userdata) {
+        return networking_routes(((FleetServer *)userdata)->networking);
+}
+
+static bool runs_entrance(void *userdata, bool is_here) {
+        return runs_global(userdata, ENTRANCE_UNIT, is_here);
 }
 
 /* ---- the API ---- */
@@ -284,6 +298,7 @@ static void server_run(FleetServer *server) {
                 if (server_runs_agent(server)) {
                         agent_run(server->agent, now);
                         copying_run(server->copying, now);
+                        entrance_run(server->entrance, engine_leads(server->engine, now), now);
                 }
                 server_note_leave(server);
         }
@@ -450,7 +465,12 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         if (!server->networking)
                 return error_set(error, -ENOMEM, "out of memory");
         agent_enable_network(server->agent, server->networking);
+        server->entrance = entrance_new(&(EntranceConfig){server->loop, server->client, server->registry, server->sealing,
+                                                          supervisor, current_routes, runs_entrance, on_wake, server});
+        if (!server->entrance)
+                return error_set(error, -ENOMEM, "out of memory");
         server->api = (FleetApi){
+                .entrance = server->entrance,
                 .networking = server->networking,
                 .agent = server->agent,
                 .registry = server->registry,
@@ -516,6 +536,7 @@ static void server_close(FleetServer *server) {
                 agent_disable_health(server->agent);
         if (server->agent)
                 agent_disable_healing(server->agent);
+        entrance_close(server->entrance);
         sealing_close(server->sealing);
         health_prober_close(server->prober);
         server->prober = NULL;
@@ -589,6 +610,7 @@ void fleet_server_yield(FleetServer *server, void (*ready)(void *userdata), void
         engine_release(server->engine);
         copying_close(server->copying); /* the next life would not know its processes */
         local_copier_close(server->copier);
+        entrance_close(server->entrance);
         (void)uv_timer_start(&server->leave, on_yield_step, YIELD_STEP_MSEC, YIELD_STEP_MSEC);
 }
 
@@ -614,6 +636,7 @@ FleetServer *fleet_server_free(FleetServer *server) {
         copying_free(server->copying);
         local_copier_free(server->copier);
         sealing_free(server->sealing);
+        entrance_free(server->entrance);
         free(server->files_dir);
         free(server->prefix);
         presence_free(server->presence);

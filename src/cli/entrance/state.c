@@ -5,9 +5,8 @@
 
 json_t *entrance_read(FleetGroup *group) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        const HttpCallSpec spec = {.url = &group->endpoint,
-                                   .target = ENTRANCE_RESOURCE,
-                                   .head_timeout = group->request_timeout};
+        const HttpCallSpec spec = {
+                .url = &group->endpoint, .target = ENTRANCE_RESOURCE, .head_timeout = group->request_timeout};
 
         if (!group->http || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
                 return NULL;

@@ -19,20 +19,31 @@ static bool has_public_host(const StringList *hosts) {
         return false;
 }
 
+void entrance_tell_terms(const char *server) {
+        cli_flush();
+        if (strstr(server, ".letsencrypt.org/"))
+                (void)fputs("Certificates are ordered from Let's Encrypt, which publishes each name in a public log.\n"
+                            "That means accepting its Subscriber Agreement: https://letsencrypt.org/repository/\n",
+                            stderr);
+        else
+                (void)fprintf(stderr,
+                              "Certificates are ordered from %s.\n"
+                              "That means accepting the terms that this URL names as \"termsOfService\".\n",
+                              server);
+}
+
 int entrance_ask_terms(FleetGroup *group, const StringList *hosts, bool yes) {
         json_auto_t *entrance = has_public_host(hosts) ? entrance_read(group) : NULL, *change = NULL;
         bool accepts;
 
         if (!entrance || json_object_get(json_object_get(entrance, "settings"), "acme"))
                 return 0;
-        cli_flush();
-        (void)fputs("Certificates are ordered from Let's Encrypt, which publishes each name in a public log.\n"
-                    "That means accepting its Subscriber Agreement: https://letsencrypt.org/repository/\n",
-                    stderr);
+        entrance_tell_terms(ENTRANCE_ACME_DEFAULT);
         accepts = cli_ask("Accept these terms?", yes, NULL) >= 0;
         if (!accepts)
-                (void)fputs("The local CA signs instead, so browsers will warn. To change that: faering entrance acme\n",
-                            stderr);
+                (void)fputs(
+                        "The local CA signs instead, so browsers will warn. To change that: faering entrance acme\n",
+                        stderr);
         if (!accepts && !isatty(STDIN_FILENO)) /* nobody has declined, so the next deploy asks again */
                 return 0;
         change = json_pack("{s{ss}}", "acme", "server", accepts ? ENTRANCE_ACME_DEFAULT : ENTRANCE_ACME_NONE);

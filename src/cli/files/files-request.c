@@ -44,7 +44,8 @@ int files_request(FleetGroup *group, const FilesRequest *request, CliAnswer *ret
         else if (strchr(request->name ?: "", '/'))
                 fleet_complain(group, "%s: a name cannot contain a slash", request->name);
         else
-                fleet_complain(group, "this machine's fleet does not know sealed files: upgrade it");
+                fleet_complain(group, "this machine's fleet does not know %s: upgrade it",
+                               str_starts_with(request->resource, "entrance") ? "the entrance" : "sealed files");
         return CLI_FAILED;
 }
 

@@ -5,8 +5,10 @@
 
 #include "cli/backup/record.h"
 #include "cli/context/context.h"
+#include "cli/entrance/entrance.h"
 #include "cli/fleet/fleet.h"
 #include "cli/offsite/notes.h"
+#include "cli/status/report.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/roster.h"
 
@@ -176,6 +178,9 @@ static int add_fleet(json_t *facts, Error *error) {
         if (json_integer_value(json_object_get(json_object_get(facts, "network"), "units")) > 0)
                 (void)json_object_set_new(facts, "tunnels",
                                           ask_machines(&group, "tunnel", json_object_get(answer.json, "machines")));
+        group.request_timeout = OVERVIEW_TIMEOUT;
+        if (report_has_majority(facts) && cli_flag(answer.json, "current"))
+                (void)json_object_set_new(facts, "entrance", entrance_read(&group));
         return json_object_set_new(facts, "usage",
                                    ask_machines(&group, "usage", json_object_get(answer.json, "machines"))) < 0
                        ? -ENOMEM

@@ -23,5 +23,8 @@ void judge_data(Judge *judge);
 /* Adds the problems of the cluster network. */
 void judge_network(Judge *judge);
 
+/* Adds those about the entrance and its certificates. */
+void judge_entrance(Judge *judge);
+
 /* The report's "volumes". NULL without memory. */
 json_t *judge_list_volumes(const Judge *judge);

@@ -1,5 +1,6 @@
 cli_sources += files(
   'data.c',
+  'entrance.c',
   'facts.c',
   'machine-group.c',
   'machines.c',

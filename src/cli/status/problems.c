@@ -303,6 +303,7 @@ static void judge_all(Judge *judge) {
         judge_data(judge);
         json_array_foreach (json_object_get(judge->fleet, "troubles"), i, item)
                 judge_unit(judge, item);
+        judge_entrance(judge);
         judge_unfinished(judge);
         judge_versions(judge);
         judge_backup(judge);

@@ -8,6 +8,7 @@
  *     host        the daemons of this machine, as daemons_look() gives them; missing with a context
  *     fleet       the answer of /faering/v1/overview; fleetTrouble says why there is none
  *     volumes     the answer of /faering/v1/volumes
+ *     entrance    the answer of /faering/v1/entrance
  *     usage       the answers of /faering/v1/usage, by the machine's ID
  *     network     the answer of /faering/v1/network
  *     tunnels     the answers of /faering/v1/tunnel, by the machine's ID

@@ -5,7 +5,7 @@
 
 #include "cluster/rules/keys.h"
 
-void census_deinit(Census *census) {
+void cluster_census_deinit(Census *census) {
         roster_deinit(&census->roster);
         free(census->presence);
         *census = (Census){0};

@@ -16,8 +16,8 @@ typedef struct Census {
         bool knows_votes;   /* otherwise every member that does not answer counts as a voter */
 } Census;
 
-void census_deinit(Census *census);
-#define _cleanup_census_ _cleanup_(census_deinit)
+void cluster_census_deinit(Census *census);
+#define _cleanup_census_ _cleanup_(cluster_census_deinit)
 
 /* Asks the machines of census->roster, which the caller has filled. -ENOMEM. */
 int census_count(System *system, const Self *self, Census *census);

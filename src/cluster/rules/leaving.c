@@ -23,7 +23,7 @@ static void leave_deinit(Leave *leave) {
         if (leave->has_turn)
                 turn_release(leave->system, STORE_HERE);
         self_deinit(&leave->self);
-        census_deinit(&leave->census);
+        cluster_census_deinit(&leave->census);
 }
 
 /* ---- deciding ---- */

@@ -17,7 +17,7 @@ typedef struct Removal {
 
 static void removal_deinit(Removal *removal) {
         self_deinit(&removal->self);
-        census_deinit(&removal->census);
+        cluster_census_deinit(&removal->census);
 }
 
 static Key unfinished_key(const Machine *machine) {

@@ -30,7 +30,7 @@ typedef struct Renewal {
 } Renewal;
 
 static void renewal_deinit(Renewal *renewal) {
-        census_deinit(&renewal->census);
+        cluster_census_deinit(&renewal->census);
         buffer_deinit(&renewal->next);
         secret_deinit(&renewal->next_key);
         buffer_deinit(&renewal->both);
@@ -189,7 +189,7 @@ static int find_followers(Renewal *renewal, Error *error) {
                 bool is_settled;
                 int r;
 
-                census_deinit(&renewal->census);
+                cluster_census_deinit(&renewal->census);
                 r = census_take(renewal->system, renewal->self, &renewal->census, error);
                 is_settled = r >= 0 && tally_has_majority(census_tally(&renewal->census, NULL));
                 if (system_now(renewal->system) >= end)

@@ -24,7 +24,7 @@ void cluster_status_deinit(ClusterStatus *status) {
 
 static void looking_deinit(Looking *looking) {
         self_deinit(&looking->self);
-        census_deinit(&looking->census);
+        cluster_census_deinit(&looking->census);
         cluster_status_deinit(&looking->status);
 }
 

@@ -1,5 +1,6 @@
 /* The queue of jobs, what each gets in its thread, and how a worker asks the voters; see sealing.h. */
 #include <errno.h>
+#include <libgen.h>
 
 #include "fleet/agent/sealing-internal.h"
 #include "net/worker.h"
@@ -124,6 +125,8 @@ int sealing_fetch(Vault *vault, const SealingJob *job, const char *what, Buffer 
                 return ask_voters(vault, job, what, to, error);
         if (str_equals(what, SEALING_LOGINS))
                 return vault_read_logins(vault, false, to, error);
+        if (str_equals(what, SEALING_ENTRANCE))
+                return vault_share_entrance(vault, to, error);
         return vault_read_bundle(vault, what, to, error);
 }
 
@@ -222,6 +225,24 @@ Sealing *sealing_new(uv_loop_t *loop, Registry *registry, const SealingConfig *c
 
 const SealingConfig *sealing_config(const Sealing *sealing) {
         return &sealing->config;
+}
+
+int sealing_check_sharing(const Sealing *sealing, Error *error) {
+        const char *ca_file = sealing->config.api_tls->ca_file;
+        _cleanup_free_ char *folder = flag_is_given(ca_file) ? strdup(ca_file) : NULL;
+        _cleanup_free_ char *key = folder ? str_printf("%s/" VAULT_AUTHORITY_KEY, dirname(folder)) : NULL;
+        size_t machines = 0;
+
+        map_foreach (registry_machines(sealing->registry), entry)
+                machines += ((const RegistryMachine *)entry->value)->listed;
+        if (machines <= 1 || (key && access(key, R_OK) == 0))
+                return 0;
+        if (key)
+                return error_set(error, -ENOKEY,
+                                 "the machines share secrets by the key of their CA, and this one lacks %s", key);
+        return error_set(error, -ENOKEY,
+                         "this cluster has no certificates, so its machines cannot share secrets: "
+                         "run \"faering cluster secure\" first");
 }
 
 void sealing_close(Sealing *sealing) {

@@ -9,9 +9,10 @@
 #include "fleet/registry/registry.h"
 #include "net/http-wait.h"
 
-/* Where voters serve workers: a bundle's NAME@VERSION follows, or SEALING_LOGINS. */
+/* Where voters serve workers: a bundle's NAME@VERSION follows, SEALING_LOGINS or SEALING_ENTRANCE. */
 #define SEALING_ROUTE "/faering/v1/sealed/"
 #define SEALING_LOGINS "logins"
+#define SEALING_ENTRANCE "entrance"
 
 typedef struct Sealing Sealing;
 
@@ -63,6 +64,9 @@ Sealing *sealing_free(Sealing *sealing);
 
 const SealingConfig *sealing_config(const Sealing *sealing);
 
+/* On a voter: whether all machines could get what is sealed now. -ENOKEY with `error`. */
+int sealing_check_sharing(const Sealing *sealing, Error *error);
+
 /* Takes a job from calloc(), and frees it after `done`, which is never called from within. */
 void sealing_submit(Sealing *sealing, SealingJob *job);
 SealingJob *sealing_job_free(SealingJob *job);
@@ -71,7 +75,7 @@ CLEANUP_DEFINE(SealingJob, sealing_job_free)
 /* The pause before the next attempt at something that has failed so many times in a row. */
 Usec sealing_pause(unsigned failures);
 
-/* For `run`: appends a packed bundle, or with SEALING_LOGINS the log-ins. A worker asks the voters for them. */
+/* For `run`: appends a packed bundle, the log-ins or the entrance's records. A worker asks the voters for them. */
 int sealing_fetch(Vault *vault, const SealingJob *job, const char *what, Buffer *to, Error *error);
 
 /* For `run`: one request on the vault's loop. `tls` may be NULL; otherwise the server must be a voter. */

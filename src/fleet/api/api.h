@@ -31,6 +31,7 @@ typedef struct FleetApi {
         const Networking *networking; /* may be NULL */
         LocalCopier *copier;
         Sealing *sealing;           /* may be NULL */
+        struct Entrance *entrance;  /* may be NULL */
         HttpClient *http;           /* to other machines' daemons */
         Picture *(*picture)(void *userdata); /* for explanations; NULL without memory */
         bool (*registered)(void *userdata);  /* this machine is in the registry */

@@ -9,6 +9,7 @@ fleet_api_sources = files(
   'copy-intake.c',
   'discovery.c',
   'engine-tunnel.c',
+  'entrance.c',
   'explain.c',
   'forecast.c',
   'instances.c',
@@ -42,8 +43,8 @@ fleet_api_sources = files(
   'write.c',
 )
 libfleet_api = static_library('fleet-api', fleet_api_sources, include_directories: source_root,
-                              dependencies: [net_dep, fleet_agent_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
-fleet_api_dep = declare_dependency(link_with: libfleet_api, dependencies: [net_dep, fleet_agent_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
+                              dependencies: [net_dep, fleet_entrance_dep, fleet_agent_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
+fleet_api_dep = declare_dependency(link_with: libfleet_api, dependencies: [net_dep, fleet_entrance_dep, fleet_agent_dep, fleet_registry_dep, fleet_schedule_dep, supervisor_dep])
 
 unit_tests += [{'folder': 'fleet/api', 'dependencies': [fleet_api_dep], 'names': ['json-fault', 'json-shape']}]
 fuzzers += [{'name': 'json-fault', 'dependencies': [fleet_api_dep]}]

@@ -1,6 +1,7 @@
 /* files: adds, shows, lists and removes bundles. files-key: replaces their key. sealed: serves a worker what is its own. */
 #include <errno.h>
 
+#include "entrance/settings.h"
 #include "fleet/api/sealed.h"
 #include "fleet/files/bundle.h"
 #include "fleet/registry/roll.h"
@@ -205,9 +206,15 @@ static bool is_needed_on(FleetApi *api, const char *reference, const char *id) {
 
 static void finish_for_worker(FleetApi *api, SealingJob *job) {
         char *const *words = job->words.items;
+        const RegistryUnit *entrance = fleet_find_unit(api, ENTRANCE_UNIT);
 
-        if (job->words.length > WORD_MACHINE && !str_equals(words[WORD_WHAT], SEALING_LOGINS) &&
-            !is_needed_on(api, words[WORD_WHAT], words[WORD_MACHINE]))
+        if (job->words.length <= WORD_MACHINE || str_equals(words[WORD_WHAT], SEALING_LOGINS))
+                return;
+        if (str_equals(words[WORD_WHAT], SEALING_ENTRANCE)) {
+                if (!entrance || !is_placed_on(api, entrance, words[WORD_MACHINE]))
+                        job->r = error_set(&job->error, -EACCES, "%s does not run the entrance: ask a voter",
+                                           words[WORD_NAME]);
+        } else if (!is_needed_on(api, words[WORD_WHAT], words[WORD_MACHINE]))
                 job->r = error_set(&job->error, -EACCES, "no unit that is placed on %s has Files=%s", words[WORD_NAME],
                                    words[WORD_WHAT]);
 }
@@ -218,7 +225,7 @@ void fleet_sealed_handle(FleetApi *api, HttpRequest *request, const char *path) 
 
         if (!name || !worker.key || !http_request_peer_is_verified(request))
                 fleet_fail(request, 403, "this resource is for workers, which show their certificate");
-        else if (!is_reference(path) && !str_equals(path, SEALING_LOGINS))
+        else if (!is_reference(path) && !str_equals(path, SEALING_LOGINS) && !str_equals(path, SEALING_ENTRANCE))
                 fleet_fail(request, 404, "");
         else if (sealed_admits(api, request))
                 sealed_serve(api, request,

@@ -2,7 +2,6 @@
 #include "fleet/api/sealed.h"
 
 #include <errno.h>
-#include <libgen.h>
 
 typedef struct Served {
         FleetApi *api;
@@ -23,23 +22,11 @@ bool sealed_admits(const FleetApi *api, HttpRequest *request) {
 }
 
 bool sealed_can_share(const FleetApi *api, HttpRequest *request) {
-        const char *ca_file = sealing_config(api->sealing)->api_tls->ca_file;
-        _cleanup_free_ char *folder = flag_is_given(ca_file) ? strdup(ca_file) : NULL;
-        _cleanup_free_ char *key = folder ? str_printf("%s/" VAULT_AUTHORITY_KEY, dirname(folder)) : NULL;
         Error error = ERROR_NONE;
-        size_t machines = 0;
 
-        map_foreach (registry_machines(api->registry), entry)
-                machines += ((const RegistryMachine *)entry->value)->listed;
-        if (machines <= 1 || (key && access(key, R_OK) == 0))
+        if (sealing_check_sharing(api->sealing, &error) >= 0)
                 return true;
-        if (key)
-                (void)error_set(&error, 0, "the machines share secrets by the key of their CA, and this one lacks %s",
-                                key);
-        fleet_fail(request, 412,
-                   key ? error.text
-                       : "this cluster has no certificates, so its machines cannot share "
-                         "secrets: run \"faering cluster secure\" first");
+        fleet_fail(request, 412, error.text);
         return false;
 }
 

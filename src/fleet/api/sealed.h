@@ -8,6 +8,9 @@ void fleet_files_key_handle(FleetApi *api, HttpRequest *request, const char *pat
 void fleet_logins_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_secrets_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_sealed_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, const char *path);
+void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path);
 
 /* Whether the request has full access, on a voter. False after it was answered. */
 bool sealed_admits(const FleetApi *api, HttpRequest *request);

@@ -3,6 +3,7 @@ fleet_files_sources = files(
   'seal.c',
   'unpack.c',
   'vault-bundles.c',
+  'vault-entrance.c',
   'vault-keys.c',
   'vault-logins.c',
   'vault-permissions.c',

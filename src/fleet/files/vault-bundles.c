@@ -204,9 +204,24 @@ static int reseal(Vault *vault, const char *key, Error *error) {
         return vault_fail_busy(error);
 }
 
+static int reseal_entrance(Vault *vault, Error *error) {
+        _cleanup_store_reply_ StoreReply reply = {0};
+        int r = read_index(vault, VAULT_ENTRANCE, &reply, error);
+        const StoreNode *node;
+        StoreNodeWalk walk;
+
+        if (r < 0 || !reply.node)
+                return r;
+        store_node_walk_begin(&walk, reply.node);
+        while (r >= 0 && (node = store_node_walk_next(&walk)))
+                if (node->value && !seal_is_by(&vault->ring.keys[0], slice_from(node->value)))
+                        r = reseal(vault, node->key, error);
+        return r;
+}
+
 int vault_reseal_all(Vault *vault, Error *error) {
         _cleanup_store_reply_ StoreReply reply = {0};
-        int r = reseal(vault, VAULT_LOGINS, error) ?: read_index(vault, INDEX_FOLDER, &reply, error);
+        int r = reseal(vault, VAULT_LOGINS, error) ?: reseal_entrance(vault, error) ?: read_index(vault, INDEX_FOLDER, &reply, error);
         const StoreNode *node;
         StoreNodeWalk walk;
 

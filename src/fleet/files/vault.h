@@ -15,6 +15,7 @@
 #define VAULT_SHARED VAULT_FOLDER "/shared" /* what machines follow */
 #define VAULT_KEYS VAULT_SHARED "/keys"
 #define VAULT_LOGINS VAULT_SHARED "/logins"
+#define VAULT_ENTRANCE VAULT_FOLDER "/entrance"
 
 #define VAULT_KEY_FILE "files-keys"      /* in fleet's state directory */
 #define VAULT_AUTHORITY_KEY "ca-key.pem" /* beside the CA's certificate */
@@ -100,6 +101,21 @@ int vault_read_logins(Vault *vault, bool quorum, Buffer *to, Error *error);
 
 /* Sets one, or with NULL removes it (-ENOENT: there is none). `to` gets all, as they are then. */
 int vault_change_login(Vault *vault, const char *host, json_t *login, Buffer *to, Error *error);
+
+/* ---- vault-entrance.c: the records of docs/formats/entrance.md ---- */
+
+/* All records as one object, nested as their keys are. It is empty if there are none. */
+int vault_read_entrance(Vault *vault, json_t **ret, Error *error);
+
+/* Appends that as text, without the keys of the local CA and of the ACME account. */
+int vault_share_entrance(Vault *vault, Buffer *to, Error *error);
+
+/* Changes `record` in place. It is empty if there was none, and is deleted if it is left empty. May be called again. */
+typedef int VaultChange(json_t *record, void *userdata, Error *error);
+
+/* `name` may be NULL; otherwise `kind` is a folder. A record that stays the same is not written. */
+int vault_change_entrance(Vault *vault, const char *kind, const char *name, VaultChange *change, void *userdata,
+                          Error *error);
 
 /* ---- vault-permissions.c ---- */
 

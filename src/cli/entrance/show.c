@@ -1,0 +1,166 @@
+/* list, show, local-ca */
+#include "cli/entrance/verbs.h"
+#include "cli/group.h"
+#include "cluster/rules/text.h"
+
+int entrance_request_state(FleetGroup *group, CliAnswer *ret) {
+        return files_request(group, &(FilesRequest){.method = "GET", .resource = "entrance"}, ret);
+}
+
+/* Appends the texts of an array, or the names of an object's members. */
+static const char *join(const json_t *items, Buffer *to) {
+        const json_t *item;
+        const char *name;
+        size_t i;
+
+        json_array_foreach (items, i, item)
+                text_list(to, json_string_value(item) ?: "");
+        json_object_foreach ((json_t *)items, name, item)
+                text_list(to, name);
+        return text_of(to);
+}
+
+static void add_route(Table *table, const json_t *entrance, const json_t *route) {
+        const char *host = cli_text(route, "host"), *path = cli_text(route, "path");
+        const json_t *limit = json_object_get(json_object_get(json_object_get(entrance, "settings"), "limits"), host);
+        _cleanup_free_ char *name = str_printf("%s%s", host, str_equals(path, "/") ? "" : path);
+        _cleanup_free_ char *count = str_printf("%zu", json_array_size(json_object_get(route, "backends")));
+        _cleanup_buffer_ Buffer access = BUFFER_INIT, certificate = BUFFER_INIT;
+
+        if (json_object_get(limit, "ranges"))
+                text_list(&access, "addresses");
+        if (json_object_get(limit, "users"))
+                text_list(&access, "password");
+        entrance_describe_certificate(entrance_certificate(entrance, host), &certificate);
+        (void)table_add(table, name ?: host);
+        (void)table_add(table, cli_text(route, "owner"));
+        (void)table_add(table, count ?: "");
+        (void)table_add(table, limit ? text_of(&access) : "-");
+        (void)table_add(table, text_of(&certificate));
+}
+
+int entrance_verb_list(void *group, int argc, char **argv) {
+        static const char *const header[] = {"NAME", "OWNER", "INSTANCES", "LIMITS", "CERTIFICATE"};
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_table_ Table table = {0};
+        bool as_json = false, no_legend = false;
+        const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
+                                  FLEET_FORM_OPTION(as_json),
+                                  {0}};
+        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments)
+                                 ?: entrance_request_state(group, &answer);
+        json_t *routes = json_object_get(answer.json, "routes"), *item;
+        const char *host;
+        size_t i;
+
+        if (code != 0)
+                return max_of(code, 0);
+        table_init(&table, ARRAY_SIZE(header));
+        for (i = 0; i < ARRAY_SIZE(header); i++)
+                (void)table_add(&table, header[i]);
+        json_array_foreach (routes, i, item) {
+                add_route(&table, answer.json, item);
+                (void)json_object_set(item, "certificate", entrance_certificate(answer.json, cli_text(item, "host")));
+        }
+        if (as_json)
+                return cli_print_json(json_incref(routes));
+        table_print(&table, TABLE_SPACES, !no_legend);
+        cli_flush();
+        if (*cli_text(answer.json, "problem"))
+                fleet_complain(group, "the entrance does not work: %s", cli_text(answer.json, "problem"));
+        json_object_foreach (json_object_get(answer.json, "certificates"), host, item)
+                if (*cli_text(item, "problem"))
+                        fleet_complain(group, "%s: %s", host, cli_text(item, "problem"));
+        return CLI_OK;
+}
+
+static void print_settings(const json_t *settings) {
+        _cleanup_buffer_ Buffer proxies = BUFFER_INIT;
+        const char *server = cli_text(json_object_get(settings, "acme"), "server"), *host;
+        const json_t *limit;
+
+        printf("ACME server:      %s\n", *server ? server : "not chosen");
+        printf("Machines:         %s\n", *cli_text(settings, "machines") ? cli_text(settings, "machines") : "all");
+        printf("Trusted proxies:  %s%s\n",
+               json_object_get(settings, "proxies") ? join(json_object_get(settings, "proxies"), &proxies) : "none",
+               cli_flag(settings, "proxyProtocol") ? ", with the PROXY protocol" : "");
+        json_object_foreach (json_object_get(settings, "limits"), host, limit) {
+                _cleanup_buffer_ Buffer ranges = BUFFER_INIT, users = BUFFER_INIT;
+
+                if (json_object_get(limit, "ranges"))
+                        printf("Addresses:        %s: %s\n", host, join(json_object_get(limit, "ranges"), &ranges));
+                if (json_object_get(limit, "users"))
+                        printf("Users:            %s: %s\n", host, join(json_object_get(limit, "users"), &users));
+        }
+}
+
+static void print_machines(const json_t *machines) {
+        _cleanup_table_ Table table = {0};
+        const json_t *machine;
+        size_t i;
+
+        table_init(&table, 3);
+        (void)table_add(&table, "MACHINE");
+        (void)table_add(&table, "ADDRESS");
+        (void)table_add(&table, "ENTRANCE");
+        json_array_foreach (machines, i, machine) {
+                const char *why = cli_text(machine, "why");
+                _cleanup_free_ char *state = str_printf("%s%s%s", cli_text(machine, "state"), *why ? ": " : "", why);
+
+                (void)table_add(&table, cli_text(machine, "name"));
+                (void)table_add(&table, cli_text(machine, "address"));
+                (void)table_add(&table, state ?: "");
+        }
+        putchar('\n');
+        table_print(&table, TABLE_SPACES, true);
+}
+
+int entrance_verb_show(void *group, int argc, char **argv) {
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        bool as_json = false;
+        const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
+        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments)
+                                 ?: entrance_request_state(group, &answer);
+        const json_t *own;
+        const char *name;
+
+        if (code != 0)
+                return max_of(code, 0);
+        if (as_json)
+                return cli_print_json(json_incref(answer.json));
+        print_settings(json_object_get(answer.json, "settings"));
+        json_object_foreach (json_object_get(answer.json, "own"), name, own) {
+                _cleanup_buffer_ Buffer names = BUFFER_INIT, day = BUFFER_INIT;
+
+                entrance_format_day(json_object_get(own, "expires"), &day);
+                printf("Own certificate:  %s (%s, until %s)\n", join(json_object_get(own, "names"), &names),
+                       cli_text(own, "issuer"), text_of(&day));
+        }
+        if (*cli_text(answer.json, "problem"))
+                printf("\nThe entrance does not work: %s.\n", cli_text(answer.json, "problem"));
+        else if (json_array_size(json_object_get(answer.json, "machines")) > 0)
+                print_machines(json_object_get(answer.json, "machines"));
+        else
+                printf("\nNo machine runs the entrance%s.\n",
+                       json_array_size(json_object_get(answer.json, "routes")) > 0 ? ""
+                                                                                   : ", since nothing is published");
+        return CLI_OK;
+}
+
+int entrance_verb_local_ca(void *group, int argc, char **argv) {
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const int code =
+                files_parse(group, &(FilesUsage){0}, argc, argv, &arguments) ?: entrance_request_state(group, &answer);
+
+        if (code != 0)
+                return max_of(code, 0);
+        if (!*cli_text(answer.json, "localCA")) {
+                fleet_complain(group, "there is no local CA yet: it is made when the first name is published");
+                return CLI_FAILED;
+        }
+        (void)fputs(cli_text(answer.json, "localCA"), stdout);
+        return CLI_OK;
+}

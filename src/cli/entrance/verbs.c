@@ -1,0 +1,30 @@
+/* The table of `faering entrance`. */
+#include "cli/entrance/verbs.h"
+
+const Verb entrance_verbs[] = {
+        {"list", "", "list the published names, their instances and their certificates", entrance_verb_list, "list"},
+        {"show", "", "show the entrance's machines, settings and own certificates", entrance_verb_show, "show"},
+        {"set", "", "choose its machines, or trust load balancers in front of it", entrance_verb_set,
+         "set --machines entrance=yes"},
+        {"acme", "[URL|none]", "order certificates from an ACME server (default: Let's Encrypt)", entrance_verb_acme,
+         "acme https://ca.example.org/directory --root root.pem"},
+        {"renew", "HOST", "order a name's certificate now, and wait for it", entrance_verb_renew,
+         "renew shop.example.org"},
+        {"add-cert", "CHAIN [KEY]", "use an own certificate for all names that it covers", entrance_verb_add_cert,
+         "add-cert fullchain.pem key.pem"},
+        {"remove-cert", "NAME", "remove the own certificate that has this first name", entrance_verb_remove_cert,
+         "remove-cert '*.example.org'"},
+        {"local-ca", "", "print the local CA's certificate, for browsers to trust", entrance_verb_local_ca,
+         "local-ca > faering.crt"},
+        {"limit", "HOST RANGE...|none", "open a name only to these addresses", entrance_verb_limit,
+         "limit admin.example.org 192.0.2.0/24"},
+        {"password", "HOST USER", "make a name ask for a password, and set this user's", entrance_verb_password,
+         "password admin.example.org ann"},
+        {0},
+};
+
+int entrance_group_main(const char *program, int argc, char **argv) {
+        return fleet_group_main_of(entrance_verbs,
+                                   "Manages the entrance, where visitors reach published services by HTTPS.", program,
+                                   argc, argv);
+}

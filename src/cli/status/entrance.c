@@ -1,0 +1,94 @@
+/* The entrance's part of the report: machines that cannot run it, and certificates that need attention. */
+#include "cli/request.h"
+#include "cli/status/amounts.h"
+#include "cli/status/judge.h"
+#include "entrance/host.h"
+#include "entrance/settings.h"
+
+static void judge_machines(Judge *judge, const json_t *entrance) {
+        const char *chosen = cli_text(json_object_get(entrance, "settings"), "machines");
+        size_t i, working = 0, failed = 0, stopped = 0;
+        const json_t *machine;
+
+        json_array_foreach (json_object_get(entrance, "machines"), i, machine) {
+                const char *state = cli_text(machine, "state"), *name = cli_text(machine, "name");
+
+                working += str_equals(state, "serving") || str_equals(state, "starting");
+                stopped += str_equals(state, "stopped");
+                failed += str_equals(state, "failed");
+                if (str_equals(state, "displaced"))
+                        judge_add_note(judge, "%s does not answer for published names: %s.", name,
+                                       cli_text(machine, "why"));
+                else if (str_equals(state, "failed"))
+                        judge_add_problem(
+                                judge, "entrance", name,
+                                str_printf("The entrance has a problem on %s: %s.", name, cli_text(machine, "why")),
+                                strdup("It tries again by itself. To run it only on other machines, use "
+                                       "\"faering entrance set --machines\"."));
+        }
+        /* Without any of these, the unit is only about to be made. */
+        if (working + failed > 0 || (i == 0 && !*chosen))
+                return;
+        judge_add_problem(judge, "entrance", "", strdup("Names are published, but no machine runs the entrance."),
+                          stopped > 0 ? strdup("\"faering fleet start " ENTRANCE_UNIT "\" starts it.")
+                          : i > 0     ? strdup("Free the ports 80 and 443 on a machine.")
+                                      : str_printf("Give a machine the metadata %s, or run \"faering entrance set "
+                                                       "--machines all\".",
+                                                   chosen));
+}
+
+static void judge_certificate(Judge *judge, const char *host, const json_t *certificate) {
+        const json_int_t now = json_integer_value(json_object_get(judge->facts, "now"));
+        const json_int_t pause = json_integer_value(json_object_get(certificate, "retry")) - now;
+        const json_int_t left = json_integer_value(json_object_get(certificate, "expires")) - now;
+        const char *problem = cli_text(certificate, "problem");
+
+        if (!*problem)
+                return;
+        if (!str_equals(cli_text(certificate, "order"), "failed")) {
+                judge_add_problem(judge, "certificate", host, str_printf("%s: %s.", host, problem),
+                                  strdup("Add a newer one with \"faering entrance add-cert\", or remove it."));
+                return;
+        }
+        judge_add_problem(judge, "certificate", host,
+                          str_equals(cli_text(certificate, "source"), "acme")
+                                  ? str_printf("The certificate of %s expires in %s, and cannot be renewed: %s.", host,
+                                               amount_of_seconds((uint64_t)max_of(left, (json_int_t)0)).text, problem)
+                                  : str_printf("The order of a certificate for %s has failed: %s.", host, problem),
+                          str_printf("The next attempt is in %s. \"faering entrance renew %s\" tries at once.",
+                                     amount_of_seconds((uint64_t)max_of(pause, (json_int_t)0)).text, host));
+}
+
+void judge_entrance(Judge *judge) {
+        const json_t *entrance = json_object_get(judge->facts, "entrance"), *certificate;
+        json_t *certificates = json_object_get(entrance, "certificates");
+        size_t acme = 0, own = 0, due = 0, public = 0;
+        const char *host;
+
+        if (json_object_size(certificates) == 0)
+                return;
+        if (*cli_text(entrance, "problem")) {
+                judge_add_problem(judge, "entrance", "",
+                                  str_printf("The entrance does not work: %s.", cli_text(entrance, "problem")),
+                                  strdup(""));
+                return;
+        }
+        judge_machines(judge, entrance);
+        json_object_foreach (certificates, host, certificate) {
+                const char *source = cli_text(certificate, "source");
+
+                judge_certificate(judge, host, certificate);
+                acme += str_equals(source, "acme");
+                own += str_equals(source, "own");
+                due += str_equals(cli_text(certificate, "order"), "due");
+                public += str_equals(source, "local") && entrance_host_is_public(host);
+        }
+        judge_add_note(judge,
+                       "Certificates of published names: %zu by ACME, %zu own, %zu of the local CA%s. \"faering "
+                       "entrance list\" shows each.",
+                       acme, own, json_object_size(certificates) - acme - own,
+                       due > 0 ? "; an order is under way" : "");
+        if (public > 0 && !json_object_get(json_object_get(entrance, "settings"), "acme"))
+                judge_add_note(judge,
+                               "Browsers warn of the local CA. \"faering entrance acme\" orders from Let's Encrypt.");
+}

@@ -1,0 +1,105 @@
+/* What the writer makes of routes. tests/integration/test_entrance.py shows what HAProxy does with it. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cluster/rules/text.h"
+#include "entrance/haproxy.h"
+
+static json_t *route(const char *host, const char *path, const char *address) {
+        return json_pack("{ss,ss,s[{ss,si}]}", "host", host, "path", path, "backends", "address", address, "port", 80);
+}
+
+/* Takes `routes`. One own certificate covers *.test, and a.test has a password. */
+static int configure(json_t *routes, json_t **ret) {
+        json_auto_t *taken = routes;
+        json_auto_t *state =
+                json_loads("{\"authority\":{\"thumbprint\":\"T\",\"fallback\":{\"chain\":\"F\"}},"
+                           "\"own\":{\"x\":{\"names\":[\"*.test\"],\"until\":2,\"chain\":\"C\",\"key\":\"K\"}},"
+                           "\"settings\":{\"limits\":{\"a.test\":{\"users\":{\"ann\":\"$6$s$h\"}}}}}",
+                           0, NULL);
+
+        return haproxy_configure(
+                &(HaproxySite){.state = state, .routes = taken, .now = 1, .home = "/h", .folder = "/f", .mark = "m"},
+                ret, NULL);
+}
+
+static size_t count(const char *text, const char *part) {
+        size_t found = 0;
+
+        for (const char *at = text; (at = strstr(at, part)); at++)
+                found++;
+        return found;
+}
+
+static void test_longer_paths_come_first_and_each_has_the_limit(void **state) {
+        json_auto_t *files = NULL;
+
+        (void)state;
+        assert_int_equal(configure(json_pack("[ooooo]", route("a.test", "/", "10.0.0.1"), route("a.test", "/x", "::1"),
+                                             route("a.test", "/x/y", "10.0.0.1"), route("b.test", "/", "10.0.0.1"),
+                                             route("without.certificate", "/", "10.0.0.1")),
+                                   &files),
+                         0);
+        assert_string_equal(json_text(files, "paths.map"),
+                            "a.test/x/y/ a.test:2\na.test/x/ a.test:1\na.test/ a.test:0\n");
+        assert_string_equal(json_text(files, "hosts.map"), "b.test b.test:3\na.test by-path\n");
+        assert_string_equal(json_text(files, "certificates.list"),
+                            "/f/0.pem entrance.invalid\n/f/1.pem a.test\n/f/1.pem b.test\n");
+        assert_string_equal(json_text(files, "1.pem"), "CK");
+        assert_int_equal(count(json_text(files, HAPROXY_MAIN_FILE), "http_auth(a.test)"), 3);
+        assert_int_equal(count(json_text(files, HAPROXY_MAIN_FILE), "userlist"), 1);
+}
+
+static void test_a_route_that_is_not_one_word_is_refused(void **state) {
+        static const char *const cases[][3] = {
+                {"a.test\n  bind :22", "/", "10.0.0.1"},
+                {"a.test", "/a b", "10.0.0.1"},
+                {"a.test", "/%[src]", "10.0.0.1"},
+                {"a.test", "", "10.0.0.1"},
+                {"a.test", "/", "unix@/run/x"},
+                {"a.test", "/", "${HOME}"},
+                {"A.test", "/", "10.0.0.1"},
+                {"", "/", "10.0.0.1"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_t *files = NULL;
+
+                assert_int_equal(configure(json_pack("[o]", route(cases[i][0], cases[i][1], cases[i][2])), &files),
+                                 -EINVAL);
+        }
+}
+
+static void test_a_thousand_names_add_no_rule(void **state) {
+        json_auto_t *one = NULL, *many = NULL;
+        json_t *routes = json_array();
+
+        (void)state;
+        for (unsigned i = 0; i < 1000; i++) {
+                char host[16];
+
+                (void)snprintf(host, sizeof(host), "n%u.test", i);
+                json_array_append_new(routes, route(host, "/", "10.0.0.1"));
+        }
+        assert_int_equal(configure(routes, &many), 0);
+        assert_int_equal(configure(json_pack("[o]", route("n.test", "/", "10.0.0.1")), &one), 0);
+        assert_int_equal(count(json_text(many, "hosts.map"), "\n"), 1000);
+        assert_int_equal(count(json_text(many, HAPROXY_MAIN_FILE), "http-request"),
+                         count(json_text(one, HAPROXY_MAIN_FILE), "http-request"));
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_longer_paths_come_first_and_each_has_the_limit),
+                cmocka_unit_test(test_a_route_that_is_not_one_word_is_refused),
+                cmocka_unit_test(test_a_thousand_names_add_no_rule),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,210 @@
+/* entrance: its state and its settings. entrance-certificates: own certificates. entrance-orders: renews one now. */
+#include "fleet/entrance/entrance.h"
+
+#include <errno.h>
+
+#include "cluster/rules/text.h"
+#include "entrance/host.h"
+#include "entrance/plan.h"
+#include "entrance/settings.h"
+#include "fleet/api/sealed.h"
+#include "fleet/entrance/certificates.h"
+
+static json_t *read_body(SealingJob *job) {
+        return json_loadb(buffer_text(&job->in).data, buffer_length(&job->in), JSON_REJECT_DUPLICATES, NULL);
+}
+
+/* The first write to the vault must tell the other voters that there is a key. */
+static int change_record(Vault *vault, SealingJob *job, const char *kind, const char *name, VaultChange *change,
+                         void *userdata) {
+        return vault_change_entrance(vault, kind, name, change, userdata, &job->error)
+                       ?: vault_allow_voter(vault, job->config->machine, &job->error);
+}
+
+static void serve_change(FleetApi *api, HttpRequest *request, const SealedWork *work) {
+        if (sealed_admits(api, request) && sealed_can_share(api, request))
+                sealed_serve(api, request, work);
+}
+
+/* ---- the state ---- */
+
+static int run_show(Vault *vault, SealingJob *job) {
+        json_t *reports = NULL;
+        const int r =
+                entrance_fetch_state(vault, job, &job->json) ?: entrance_read_reports(vault, &reports, &job->error);
+
+        return r < 0 ? r : json_object_set_new(job->json, "reports", reports) < 0 ? -ENOMEM : 0;
+}
+
+/* NULL: the entrance is not meant for this machine. */
+static json_t *describe_machine(const FleetApi *api, const PictureUnit *unit, const PictureMachine *machine,
+                                const json_t *report) {
+        const RegistryState *state = registry_state(api->registry, machine->id, ENTRANCE_UNIT);
+        const bool is_placed = picture_occupies(unit, machine),
+                   is_active = state && str_equals(state->record.active, "active");
+        const PictureUnit *holder = is_placed ? NULL : picture_port_holder(unit, machine, UINT64_MAX);
+        const char *problem = is_placed ? json_string_value(json_object_get(report, "problem")) : NULL;
+        const char *word = is_active && report ? "serving" : "starting";
+
+        if (!machine->present || !picture_admits(machine, unit->requirements) ||
+            (!is_placed && !holder && unit->desired == UNIT_LAUNCHED))
+                return NULL;
+        if (unit->desired != UNIT_LAUNCHED)
+                word = "stopped";
+        else if (holder || problem)
+                word = holder ? "displaced" : "failed";
+        return json_pack("{ss,ss,ss,ss,so*}", "id", machine->id, "name", machine->hostname ?: machine->id, "address",
+                         machine->address ?: "", "state", word, "why",
+                         holder ? json_sprintf("%s has port 80 or 443 there", picture_unit_name(holder))
+                                : json_string(problem));
+}
+
+static int compare_names(const void *a, const void *b) {
+        return strverscmp((*(const RegistryMachine *const *)a)->record.hostname ?: "",
+                          (*(const RegistryMachine *const *)b)->record.hostname ?: "");
+}
+
+static json_t *describe_machines(FleetApi *api, const json_t *reports) {
+        const Picture *picture = api->picture(api->userdata);
+        const PictureUnit *unit = picture ? picture_unit(picture, ENTRANCE_UNIT) : NULL;
+        size_t count = 0;
+        _cleanup_free_ const RegistryMachine **machines = fleet_sorted_machines(api->registry, &count);
+        json_t *list = json_array();
+
+        if (machines)
+                qsort(machines, count, sizeof(*machines), compare_names);
+        for (size_t i = 0; unit && machines && i < count; i++) {
+                const PictureMachine *machine = picture_machine(picture, machines[i]->id);
+
+                if (machine)
+                        (void)json_array_append_new(
+                                list, describe_machine(api, unit, machine, json_object_get(reports, machine->id)));
+        }
+        return list;
+}
+
+static void finish_show(FleetApi *api, SealingJob *job) {
+        json_auto_t *state = take_ptr(job->json), *none = json_array();
+        const json_t *routes = entrance_routes(api->entrance) ?: none;
+        const bool is_used = json_array_size(routes) > 0;
+
+        if (job->r < 0 && (!is_used || job->config->is_worker))
+                return;
+        job->json = entrance_summarize(state, routes, time(NULL));
+        if (is_used && (job->r < 0 || entrance_check(api->entrance, &job->error) < 0))
+                (void)json_object_set_new(job->json, "problem", json_string(job->error.text));
+        job->r = json_object_set_new(job->json, "machines", describe_machines(api, json_object_get(state, "reports"))) <
+                                 0
+                         ? error_set(&job->error, -ENOMEM, "out of memory")
+                         : 0;
+}
+
+/* ---- settings ---- */
+
+static int patch_settings(json_t *record, void *patch, Error *error) {
+        return entrance_settings_patch(record, patch, error);
+}
+
+static int run_patch(Vault *vault, SealingJob *job) {
+        json_auto_t *patch = read_body(job);
+
+        return change_record(vault, job, "settings", NULL, patch_settings, patch);
+}
+
+void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const HttpMethod method = http_request_method(request);
+
+        if (*path || !api->entrance)
+                fleet_fail(request, 404, "");
+        else if (method == HTTP_METHOD_GET)
+                sealed_serve(api, request, &(SealedWork){.run = run_show, .finish = finish_show});
+        else if (method == HTTP_METHOD_PATCH)
+                serve_change(api, request, &(SealedWork){.run = run_patch});
+        else
+                fleet_fail(request, 405, "only GET and PATCH supported against this resource");
+}
+
+/* ---- own certificates ---- */
+
+/* Without a certificate it removes the record. */
+static int replace_own(json_t *record, void *certificate, Error *error) {
+        if (!certificate && json_object_size(record) == 0)
+                return error_set(error, -ENOENT, "there is no such certificate; see \"faering entrance show\"");
+        (void)json_object_clear(record);
+        return certificate && json_object_update(record, certificate) < 0 ? -ENOMEM : 0;
+}
+
+static int run_add(Vault *vault, SealingJob *job) {
+        json_auto_t *body = read_body(job), *certificate = NULL;
+        const char *chain, *key, *name;
+        int r;
+
+        if (json_unpack(body, "{ss,ss!}", "chain", &chain, "key", &key) < 0)
+                return error_set(&job->error, -EINVAL, "a certificate is an object with \"chain\" and \"key\"");
+        r = certificate_import(slice_from(chain), slice_from(key), time(NULL), &certificate, &job->error);
+        if (r < 0)
+                return r;
+        name = json_string_value(json_array_get(json_object_get(certificate, "names"), 0));
+        job->json = json_pack("{sO,sO}", "names", json_object_get(certificate, "names"), "expires",
+                              json_object_get(certificate, "until"));
+        return job->json ? change_record(vault, job, "own", name, replace_own, certificate) : -ENOMEM;
+}
+
+static int run_remove(Vault *vault, SealingJob *job) {
+        return change_record(vault, job, "own", job->words.items[0], replace_own, NULL);
+}
+
+void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        const HttpMethod method = http_request_method(request);
+
+        if (method == HTTP_METHOD_POST && !*path)
+                serve_change(api, request, &(SealedWork){.run = run_add});
+        else if (method != HTTP_METHOD_DELETE)
+                fleet_fail(request, 405, "only POST and DELETE supported against this resource");
+        else if (!entrance_host_is_valid(path + (str_starts_with(path, "*.") ? 2 : 0)))
+                fleet_fail(request, 400, "a certificate is called by its first name; see \"faering entrance show\"");
+        else
+                serve_change(api, request, &(SealedWork){.run = run_remove, .words = {path}});
+}
+
+/* ---- renewing ---- */
+
+static int ask_renewal(json_t *record, void *userdata, Error *error) {
+        const SealingJob *job = userdata;
+        const char *host = job->words.items[0];
+        const int r = entrance_note_renewal(record, job->json, host, time(NULL));
+
+        if (r != -ENOENT)
+                return r;
+        return error_set(error, -EINVAL,
+                         "nothing is ordered for %s: it has an own certificate, its name is not public, or no ACME "
+                         "server is set (\"faering entrance acme\")",
+                         host);
+}
+
+static int run_renew(Vault *vault, SealingJob *job) {
+        const int r = entrance_fetch_state(vault, job, &job->json)
+                              ?: change_record(vault, job, "names", job->words.items[0], ask_renewal, job);
+
+        json_decref(take_ptr(job->json));
+        return r;
+}
+
+static bool is_published(const FleetApi *api, const char *host) {
+        const json_t *routes = api->entrance ? entrance_routes(api->entrance) : NULL, *route;
+        size_t i;
+
+        json_array_foreach (routes, i, route)
+                if (str_equals(json_text(route, "host"), host))
+                        return true;
+        return false;
+}
+
+void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        if (http_request_method(request) != HTTP_METHOD_POST)
+                fleet_fail(request, 405, "only POST supported against this resource");
+        else if (!is_published(api, path))
+                fleet_fail(request, 404, "that name is not published; see \"faering entrance list\"");
+        else
+                serve_change(api, request, &(SealedWork){.run = run_renew, .words = {path}});
+}

@@ -1,0 +1,20 @@
+#pragma once
+/*
+ * Makes and checks the entrance's certificates with OpenSSL. A certificate is the JSON object that
+ * docs/formats/entrance.md describes, with its chain, its key and its dates. `now` is in seconds since 1970.
+ */
+#include <jansson.h>
+
+#include "base/buffer.h"
+#include "base/error.h"
+
+/* Reads PEM text, and checks that HAProxy and browsers can use it. Each text may also hold the other's part. -EINVAL. */
+int certificate_import(Slice chain, Slice key, int64_t now, json_t **ret, Error *error);
+
+/* Fills the record "authority": a new local CA, the certificate for unknown names, and a new ACME account's key. */
+int certificate_make_authority(json_t *record, int64_t now, Error *error);
+
+int certificate_sign_locally(const json_t *authority, const char *host, int64_t now, json_t **ret, Error *error);
+
+/* Appends a new key, and a request to certify it for the host. */
+int certificate_make_request(const char *host, Buffer *key, Buffer *request, Error *error);

@@ -1,0 +1,334 @@
+/* Follows the entrance's records, keeps this machine's HAProxy in step with them, and reports how that went. */
+#include <errno.h>
+
+#include "base/files-paths.h"
+#include "base/log.h"
+#include "cluster/rules/text.h"
+#include "entrance/settings.h"
+#include "fleet/entrance/internal.h"
+#include "os/file.h"
+
+enum {
+        PATIENT_FAILURES = 3,      /* before one is logged */
+        READ_USEC_PER_NAME = 2000, /* between readings, so that many orders do not keep all machines reloading */
+        WALL_SECONDS_MAX = 3600,   /* the wall clock may jump, and the monotonic one stands while a machine sleeps */
+};
+
+bool entrance_may(Entrance *entrance, const Attempt *attempt) {
+        if (attempt->not_before > entrance->now)
+                entrance->next = min_of(entrance->next, attempt->not_before);
+        return attempt->not_before <= entrance->now;
+}
+
+void entrance_note(Entrance *entrance, Attempt *attempt, const char *what, const char *failure) {
+        attempt->failures = failure ? attempt->failures + 1 : 0;
+        attempt->not_before = failure ? clock_monotonic() + sealing_pause(attempt->failures) : 0;
+        if (attempt->failures == PATIENT_FAILURES)
+                log_warning("cannot %s: %s", what, failure);
+        entrance->config.wake(entrance->config.userdata);
+}
+
+SealingJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, SealingJob *job),
+                            void (*done)(SealingJob *job), json_t *json) {
+        SealingJob *job = calloc(1, sizeof(*job));
+
+        if (!job) {
+                json_decref(json);
+                return NULL;
+        }
+        job->run = run;
+        job->done = done;
+        job->userdata = entrance;
+        job->json = json;
+        sealing_submit(entrance->config.sealing, job);
+        return job;
+}
+
+const json_t *entrance_routes(const Entrance *entrance) {
+        return entrance->config.routes(entrance->config.userdata);
+}
+
+int entrance_check(const Entrance *entrance, Error *error) {
+        if (!str_equals(entrance->machine->files_dir, FILES_DIRECTORY))
+                return error_set(error, -ENOTSUP, "it needs faering-fleet with its usual socket or run directory");
+        return entrance->machine->is_worker ? 0 : sealing_check_sharing(entrance->config.sealing, error);
+}
+
+/* ---- the records ---- */
+
+int entrance_fetch_state(Vault *vault, SealingJob *job, json_t **ret) {
+        _cleanup_secret_ Buffer text = BUFFER_INIT;
+        int r;
+
+        if (!job->config->is_worker)
+                return vault_read_entrance(vault, ret, &job->error);
+        r = sealing_fetch(vault, job, SEALING_ENTRANCE, &text, &job->error);
+        if (r < 0)
+                return r;
+        *ret = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
+        return *ret ? 0 : error_set(&job->error, -EBADMSG, "a voter's answer about the entrance is not JSON");
+}
+
+static int run_read(Vault *vault, SealingJob *job) {
+        return entrance_fetch_state(vault, job, &job->json);
+}
+
+static void on_read(SealingJob *job) {
+        Entrance *entrance = job->userdata;
+
+        entrance->reading = NULL;
+        entrance->is_stale |= job->r < 0;
+        entrance_note(entrance, &entrance->fetch, "read the entrance's certificates",
+                      job->r < 0 ? job->error.text : NULL);
+        if (job->r < 0)
+                return;
+        json_decref(entrance->state);
+        entrance->state = take_ptr(job->json);
+        entrance->needs_plan = true;
+        entrance->fetch.not_before =
+                clock_monotonic() + json_object_size(json_object_get(entrance->state, "names")) * READ_USEC_PER_NAME;
+}
+
+static void on_watch_begun(void *userdata, uint64_t index) {
+        Entrance *entrance = userdata;
+
+        (void)index;
+        entrance->is_stale = true;
+        entrance_note(entrance, &entrance->watching, "", NULL);
+}
+
+static void on_watch_events(void *userdata, const StoreReply *events, size_t count) {
+        (void)events;
+        (void)count;
+        on_watch_begun(userdata, 0);
+}
+
+static void on_watch_ended(void *userdata, const StoreReply *reply) {
+        Entrance *entrance = userdata;
+
+        entrance->watch = NULL;
+        entrance_note(entrance, &entrance->watching, "follow the entrance's certificates", reply->error.text);
+}
+
+static void follow(Entrance *entrance) {
+        static const StoreStreamEvents events = {on_watch_begun, on_watch_events, on_watch_ended};
+        const StoreRequest request = {.verb = STORE_WATCH, .key = VAULT_ENTRANCE, .recursive = true};
+
+        if (!entrance->watch && entrance_may(entrance, &entrance->watching))
+                (void)storeclient_stream(entrance->config.store, &request, &events, entrance, &entrance->watch);
+        if (!entrance->is_stale || entrance->reading || !entrance_may(entrance, &entrance->fetch))
+                return;
+        entrance->reading = entrance_submit(entrance, run_read, on_read, NULL);
+        entrance->is_stale = !entrance->reading;
+}
+
+static void unfollow(Entrance *entrance) {
+        entrance->watch = store_call_cancel(entrance->watch);
+        if (entrance->reading)
+                take_ptr(entrance->reading)->done = NULL;
+        json_decref(take_ptr(entrance->state));
+        entrance->is_stale = false;
+}
+
+static void make_plan(Entrance *entrance) {
+        const int64_t wall = time(NULL);
+        int64_t seconds;
+
+        if (entrance->needs_plan || entrance->plan.next <= wall) {
+                entrance_plan_deinit(&entrance->plan);
+                entrance->plan = (EntrancePlan){0};
+                entrance->needs_plan =
+                        entrance_plan(entrance->state, entrance_routes(entrance), wall, &entrance->plan) < 0;
+                entrance->needs_load = true;
+        }
+        seconds = min_of(entrance->plan.next - wall, (int64_t)WALL_SECONDS_MAX);
+        entrance->next = min_of(entrance->next, entrance->now + (Usec)seconds * USEC_PER_SEC);
+}
+
+/* ---- reports ---- */
+
+int entrance_read_reports(Vault *vault, json_t **ret, Error *error) {
+        _cleanup_free_ char *key = str_printf("%smachines", vault->prefix);
+        _cleanup_store_reply_ StoreReply reply = {0};
+        const int r =
+                vault_ask(vault, &(StoreRequest){.verb = STORE_GET, .key = key, .recursive = true}, &reply, error);
+
+        if (r < 0)
+                return r;
+        *ret = json_object();
+        for (size_t i = 0; i < reply.node->node_count; i++) {
+                const StoreNode *machine = &reply.node->nodes[i];
+
+                for (size_t k = 0; k < machine->node_count; k++)
+                        if (str_equals(store_node_name(&machine->nodes[k]), "entrance"))
+                                (void)json_object_set_new(*ret, store_node_name(machine),
+                                                          json_loads(machine->nodes[k].value ?: "", 0, NULL));
+        }
+        return *ret ? 0 : -ENOMEM;
+}
+
+static void set_report(Entrance *entrance, const char *problem) {
+        json_auto_t *report = json_pack("{si,ss*}", "format", 1, "problem", problem);
+        _cleanup_free_ char *text = json_dumps(report, JSON_COMPACT);
+
+        if (!text || str_equals(text, entrance->report ?: ""))
+                return;
+        free(entrance->report);
+        entrance->report = take_ptr(text);
+        entrance->needs_report = true;
+}
+
+static void on_reported(void *userdata, const StoreReply *reply) {
+        Entrance *entrance = userdata;
+        const bool has_failed = reply->r < 0 && reply->code != STORE_KEY_NOT_FOUND;
+
+        entrance->report_call = NULL;
+        entrance->needs_report |= has_failed;
+        entrance_note(entrance, &entrance->reporting, "report the entrance's state",
+                      has_failed ? reply->error.text : NULL);
+}
+
+static void send_report(Entrance *entrance) {
+        _cleanup_free_ char *key = NULL;
+
+        if (!entrance->needs_report || entrance->report_call || !entrance_may(entrance, &entrance->reporting))
+                return;
+        key = str_printf("%smachines/%s/entrance", entrance->machine->prefix, entrance->machine->machine);
+        entrance->needs_report =
+                !key || storeclient_send(entrance->config.store,
+                                         &(StoreRequest){.verb = entrance->report ? STORE_SET : STORE_DELETE,
+                                                         .key = key,
+                                                         .value = entrance->report},
+                                         on_reported, entrance, &entrance->report_call) < 0;
+}
+
+/* ---- HAProxy ---- */
+
+static void note_load(Entrance *entrance, const char *problem) {
+        entrance->needs_load |= problem != NULL;
+        set_report(entrance, problem);
+        entrance_note(entrance, &entrance->load, "load the entrance's configuration", problem);
+}
+
+static void on_loaded(void *userdata, const json_t *result) {
+        Entrance *entrance = userdata;
+
+        entrance->loading = NULL;
+        note_load(entrance, json_string_value(json_object_get(result, "problem")));
+}
+
+static void load(Entrance *entrance) {
+        json_auto_t *input = NULL;
+        Error error = ERROR_NONE;
+
+        if (!entrance->needs_load || entrance->loading || !json_object_get(entrance->state, "authority") ||
+            !entrance_may(entrance, &entrance->load))
+                return;
+        input = json_pack("{sO,sO}", "state", entrance->state, "routes", entrance_routes(entrance));
+        entrance->needs_load = false;
+        entrance->has_files = true;
+        if (entrance_task_start(entrance->config.loop, "load", input, on_loaded, entrance, &entrance->loading, &error) <
+            0)
+                note_load(entrance, error.text);
+}
+
+/* No key stays on a machine that no longer runs the entrance. */
+static void clear(Entrance *entrance) {
+        entrance->loading = entrance_task_cancel(entrance->loading);
+        entrance->has_files = false;
+        entrance->load = (Attempt){0};
+        (void)file_remove_tree(ENTRANCE_HOME, NULL);
+        free(take_ptr(entrance->report));
+        entrance->needs_report = true;
+}
+
+/* ---- the whole ---- */
+
+static void on_timer(uv_timer_t *timer) {
+        const Entrance *entrance = timer->data;
+
+        entrance->config.wake(entrance->config.userdata);
+}
+
+static void run(Entrance *entrance, bool leads, bool is_needed) {
+        SupervisorState unit;
+        bool is_placed;
+
+        if (supervisor_state(entrance->config.supervisor, ENTRANCE_UNIT, &unit) < 0)
+                unit = (SupervisorState){0};
+        entrance->needs_load |= unit.main_pid != entrance->pid;
+        entrance->pid = unit.main_pid;
+        is_placed = entrance->config.is_placed(entrance->config.userdata, entrance->pid > 0);
+        if (entrance->has_files && !is_placed && entrance->pid == 0)
+                clear(entrance);
+        send_report(entrance);
+        if (!is_placed && !(leads && (is_needed || entrance->state))) {
+                unfollow(entrance);
+                if (leads)
+                        entrance_lead_unit(entrance, false);
+                return;
+        }
+        follow(entrance);
+        if (!entrance->state)
+                return;
+        make_plan(entrance);
+        if (is_placed && entrance->pid > 0)
+                load(entrance);
+        if (!leads || entrance->is_stale || entrance->reading || entrance_check(entrance, NULL) < 0)
+                return;
+        entrance_lead_certificates(entrance);
+        entrance_lead_unit(entrance, is_needed);
+}
+
+void entrance_run(Entrance *entrance, bool leads, Usec now) {
+        const json_t *routes = entrance_routes(entrance);
+
+        if (entrance->closed || !routes || !registry_is_loaded(entrance->config.registry) ||
+            !str_equals(entrance->machine->files_dir, FILES_DIRECTORY))
+                return;
+        entrance->now = now;
+        entrance->next = USEC_INFINITY;
+        run(entrance, leads && !entrance->machine->is_worker, json_array_size(routes) > 0);
+        if (entrance->next != USEC_INFINITY)
+                (void)uv_timer_start(&entrance->timer, on_timer, (entrance->next - now) / USEC_PER_MSEC + 1, 0);
+}
+
+void entrance_routes_changed(Entrance *entrance) {
+        entrance->needs_plan = true;
+        entrance->load.not_before = 0;
+        entrance->config.wake(entrance->config.userdata);
+}
+
+Entrance *entrance_new(const EntranceConfig *config) {
+        Entrance *entrance = calloc(1, sizeof(*entrance));
+
+        if (!entrance)
+                return NULL;
+        entrance->config = *config;
+        entrance->machine = sealing_config(config->sealing);
+        entrance->has_files = access(ENTRANCE_HOME, F_OK) == 0;
+        (void)uv_timer_init(config->loop, &entrance->timer);
+        entrance->timer.data = entrance;
+        return entrance;
+}
+
+void entrance_close(Entrance *entrance) {
+        if (!entrance || entrance->closed)
+                return;
+        entrance->closed = true;
+        unfollow(entrance);
+        entrance->report_call = store_call_cancel(entrance->report_call);
+        entrance->loading = entrance_task_cancel(entrance->loading);
+        entrance->ordering = entrance_task_cancel(entrance->ordering);
+        uv_close((uv_handle_t *)&entrance->timer, NULL);
+}
+
+Entrance *entrance_free(Entrance *entrance) {
+        if (!entrance)
+                return NULL;
+        entrance_plan_deinit(&entrance->plan);
+        json_decref(entrance->order);
+        free(entrance->report);
+        free(entrance);
+        return NULL;
+}

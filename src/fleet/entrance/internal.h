@@ -1,0 +1,61 @@
+#pragma once
+/* What entrance.c, lead.c and lead-unit.c share. */
+#include "entrance/plan.h"
+#include "fleet/entrance/entrance.h"
+#include "fleet/entrance/task.h"
+#include "fleet/unit/unit.h"
+
+/* Something that is tried again, with growing pauses while it fails. */
+typedef struct Attempt {
+        Usec not_before;
+        unsigned failures;
+} Attempt;
+
+struct Entrance {
+        EntranceConfig config;
+        const SealingConfig *machine; /* its ID, its role and fleet's prefix */
+        uv_timer_t timer;
+        Usec now, next; /* of the run that is under way, and of the one that is needed after it */
+        bool closed;
+
+        /* following the records */
+        json_t *state; /* NULL: not read yet */
+        bool is_stale; /* they may have changed since the last reading began */
+        StoreCall *watch;
+        SealingJob *reading;
+        Attempt watching, fetch;
+        EntrancePlan plan;
+        bool needs_plan;
+
+        /* this machine's HAProxy */
+        bool needs_load, has_files;
+        pid_t pid;
+        EntranceTask *loading;
+        Attempt load, reporting;
+        char *report; /* what the store should have; NULL: nothing */
+        bool needs_report;
+        StoreCall *report_call;
+
+        /* leading */
+        bool writes_unit;
+        char unit_hash[UNIT_HASH_HEX_SIZE], version[SEAL_ID_SIZE]; /* of the text and the bundle being written */
+        Attempt unit, lead;
+        SealingJob *tending;
+        EntranceTask *ordering;
+        json_t *order;  /* "host" and "acme" of the one under way, and its result until that is stored */
+        unsigned waits; /* for machines that have not loaded a configuration yet */
+};
+
+/* Whether its pause is over. If not, the entrance runs again when it is. */
+bool entrance_may(Entrance *entrance, const Attempt *attempt);
+
+/* Notes how an attempt has ended, and wakes the daemon. It logs a failure that lasts. */
+void entrance_note(Entrance *entrance, Attempt *attempt, const char *what, const char *failure);
+
+/* A job whose `userdata` is the entrance. It takes `json`, which may be NULL. NULL without memory. */
+SealingJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, SealingJob *job),
+                            void (*done)(SealingJob *job), json_t *json);
+
+/* Both are called on the leader while `state` is current. */
+void entrance_lead_certificates(Entrance *entrance);
+void entrance_lead_unit(Entrance *entrance, bool is_needed);

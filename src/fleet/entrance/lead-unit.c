@@ -1,0 +1,129 @@
+/*
+ * The leader keeps the entrance's global unit while something is published. Port= reserves the ports. Files= names an empty
+ * bundle, only so that the unit runs where secrets may be. The text is replaced only when other machines are chosen, since
+ * that restarts HAProxy everywhere.
+ */
+#include <errno.h>
+
+#include "cluster/rules/text.h"
+#include "entrance/haproxy.h"
+#include "entrance/settings.h"
+#include "fleet/entrance/internal.h"
+#include "fleet/files/bundle.h"
+
+#define BUNDLE "faering-entrance"
+#define CONFIGURATION ENTRANCE_HOME "/current/" HAPROXY_MAIN_FILE
+
+#define UNIT_TEXT                                                                                                      \
+        "[Unit]\nDescription=Passes HTTP and HTTPS to published services\nStartLimitIntervalSec=0\n\n"                 \
+        "[Service]\nExecStart=/bin/sh -c \"until [ -e " CONFIGURATION " ]; do sleep 0.2; done; "                       \
+        "exec haproxy -W -S " ENTRANCE_MASTER_SOCKET " -f " CONFIGURATION "\"\n"                                       \
+        "KillMode=mixed\nSuccessExitStatus=143\nRestart=always\nRestartSec=1s\nLimitNOFILE=131072\n\n"                 \
+        "[X-Fleet]\nGlobal=true\nPort=80\nPort=443\nFiles=" BUNDLE "@%s\n%s%s%s"
+
+enum { MIRROR_MSEC = 100 }; /* for the mirror to hear of a write */
+
+/* The rest of the line that begins so. */
+static Slice value_of(const char *text, const char *start) {
+        const char *found = strstr(text, start);
+
+        return found ? (Slice){found + strlen(start), strcspn(found + strlen(start), "\n")} : (Slice){"", 0};
+}
+
+static void finish(Entrance *entrance, const char *failure) {
+        entrance->writes_unit = false;
+        entrance_note(entrance, &entrance->unit, "keep " ENTRANCE_UNIT, failure);
+        if (!failure)
+                entrance->unit.not_before = clock_monotonic() + MIRROR_MSEC * USEC_PER_MSEC;
+}
+
+static void on_written(void *userdata, const StoreReply *reply) {
+        finish(userdata, reply->r < 0 ? reply->error.text : NULL);
+}
+
+static void on_text_put(void *userdata, const StoreReply *reply) {
+        Entrance *entrance = userdata;
+        const RegistryUnit *unit;
+
+        if (reply->r < 0 || entrance->closed) {
+                on_written(entrance, reply);
+                return;
+        }
+        unit = registry_unit(entrance->config.registry, ENTRANCE_UNIT);
+        if ((unit && unit->hash ? registry_replace_unit : registry_create_unit)(
+                    entrance->config.registry, ENTRANCE_UNIT, entrance->unit_hash, on_written, entrance) < 0)
+                finish(entrance, "out of memory");
+}
+
+static int run_add_bundle(Vault *vault, SealingJob *job) {
+        const char *machines = json_string_value(job->json);
+        _cleanup_buffer_ Buffer packed = BUFFER_INIT;
+        char version[SEAL_ID_SIZE];
+
+        return bundle_pack(slice_from("{\"format\":1,\"files\":[]}"), &packed, &job->error)
+                       ?: vault_add_bundle(vault, BUNDLE, buffer_slice(&packed), false, version, &job->error)
+                       ?: vault_allow_voter(vault, job->config->machine, &job->error)
+                       ?: buffer_printf(&job->out, UNIT_TEXT, version, machines ? "MachineMetadata=" : "", machines ?: "",
+                                        machines ? "\n" : "");
+}
+
+static void on_bundle_added(SealingJob *job) {
+        Entrance *entrance = job->userdata;
+        _cleanup_unitfile_ UnitFile file = {0};
+        UnitHash hash;
+
+        if (job->r < 0 || unitfile_parse(&file, buffer_text(&job->out), NULL, &job->error) < 0 ||
+            unit_hash(&file, &hash) < 0) {
+                finish(entrance, job->error.text);
+                return;
+        }
+        unit_hash_to_hex(&hash, entrance->unit_hash);
+        if (registry_put_text(entrance->config.registry, entrance->unit_hash, text_of(&job->out), on_text_put,
+                              entrance) < 0)
+                finish(entrance, "out of memory");
+}
+
+static int run_remove_bundle(Vault *vault, SealingJob *job) {
+        const int r = vault_remove_bundle(vault, json_string_value(job->json) ?: "", &job->error);
+
+        return r == -ENOENT ? 0 : r;
+}
+
+static void on_bundle_removed(SealingJob *job) {
+        finish(job->userdata, job->r < 0 ? job->error.text : NULL);
+}
+
+static void on_destroyed(void *userdata, const StoreReply *reply) {
+        Entrance *entrance = userdata;
+
+        if (reply->r < 0 || entrance->closed ||
+            !entrance_submit(entrance, run_remove_bundle, on_bundle_removed,
+                             json_sprintf(BUNDLE "@%s", entrance->version)))
+                on_written(entrance, reply);
+}
+
+void entrance_lead_unit(Entrance *entrance, bool is_needed) {
+        const json_t *machines = json_object_get(json_object_get(entrance->state, "settings"), "machines");
+        Registry *registry = entrance->config.registry;
+        const RegistryUnit *unit = registry_unit(registry, ENTRANCE_UNIT);
+        const bool exists = unit && registry_unit_is_complete(unit);
+        const Slice version = value_of(exists ? unit->text : "", "\nFiles=" BUNDLE "@");
+
+        /* A unit of this name that somebody else has written is left alone. */
+        if (entrance->writes_unit || (exists ? version.length == 0 : !is_needed) ||
+            !entrance_may(entrance, &entrance->unit))
+                return;
+        if (!is_needed) {
+                (void)snprintf(entrance->version, sizeof(entrance->version), "%.*s", (int)version.length, version.data);
+                entrance->writes_unit = registry_destroy_unit(registry, ENTRANCE_UNIT, on_destroyed, entrance) >= 0;
+        } else if (!json_object_get(entrance->state, "authority")) {
+                return; /* its first write makes the key of the sealed files */
+        } else if (!exists || !slice_equals(value_of(unit->text, "\nMachineMetadata="),
+                                            slice_from(json_string_value(machines) ?: ""))) {
+                entrance->writes_unit =
+                        entrance_submit(entrance, run_add_bundle, on_bundle_added, json_deep_copy(machines));
+        } else if (unit->desired_index == 0) {
+                entrance->writes_unit =
+                        registry_set_desired(registry, ENTRANCE_UNIT, UNIT_LAUNCHED, on_written, entrance) >= 0;
+        }
+}

@@ -1,0 +1,178 @@
+/*
+ * The leader's work on certificates: it makes the local CA, signs for new names, and orders one certificate at a time.
+ * Every write compares and swaps, so two leaders at once cost at most one order.
+ */
+#include <errno.h>
+
+#include "base/log.h"
+#include "cluster/rules/text.h"
+#include "entrance/settings.h"
+#include "fleet/entrance/certificates.h"
+#include "fleet/entrance/internal.h"
+
+enum {
+        CHANGES_MAX = 250, /* of one job, so that other jobs get their turn */
+        WAIT_MSEC = 250,
+        WAITS_MAX = 120, /* for a machine that neither loads a configuration nor says why */
+};
+
+/* ---- in a thread ---- */
+
+static int make_authority(json_t *record, void *userdata, Error *error) {
+        (void)userdata;
+        return json_object_size(record) > 0 ? 0 : certificate_make_authority(record, time(NULL), error);
+}
+
+static int set_local(json_t *record, void *certificate, Error *error) {
+        (void)error;
+        return json_object_set(record, "local", certificate) < 0 ? -ENOMEM : 0;
+}
+
+static int forget(json_t *record, void *userdata, Error *error) {
+        (void)userdata;
+        (void)error;
+        return json_object_clear(record);
+}
+
+/* job->json has "authority" unless there is none yet, and the hosts of "sign" and "drop". */
+static int run_tend(Vault *vault, SealingJob *job) {
+        const json_t *authority = json_object_get(job->json, "authority"), *item;
+        Error *error = &job->error;
+        size_t i;
+
+        if (!authority)
+                return vault_change_entrance(vault, "authority", NULL, make_authority, NULL, error);
+        json_array_foreach (json_object_get(job->json, "sign"), i, item) {
+                json_auto_t *certificate = NULL;
+                const char *host = json_string_value(item);
+                const int r = certificate_sign_locally(authority, host, time(NULL), &certificate, error)
+                                      ?: vault_change_entrance(vault, "names", host, set_local, certificate, error);
+
+                if (r < 0)
+                        return r;
+        }
+        json_array_foreach (json_object_get(job->json, "drop"), i, item) {
+                const int r = vault_change_entrance(vault, "names", json_string_value(item), forget, NULL, error);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+static int note_order(json_t *record, void *order, Error *error) {
+        const json_t *acme = json_object_get(order, "acme"), *certificate = json_object_get(order, "certificate");
+
+        (void)error;
+        return certificate ? entrance_note_success(record, acme, certificate)
+                           : entrance_note_failure(record, acme, json_text(order, "problem"), time(NULL));
+}
+
+static int run_store_order(Vault *vault, SealingJob *job) {
+        return vault_change_entrance(vault, "names", json_text(job->json, "host"), note_order, job->json, &job->error);
+}
+
+static int run_read_reports(Vault *vault, SealingJob *job) {
+        return entrance_read_reports(vault, &job->json, &job->error);
+}
+
+/* ---- on the loop ---- */
+
+static void on_tended(SealingJob *job) {
+        Entrance *entrance = job->userdata;
+
+        entrance->tending = NULL;
+        entrance->is_stale = true;
+        if (job->r >= 0 && job->run == run_store_order)
+                json_decref(take_ptr(entrance->order));
+        entrance_note(entrance, &entrance->lead, "store the entrance's certificates",
+                      job->r < 0 ? job->error.text : NULL);
+}
+
+static void on_ordered(void *userdata, const json_t *result) {
+        Entrance *entrance = userdata;
+        const char *host = json_text(entrance->order, "host");
+
+        entrance->ordering = NULL;
+        if (json_object_get(result, "certificate"))
+                log_info("got a certificate for %s", host);
+        else
+                log_warning("cannot get a certificate for %s: %s", host, json_text(result, "problem"));
+        (void)json_object_update(entrance->order, (json_t *)result);
+        entrance->config.wake(entrance->config.userdata);
+}
+
+/* A failed order counts against the CA's limits, so the machines must be ready for its challenge. Fills `addresses`. */
+static bool machines_are_ready(const Entrance *entrance, const json_t *reports, json_t *addresses) {
+        size_t ready = 0, starting = 0;
+
+        map_foreach (registry_machines(entrance->config.registry), entry) {
+                const RegistryMachine *machine = entry->value;
+                const json_t *report = json_object_get(reports, machine->id);
+                const bool has_unit = registry_state(entrance->config.registry, machine->id, ENTRANCE_UNIT);
+
+                if (!machine->present)
+                        continue;
+                (void)json_array_append_new(addresses, json_string(machine->record.address));
+                ready += has_unit && report && !json_object_get(report, "problem");
+                starting += has_unit && !report;
+        }
+        return ready > 0 && (starting == 0 || entrance->waits >= WAITS_MAX);
+}
+
+static void on_reports_read(SealingJob *job) {
+        Entrance *entrance = job->userdata;
+        json_auto_t *addresses = json_array(), *order = NULL;
+        Error error = job->error;
+        int r = job->r;
+
+        entrance->tending = NULL;
+        if (entrance->closed || !entrance->plan.order || entrance->is_stale || entrance->reading || !entrance->state) {
+                entrance->config.wake(entrance->config.userdata);
+                return;
+        }
+        if (r >= 0 && !machines_are_ready(entrance, job->json, addresses)) {
+                entrance_note(entrance, &entrance->lead, "", NULL);
+                entrance->lead.not_before =
+                        clock_monotonic() +
+                        (++entrance->waits < WAITS_MAX ? WAIT_MSEC * USEC_PER_MSEC : sealing_pause(WAITS_MAX));
+                return;
+        }
+        order = json_pack("{ss,sO,sO,sO}", "host", entrance->plan.order, "acme",
+                          json_object_get(json_object_get(entrance->state, "settings"), "acme"), "account",
+                          json_object_get(json_object_get(entrance->state, "authority"), "account"), "addresses",
+                          addresses);
+        r = r
+                    ?: entrance_task_start(entrance->config.loop, "order", order, on_ordered, entrance,
+                                           &entrance->ordering, &error);
+        if (r >= 0)
+                entrance->order = take_ptr(order);
+        entrance->waits = 0;
+        entrance_note(entrance, &entrance->lead, "order a certificate", r < 0 ? error.text : NULL);
+}
+
+static json_t *list_some(const StringList *hosts) {
+        json_t *list = json_array();
+
+        for (size_t i = 0; i < min_of(hosts->length, (size_t)CHANGES_MAX); i++)
+                (void)json_array_append_new(list, json_string(hosts->items[i]));
+        return list;
+}
+
+void entrance_lead_certificates(Entrance *entrance) {
+        const json_t *authority = json_object_get(entrance->state, "authority");
+        const EntrancePlan *plan = &entrance->plan;
+
+        if (entrance->tending || !entrance_may(entrance, &entrance->lead))
+                return;
+        if (entrance->order && !entrance->ordering)
+                entrance->tending =
+                        entrance_submit(entrance, run_store_order, on_tended, json_deep_copy(entrance->order));
+        else if (plan->sign.length > 0 || (plan->drop.length > 0 && authority))
+                entrance->tending =
+                        entrance_submit(entrance, run_tend, on_tended,
+                                        json_pack("{so*,so,so}", "authority", json_deep_copy(authority), "sign",
+                                                  list_some(&plan->sign), "drop", list_some(&plan->drop)));
+        else if (plan->order && !entrance->order)
+                entrance->tending = entrance_submit(entrance, run_read_reports, on_reports_read, NULL);
+}

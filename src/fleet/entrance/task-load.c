@@ -1,0 +1,235 @@
+/*
+ * Makes HAProxy run the configuration that the routes lead to. Each configuration has a folder that is named by its digest,
+ * and a link points at the one in force; the unit waits for that link. HAProxy tells the digest that it runs, so a task
+ * that was cut short is simply done again.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <openssl/sha.h>
+#include <pwd.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include "base/encode.h"
+#include "cluster/rules/text.h"
+#include "entrance/haproxy.h"
+#include "entrance/settings.h"
+#include "fleet/entrance/task.h"
+#include "os/file.h"
+#include "os/run-program.h"
+
+#define CURRENT ENTRANCE_HOME "/current"
+#define JAIL ENTRANCE_HOME "/" HAPROXY_JAIL
+
+CLEANUP_DEFINE(DIR, closedir)
+
+enum {
+        MARK_BYTES = 8,
+        MARK_SIZE = 2 * MARK_BYTES + 1,
+        NOBODY = 65534,
+        ANSWER_SECONDS = 20, /* a worker that is starting answers only when it has read all certificates */
+        LOAD_SECONDS = 20,
+        POLL_USEC = 20000,
+};
+
+/* ---- HAProxy's sockets ---- */
+
+static int command(const char *path, const char *line, Buffer *answer) {
+        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        struct sockaddr_un address = {.sun_family = AF_UNIX};
+        const struct timeval patience = {.tv_sec = ANSWER_SECONDS};
+        char piece[4096];
+        ssize_t length;
+
+        TEXT_COPY(address.sun_path, path);
+        if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) < 0 ||
+            setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) < 0 ||
+            connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+            send(fd, line, strlen(line), MSG_NOSIGNAL) < 0 || shutdown(fd, SHUT_WR) < 0)
+                return -errno;
+        while ((length = read(fd, piece, sizeof(piece))) > 0)
+                (void)buffer_append(answer, piece, (size_t)length);
+        return 0;
+}
+
+/* False: HAProxy does not run. */
+static bool ask_mark(char mark[static MARK_SIZE]) {
+        static const char label[] = "\ndescription: ";
+        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
+        const bool runs = command(ENTRANCE_HOME "/" HAPROXY_STATS_SOCKET, "show info\n", &answer) >= 0;
+        const char *found = strstr(text_of(&answer), label);
+
+        text_copy(mark, MARK_SIZE, found ? found + strlen(label) : "");
+        return runs;
+}
+
+/* ---- this machine ---- */
+
+static int check_ports(Error *error) {
+        static const uint16_t ports[] = {80, 443};
+
+        for (size_t i = 0; i < 2 * ARRAY_SIZE(ports); i++) {
+                const struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(ports[i / 2])};
+                const struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(ports[i / 2])};
+                _cleanup_close_ int fd = socket(i % 2 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+                if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
+                    (i % 2 ? bind(fd, (const struct sockaddr *)&six, sizeof(six))
+                           : bind(fd, (const struct sockaddr *)&four, sizeof(four))) < 0 &&
+                    errno == EADDRINUSE)
+                        return error_set(error, -EADDRINUSE, "another program has port %u; \"ss -ltnp\" there names it",
+                                         ports[i / 2]);
+        }
+        return 0;
+}
+
+static int prepare_site(HaproxySite *site, Error *error) {
+        const struct passwd *user = getpwnam("haproxy");
+        _cleanup_close_ int probe = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        int r = file_make_folder(ENTRANCE_HOME, 0700, error) ?: file_make_folder(JAIL, 0500, error);
+
+        if (r < 0)
+                return r;
+        site->has_ipv6 = probe >= 0;
+        site->uid = user ? user->pw_uid : NOBODY;
+        site->gid = user ? user->pw_gid : NOBODY;
+        if (chown(JAIL, site->uid, site->gid) == 0)
+                return 0;
+        if (errno != EINVAL)
+                return error_set_errno(error, -errno, "cannot give " JAIL " to HAProxy's user");
+        site->uid = site->gid = 0; /* a user namespace with a single user, who is not root outside */
+        return 0;
+}
+
+/* ---- files ---- */
+
+static int make_mark(HaproxySite site, char mark[static MARK_SIZE], Error *error) {
+        _cleanup_buffer_ Buffer hex = BUFFER_INIT;
+        uint8_t digest[SHA256_DIGEST_LENGTH];
+        _cleanup_free_ char *text = NULL;
+        json_auto_t *files = NULL;
+        int r;
+
+        site.folder = site.mark = "";
+        r = haproxy_configure(&site, &files, error);
+        if (r < 0)
+                return r;
+        text = json_dumps(files, JSON_COMPACT);
+        if (!text || !SHA256((const uint8_t *)text, strlen(text), digest) || encode_hex(&hex, digest, MARK_BYTES) < 0)
+                return -ENOMEM;
+        text_copy(mark, MARK_SIZE, text_of(&hex));
+        return 0;
+}
+
+static int write_files(const HaproxySite *site, Error *error) {
+        json_auto_t *files = NULL;
+        const json_t *content;
+        const char *name;
+        int r = haproxy_configure(site, &files, error) ?: file_make_folder(site->folder, 0700, error);
+
+        if (r < 0)
+                return r;
+        json_object_foreach (files, name, content) {
+                _cleanup_free_ char *path = str_printf("%s/%s", site->folder, name);
+
+                r = path ? file_replace(path, 0600, slice_from(json_string_value(content)), false, error) : -ENOMEM;
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+static int check_files(const char *folder, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/" HAPROXY_MAIN_FILE, folder);
+        const int r =
+                path ? run_program((const char *const[]){"haproxy", "-c", "-f", path, NULL}, slice_from(""), error)
+                     : -ENOMEM;
+
+        return r == -EIO ? error_prefix(error, r, "the new configuration is refused, so the earlier one stays") : r;
+}
+
+/* With "" there is no link afterwards. */
+static int point_at(const char *mark, Error *error) {
+        (void)unlink(*mark ? CURRENT ".new" : CURRENT);
+        if (*mark && (symlink(mark, CURRENT ".new") < 0 || rename(CURRENT ".new", CURRENT) < 0))
+                return error_set_errno(error, -errno, "cannot replace " CURRENT);
+        return 0;
+}
+
+static void read_link(char mark[static MARK_SIZE]) {
+        mark[max_of(readlink(CURRENT, mark, MARK_SIZE - 1), (ssize_t)0)] = '\0';
+}
+
+/* Workers have read all their files when they start. */
+static void remove_unused(void) {
+        _cleanup_(closedirp) DIR *home = opendir(ENTRANCE_HOME);
+        const struct dirent *entry;
+        char current[MARK_SIZE];
+
+        read_link(current);
+        while (home && (entry = readdir(home))) {
+                _cleanup_free_ char *path = str_printf(ENTRANCE_HOME "/%s", entry->d_name);
+
+                if (path && strspn(entry->d_name, "0123456789abcdef") == MARK_SIZE - 1 &&
+                    !str_equals(entry->d_name, current))
+                        (void)file_remove_tree(path, NULL);
+        }
+}
+
+/* ---- loading ---- */
+
+/* A HAProxy that was starting may have read the earlier link, so the reload is asked for once it answers. */
+static int await_mark(const char *wanted, Error *error) {
+        const Usec deadline = clock_monotonic() + LOAD_SECONDS * USEC_PER_SEC;
+        bool has_asked = false, runs;
+        char mark[MARK_SIZE];
+
+        do {
+                _cleanup_buffer_ Buffer answer = BUFFER_INIT;
+
+                runs = ask_mark(mark);
+                if (str_equals(mark, wanted))
+                        return 0;
+                if (*mark && !has_asked)
+                        has_asked = command(ENTRANCE_MASTER_SOCKET, "reload\n", &answer) >= 0;
+                (void)usleep(POLL_USEC);
+        } while (clock_monotonic() < deadline);
+        if (!runs && check_ports(error) < 0)
+                return -EADDRINUSE;
+        return error_set(error, -ETIMEDOUT, "HAProxy %s; \"faering fleet journal " ENTRANCE_UNIT "\" says why",
+                         runs ? "has not taken the new configuration" : "does not start");
+}
+
+static int load(HaproxySite site, Error *error) {
+        char mark[MARK_SIZE], running[MARK_SIZE], before[MARK_SIZE], folder[sizeof(ENTRANCE_HOME "/") + MARK_SIZE];
+        const bool runs = ask_mark(running);
+        int r = prepare_site(&site, error) ?: make_mark(site, mark, error);
+
+        if (r < 0)
+                return r;
+        read_link(before);
+        if (str_equals(running, mark) && str_equals(before, mark))
+                return 0;
+        if (!runs && !*before && check_ports(error) < 0)
+                return -EADDRINUSE;
+        (void)snprintf(folder, sizeof(folder), ENTRANCE_HOME "/%s", mark);
+        site.folder = folder;
+        site.mark = mark;
+        r = write_files(&site, error) ?: check_files(folder, error) ?: point_at(mark, error) ?: await_mark(mark, error);
+        if (r < 0)
+                (void)point_at(r == -EADDRINUSE ? "" : before, NULL);
+        return r;
+}
+
+int entrance_task_load(const json_t *input, json_t *result, Error *error) {
+        const int r = load((HaproxySite){.state = json_object_get(input, "state"),
+                                         .routes = json_object_get(input, "routes"),
+                                         .now = time(NULL),
+                                         .home = ENTRANCE_HOME},
+                           error);
+
+        (void)result;
+        remove_unused();
+        return r;
+}

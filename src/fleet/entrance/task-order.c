@@ -1,0 +1,115 @@
+/*
+ * Orders one certificate with dehydrated, in a folder that lasts only as long. Its files for challenges are not used:
+ * every HAProxy can answer by itself.
+ */
+#include <errno.h>
+
+#include "base/encode.h"
+#include "cluster/rules/text.h"
+#include "entrance/failure.h"
+#include "fleet/entrance/certificates.h"
+#include "fleet/entrance/task.h"
+#include "os/file.h"
+#include "os/run-program.h"
+
+#define FOLDER "/run/faering/entrance-order"
+
+enum { RUN_SECONDS = 180, NONCE_ATTEMPTS = 8 };
+
+/* dehydrated reads the file as a shell script. */
+static int write_settings(const json_t *acme, Error *error) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        const char *root = json_text(acme, "root");
+
+        (void)buffer_printf(&text,
+                            "BASEDIR=" FOLDER "\nWELLKNOWN=" FOLDER "\nCURL_OPTS='--globoff --max-time 30%s'\nCA=",
+                            *root ? " --cacert " FOLDER "/root.pem" : "");
+        (void)shell_quote(slice_from(json_text(acme, "server")), &text);
+        (void)buffer_append_string(&text, "\nCONTACT_EMAIL=");
+        (void)shell_quote(slice_from(json_text(acme, "email")), &text);
+        (void)buffer_append_byte(&text, '\n');
+        return buffer_failed(&text) ?: file_replace(FOLDER "/config", 0600, buffer_slice(&text), false, error)
+                       ?: file_replace(FOLDER "/root.pem", 0600, slice_from(root), false, error);
+}
+
+/* Of fleet's variables, only those that name a proxy are passed on. */
+static int make_environment(StringList *to) {
+        for (char **variable = environ; *variable; variable++)
+                if ((strncasecmp(*variable, "https_proxy=", strlen("https_proxy=")) == 0 ||
+                     strncasecmp(*variable, "no_proxy=", strlen("no_proxy=")) == 0) &&
+                    string_list_add(to, *variable) < 0)
+                        return -ENOMEM;
+        return string_list_add(to, "PATH=/usr/sbin:/usr/bin:/sbin:/bin") ?: string_list_add(to, "TMPDIR=" FOLDER)
+                       ?: string_list_add(to, "LC_ALL=C");
+}
+
+/* `output` gets its standard output, and `log` its errors. */
+static int run_dehydrated(const char *verb, const char *argument, Buffer *output, Buffer *log, Error *error) {
+        _cleanup_string_list_ StringList environment = {0};
+        int r = make_environment(&environment);
+        const RunProgram program = {.argv = (const char *const[]){"/bin/sh", "-c", "exec \"$0\" \"$@\" 2>log",
+                                                                  "dehydrated", "--config", FOLDER "/config",
+                                                                  "--privkey", FOLDER "/account.pem", "--no-lock", verb,
+                                                                  argument, NULL},
+                                    .environment = (const char *const *)environment.items,
+                                    .directory = FOLDER,
+                                    .out = -1,
+                                    .seconds = RUN_SECONDS};
+
+        if (r < 0)
+                return r;
+        for (unsigned attempt = 1;; attempt++) {
+                buffer_clear(output);
+                buffer_clear(log);
+                r = run_program_with(&program, output, error);
+                if (r == -ETIMEDOUT)
+                        return error_set(error, r, "the ACME server has not finished within %d seconds", RUN_SECONDS);
+                if (r != -EIO)
+                        return r;
+                (void)file_read(FOLDER "/log", FILE_SMALL_MAX, log, NULL);
+                if (attempt == NONCE_ATTEMPTS || !entrance_failure_is_passing(text_of(log)))
+                        return r;
+        }
+}
+
+static int explain(const json_t *input, const char *log, Error *error) {
+        _cleanup_string_list_ StringList addresses = {0};
+        _cleanup_buffer_ Buffer reason = BUFFER_INIT;
+        const json_t *address;
+        size_t i;
+
+        json_array_foreach (json_object_get(input, "addresses"), i, address)
+                (void)string_list_add(&addresses, json_string_value(address) ?: "");
+        entrance_explain_failure(log, &addresses, &reason);
+        return error_set(error, -EREMOTEIO, "%s", text_of(&reason));
+}
+
+static int order(const json_t *input, json_t **ret, Error *error) {
+        _cleanup_secret_ Buffer key = BUFFER_INIT, request = BUFFER_INIT, chain = BUFFER_INIT, log = BUFFER_INIT;
+        int r;
+
+        if (!run_program_is_there("dehydrated"))
+                return error_set(error, -ENOENT, "dehydrated is not installed on the voter that orders certificates");
+        r = file_remove_tree(FOLDER, error) ?: file_make_folder(FOLDER, 0700, error)
+                    ?: write_settings(json_object_get(input, "acme"), error)
+                    ?: file_replace(FOLDER "/account.pem", 0600, slice_from(json_text(input, "account")), false, error)
+                    ?: certificate_make_request(json_text(input, "host"), &key, &request, error)
+                    ?: file_replace(FOLDER "/request.pem", 0600, buffer_slice(&request), false, error);
+        if (r < 0)
+                return r;
+        /* For a key that it knows, the server only names the account. */
+        r = run_dehydrated("--register", "--accept-terms", &chain, &log, error)
+                    ?: run_dehydrated("--signcsr", FOLDER "/request.pem", &chain, &log, error);
+        if (r < 0)
+                return r == -EIO ? explain(input, text_of(&log), error) : r;
+        r = certificate_import(buffer_text(&chain), buffer_text(&key), time(NULL), ret, error);
+        return r < 0 ? error_prefix(error, r, "the CA's answer cannot be used") : 0;
+}
+
+int entrance_task_order(const json_t *input, json_t *result, Error *error) {
+        json_t *certificate = NULL;
+        const int r = order(input, &certificate, error);
+
+        (void)file_remove_tree(FOLDER, NULL);
+        return r < 0 ? r : json_object_set_new(result, "certificate", certificate) < 0 ? -ENOMEM : 0;
+}

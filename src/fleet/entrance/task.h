@@ -1,0 +1,36 @@
+#pragma once
+/*
+ * Work that waits for other programs: loading a configuration into HAProxy, and ordering a certificate. The daemon runs
+ * its own program again for each task, with JSON on standard input and output. So the task can block, is of the daemon's
+ * release, and gives its memory back.
+ */
+#include <jansson.h>
+
+#include "os/process.h"
+
+/* argv[0] of such a process; argv[1] is the task's name. */
+#define ENTRANCE_TASK_PROGRAM "faering-entrance"
+
+#define ENTRANCE_HOME "/run/faering/entrance"
+#define ENTRANCE_MASTER_SOCKET ENTRANCE_HOME "/master.sock"
+
+typedef struct EntranceTask EntranceTask;
+
+/* `result` is borrowed. It has the member "problem" if the task has failed. */
+typedef void EntranceTaskDone(void *userdata, const json_t *result);
+
+/* `done` is never called from within. */
+int entrance_task_start(uv_loop_t *loop, const char *name, const json_t *input, EntranceTaskDone *done, void *userdata,
+                        EntranceTask **ret, Error *error);
+
+/* Kills it, and `done` is not called. Takes NULL, and returns NULL. */
+EntranceTask *entrance_task_cancel(EntranceTask *task);
+
+/* The main function of the task's process. */
+int entrance_task_main(const char *name);
+
+/* "load" gets "state" and "routes". It does nothing if HAProxy already runs what they lead to. */
+int entrance_task_load(const json_t *input, json_t *result, Error *error);
+
+/* "order" gets "host", "acme", "account" and "addresses", and gives "certificate". */
+int entrance_task_order(const json_t *input, json_t *result, Error *error);

@@ -1,0 +1,125 @@
+/* The entrance's settings and certificates: sealed JSON objects, which this file knows only by their format. */
+#include <errno.h>
+
+#include "fleet/files/vault.h"
+#include "storeclient/node-walk.h"
+
+enum { FORMAT = 1, RECORD_BYTES_MAX = 512 << 10 };
+
+static int open_record(Vault *vault, const StoreNode *node, json_t **ret, Error *error) {
+        _cleanup_secret_ Buffer text = BUFFER_INIT;
+        json_auto_t *record = NULL;
+        json_int_t format;
+        const int r = vault_open(vault, node, &text, error);
+
+        if (r < 0)
+                return error_prefix(error, r, "%s", node->key);
+        record = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
+        format = json_integer_value(json_object_get(record, "format"));
+        if (format > FORMAT)
+                return error_set(error, -ENOTSUP, "%s has format %lld, and this release knows only format %d",
+                                 node->key, (long long)format, FORMAT);
+        if (format != FORMAT)
+                return error_set(error, -EBADMSG, "%s is damaged", node->key);
+        *ret = take_ptr(record);
+        return 0;
+}
+
+int vault_read_entrance(Vault *vault, json_t **ret, Error *error) {
+        const StoreRequest request = {.verb = STORE_GET, .key = VAULT_ENTRANCE, .recursive = true, .quorum = true};
+        _cleanup_store_reply_ StoreReply reply = {0};
+        json_auto_t *state = json_pack("{s{},s{}}", "names", "own");
+        int r = state ? vault_ask(vault, &request, &reply, error) : -ENOMEM;
+        const StoreNode *node;
+        StoreNodeWalk walk;
+
+        if (r < 0 && r != -ENOENT)
+                return r;
+        store_node_walk_begin(&walk, r < 0 ? &(StoreNode){0} : reply.node);
+        while (reply.node && (node = store_node_walk_next(&walk))) {
+                const char *path = node->key + strlen(VAULT_ENTRANCE "/"), *slash = strchr(path, '/');
+                json_t *parent = slash ? json_object_getn(state, path, (size_t)(slash - path)) : state, *record = NULL;
+
+                if (!node->value || !parent)
+                        continue;
+                r = open_record(vault, node, &record, error);
+                if (r < 0)
+                        return r;
+                if (json_object_set_new(parent, store_node_name(node), record) < 0)
+                        return -ENOMEM;
+        }
+        *ret = take_ptr(state);
+        return 0;
+}
+
+int vault_share_entrance(Vault *vault, Buffer *to, Error *error) {
+        _cleanup_free_ char *text = NULL;
+        json_auto_t *state = NULL;
+        const int r = vault_read_entrance(vault, &state, error);
+        json_t *authority = json_object_get(state, "authority");
+
+        if (r < 0)
+                return r;
+        (void)json_object_del(json_object_get(authority, "ca"), "key");
+        (void)json_object_del(authority, "account");
+        text = json_dumps(state, JSON_COMPACT);
+        return text ? buffer_append_string(to, text) : -ENOMEM;
+}
+
+static int write_record(Vault *vault, const char *key, uint64_t index, json_t *record, Error *error) {
+        _cleanup_free_ char *text = NULL;
+
+        if (json_object_size(record) == 0)
+                return vault_ask(vault, &(StoreRequest){.verb = STORE_DELETE, .key = key, .prev_index = index}, NULL,
+                                 error);
+        if (json_object_set_new(record, "format", json_integer(FORMAT)) < 0)
+                return -ENOMEM;
+        text = json_dumps(record, JSON_COMPACT);
+        if (text && strlen(text) > RECORD_BYTES_MAX)
+                return error_set(error, -EFBIG, "the entrance's settings have at most 512 KiB");
+        return text ? vault_put(vault, key, index, slice_from(text), error) : -ENOMEM;
+}
+
+/* Without `change` it only seals the record anew. */
+static int try_change(Vault *vault, const char *key, VaultChange *change, void *userdata, Error *error) {
+        _cleanup_store_reply_ StoreReply reply = {0};
+        json_auto_t *before = NULL, *record = NULL;
+        int r = vault_get(vault, key, true, &reply, error) ?: open_record(vault, reply.node, &before, error);
+
+        if (r < 0 && r != -ENOENT)
+                return r;
+        (void)json_object_del(before, "format");
+        record = before ? json_deep_copy(before) : json_object();
+        if (!record)
+                return -ENOMEM;
+        r = change ? change(record, userdata, error) : 0;
+        if (r < 0 || (before ? change && json_equal(before, record) : json_object_size(record) == 0))
+                return r;
+        return write_record(vault, key, before ? reply.node->modified : 0, record, error);
+}
+
+int vault_change_entrance(Vault *vault, const char *kind, const char *name, VaultChange *change, void *userdata,
+                          Error *error) {
+        _cleanup_free_ char *key = str_printf(VAULT_ENTRANCE "/%s%s%s", kind, name ? "/" : "", name ?: "");
+        int r = vault->ring_index > 0 ? 0 : vault_settle_keys(vault, KEYS_CREATED, error);
+
+        if (r < 0)
+                return r;
+        for (unsigned round = 0; round < VAULT_ROUNDS; round++) {
+                const uint64_t before = vault->ring_index;
+                const int changed = try_change(vault, key, change, userdata, error);
+
+                if (changed < 0 && changed != -EEXIST && changed != -ENOKEY)
+                        return changed;
+                r = vault_settle_keys(vault, KEYS_EXISTING, error);
+                if (r < 0)
+                        return r;
+                if (changed >= 0 && vault->ring_index == before)
+                        return 0;
+                if (changed == -ENOKEY && vault->ring_index == before)
+                        return changed;
+                if (changed >= 0) /* a replacement of the key that began meanwhile may have missed the record */
+                        change = NULL;
+        }
+        return vault_fail_busy(error);
+}
