@@ -19,7 +19,8 @@ from hosts import wait_until
 OUTSIDE = "192.0.2.100"
 SECONDS = 20
 SILENCE_SECONDS = 0.5  # only where nothing may come
-MACHINE = """mkdir /dev/net; mknod /dev/net/tun c 10 200
+WITH_TUN = "mkdir /dev/net; mknod /dev/net/tun c 10 200"
+MACHINE = WITH_TUN + """
 echo 0 >/proc/sys/net/ipv4/ip_forward; echo 0 >/proc/sys/net/ipv4/icmp_ratelimit
 echo nameserver {outside} >/run/resolv.conf; mount --bind /run/resolv.conf /etc/resolv.conf
 ip link add eth0 type veth peer name port{n} netns {switch}; nsenter -n -t {switch} ip link set port{n} master switch up

@@ -69,11 +69,11 @@ def start_error(engine: Engine, network: str, status: int) -> str:
 
 
 @contextlib.contextmanager
-def steady_requests(pid: int, address: str) -> Iterator[None]:
+def steady_requests(pid: int, address: str, port: int = 80) -> Iterator[None]:
     """No new connection fails meanwhile."""
     def keep_asking() -> None:
         while not stop.wait(0.005) or not answers:
-            answers.append(ask(pid, address))
+            answers.append(ask(pid, address, port))
 
     stop, answers = threading.Event(), []
     thread = threading.Thread(target=keep_asking)
@@ -336,9 +336,10 @@ def wireguard_go(engine: Engine) -> list[int]:
 @pytest.mark.parametrize("end", [Engine.kill, Engine.stop])
 def test_traffic_goes_on_while_the_engine_is_away(lab: Lab, end):
     programs = wireguard_go(lab.engines[1])
-    with connect(lab.pids["front"], WEB) as held, steady_requests(lab.pids["front"], WEB), steady_requests(lab.pids["web2"], FRONT):
+    with connect(lab.pids["front"], WEB) as held, steady_requests(lab.pids["front"], WEB), steady_requests(lab.pids["web2"], FRONT), \
+            steady_requests(lab.outside, "192.0.2.1", 8080):
         end(lab.engines[1])
-        assert ask(lab.pids["front"], WEB) == f"web2 from {FRONT}" and ask(lab.outside, "192.0.2.1", 8080) == f"web1 from {OUTSIDE}"
+        assert ask(lab.pids["front"], WEB) == f"web2 from {FRONT}"
         lab.engines[1].start()
         assert say(held) == f"web2 from {FRONT}"
     assert resolve(lab, "front", "web") == [WEB] and ask(lab.outside, "192.0.2.1", 8080) == f"web1 from {OUTSIDE}"

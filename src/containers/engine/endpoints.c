@@ -147,6 +147,7 @@ int endpoints_claim(Container *container, Error *error) {
 
         if (!container->engine->network || !container->has_network)
                 return 0;
+        container_network_keep_namespace(container->engine->network, container->id, container->pid);
         for (size_t i = 0; r >= 0 && i < container->n_endpoints; i++) {
                 Endpoint *endpoint = &container->endpoints[i];
                 ContainerNetwork *network = endpoint_network(container, endpoint);

@@ -68,6 +68,7 @@ struct ContainerNetwork {
         Firewall *firewall;    /* likewise */
         char *trouble;         /* with it, as it was last noted */
         void (*note)(const char *text);
+        bool is_swept; /* of the first: all containers that run have made their claims */
         bool routed; /* `bridge` is then a pattern for the names of its links */
         void (*rules_lost)(void *userdata);
         void *userdata;
@@ -129,6 +130,8 @@ static int format_rules(const ContainerNetwork *network, Buffer *text) {
 
         if (!ports)
                 return -ENOMEM;
+        if (network->routed && !network->first->is_swept)
+                return 0; /* the earlier engine's table keeps the ports open meanwhile */
         map_foreach (&network->members, entry) {
                 const Member *member = entry->value;
 
@@ -538,6 +541,14 @@ int container_network_make(ContainerNetwork *network, const char *id, Error *err
         if (r < 0)
                 remove_namespace(path);
         return r;
+}
+
+void container_network_keep_namespace(const ContainerNetwork *network, const char *id, pid_t pid) {
+        _cleanup_free_ char *path = container_network_namespace(network, id), *source = str_printf("/proc/%d/ns/net", (int)pid);
+        _cleanup_close_ int file = path && source ? open(path, O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400) : -1;
+
+        if (file >= 0 && mount(source, path, NULL, MS_BIND, NULL) < 0)
+                (void)unlink(path);
 }
 
 /* ---- members ---- */
@@ -997,4 +1008,8 @@ void container_network_sweep(ContainerNetwork *network) {
         }
         if (directory)
                 (void)closedir(directory);
+        network->is_swept = true;
+        list_foreach (&network->others, node)
+                container_of(node, ContainerNetwork, link)->lacks_rules |= container_of(node, ContainerNetwork, link)->routed;
+        write_lacking_rules(network);
 }

@@ -92,6 +92,10 @@ char *container_network_namespace(const ContainerNetwork *network, const char *i
 /* Makes a namespace with only its loopback. What is left of an earlier one of that id goes before. */
 int container_network_make(ContainerNetwork *network, const char *id, Error *error);
 
+/* Makes that file again for a container that runs, if it is missing: release 0.2.0 removes it when it knows none of the container's
+ * networks. */
+void container_network_keep_namespace(const ContainerNetwork *network, const char *id, pid_t pid);
+
 /* Joins it to the bridge: an address (place->address when it is free, else the lowest free one) and the ports of
  * `place`, whose host ports are chosen where they are 0. -EADDRINUSE: "Bind for 0.0.0.0:80 failed: port is already
  * allocated", or with place->exact the address is taken. On failure nothing stays. */
@@ -116,5 +120,6 @@ bool container_network_is_internal(const ContainerNetwork *network);
 /* Whether two networks have addresses in common. */
 bool container_network_overlaps(const ContainerNetwork *network, const char *address);
 
-/* Removes the namespaces and veths of all containers that have no claim: after a crash. */
+/* Removes the namespaces and veths of all containers that have no claim: after a crash. Only now is a routed network's
+ * table of ports written. */
 void container_network_sweep(ContainerNetwork *network);
