@@ -2,15 +2,20 @@
 
 The tests run on this machine's release of Debian, and with the same packages on Debian 13.
 """
+import contextlib
+import json
 import platform
 import re
 import shlex
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
+from cluster_engines import WITH_TUN
 from debs import packages_of, release
+from engines import Engine
 from host_images import busybox_archive
 from hostimage.common import run
 from hostimage.lab import GATEWAY, NET
@@ -144,6 +149,55 @@ def test_published_ports_and_outgoing_traffic_pass_ufw(guest: StockGuest, networ
     assert guest.sh(f"busybox wget -qO- http://127.0.0.1:{port}/") == "page"
 
 
+ENGINE = "curl -fsS --unix-socket /run/faering/containers.sock http://localhost/faering/network"
+
+
+@contextlib.contextmanager
+def cluster_network(guest: StockGuest, folder: Path) -> Iterator[Callable[[], None]]:
+    """Hand-made documents join the guest with an engine on this machine, which has the second of the manual's addresses. Gives a check."""
+    def document(own: int, peers: list[dict]) -> dict:
+        members = [{"address": f"10.210.{n}.{last}", "networks": [name], **({"unit": f"{name}.service"} if n == own else {})}
+                   for n in (1, 2) for last, name in ((2, "shop"), (3, "blog"))]
+        services = [{"address": f"10.210.128.{n}", "network": "shop", "name": f"web{n}", "instances": [f"10.210.{n}.2"]} for n in (1, 2)]
+        return {"format": 1, "range": "10.210.0.0/16", "port": 2372, "mtu": 1280, "blocks": [f"10.210.{own}.0/24"], "members": members,
+                "services": services, "peers": [{"name": "other", "blocks": [f"10.210.{3 - own}.0/24"], **peer} for peer in peers]}
+
+    def check() -> None:
+        guest.lab.wait_until("the guest answers in the tunnel", lambda: not peer.json("GET", "/faering/network")["silent"])
+        guest.wait_for("docker exec shop busybox wget -qO- http://web2/large | wc -c | grep -qx 300000")
+        assert peer.output("sh", "-c", "wget -qO- http://web1/large | busybox wc -c", host={"NetworkMode": "container:shop"}) == "300000\n"
+        assert guest.sh("docker exec shop busybox wget -qO- http://10.210.128.1/; busybox wget -qO- http://10.210.128.2/").split() == ["page", "page"]
+        for address in ("10.210.1.2", "10.210.2.2", "10.210.128.2"):
+            assert "refused" in guest.ssh(f"docker run --rm --network cluster:blog.service bb busybox wget -qO- http://{address}/").stderr
+        assert fetch(guest, 8083) == "page\n"
+
+    server = "mkdir /www; echo page >/www/index.html; busybox head -c 300000 /dev/zero >/www/large; exec httpd -f -h /www"
+    wire = f"""{WITH_TUN}; ip link add eth0 type veth peer name peer$$ netns {guest.lab.keeper}; nsenter -t {guest.lab.keeper} -n ip link set peer$$ master br0 up
+        ip address add {NET}.2/24 dev eth0; ip link set eth0 address 02:00:00:00:29:02 up"""
+    with Engine(folder, host=wire) as peer:
+        key = peer.json("PUT", "/faering/network", document(2, []))["key"]
+        peer.start_container("sh", "-c", server, name="shop", host={"NetworkMode": "cluster:shop.service"})
+        try:
+            answer = guest.sh(f"{ENGINE} -X PUT --data-binary @-", json.dumps(document(1, [{"key": key, "address": f"{NET}.2"}])).encode())
+            peer.json("PUT", "/faering/network", document(2, [{"key": json.loads(answer)["key"], "address": guest.address}]))
+            guest.sh(f"docker run -d --name shop --network cluster:shop.service -p 8083:80 bb sh -c '{server}'")
+            guest.wait_for("busybox wget -qO- http://10.210.1.2/")
+            yield check
+        finally:
+            guest.sh(f"docker rm -f shop; {ENGINE} -X DELETE")
+
+
+def test_the_cluster_network_with_the_kernels_wireguard_and_ufw(guest: StockGuest, tmp_path: Path):
+    assert guest.ssh("systemctl is-active haproxy.service").stdout == "inactive\n"
+    guest.sh(f"ufw allow proto udp from {NET}.2 to any port 2372")
+    with cluster_network(guest, tmp_path) as check:
+        for change in ("true", "ufw reload; systemctl restart faering-containers"):
+            guest.sh(change)
+            check()
+        assert json.loads(guest.sh(ENGINE)).items() >= {"tunnel": "kernel", "silent": []}.items()
+        assert "faering-wg+" in guest.sh("iptables -S INPUT"), "iptables can read our rules"
+
+
 def knock(guest: StockGuest, source: str, port: int) -> bool:
     """Whether a connection from that address of the switch comes about. Silence is a firewall's only answer, so this needs a time limit."""
     program = f"import socket; socket.create_connection(('{guest.address}', {port}), 5, ('{source}', 0))"
@@ -155,7 +209,7 @@ def knock(guest: StockGuest, source: str, port: int) -> bool:
     ("nftables", "nft -f /etc/nftables.conf", "nft flush ruleset"),
     ("firewalld", "systemctl restart firewalld", "systemctl stop firewalld"),
 ])
-def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload: str, off: str):
+def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload: str, off: str, tmp_path: Path):
     """The switch stands for one of the manual's three machines, for the address that it blocks, and for a stranger."""
     blocked, stranger = f"{NET}.77", f"{NET}.78"
     networks = {"bridge": "", f"{firewall}-own": ""}
@@ -181,6 +235,8 @@ def test_the_commands_of_the_manual_for(guest: StockGuest, firewall: str, reload
             guest.lab.wait_until("the published port answers", lambda: knock(guest, stranger, 8080))
             assert knock(guest, GATEWAY, 2379) and not knock(guest, stranger, 2379)
             assert firewall == "firewalld" or not knock(guest, blocked, 8080)
+        with cluster_network(guest, tmp_path) as check:
+            check()
         if firewall == "firewalld":
             guest.sh(f"docker network rm {firewall}-own; docker network prune -f")
             assert guest.sh("firewall-cmd --zone=trusted --list-interfaces") == "faering0"
