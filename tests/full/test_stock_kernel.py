@@ -172,7 +172,8 @@ def cluster_network(guest: StockGuest, folder: Path) -> Iterator[Callable[[], No
         assert fetch(guest, 8083) == "page\n"
 
     server = "mkdir /www; echo page >/www/index.html; busybox head -c 300000 /dev/zero >/www/large; exec httpd -f -h /www"
-    wire = f"""{WITH_TUN}; ip link add eth0 type veth peer name peer$$ netns {guest.lab.keeper}; nsenter -t {guest.lab.keeper} -n ip link set peer$$ master br0 up
+    wire = f"""{WITH_TUN}; ip link add eth0 type veth peer name peer$$ netns {guest.lab.keeper}
+        nsenter -t {guest.lab.keeper} -n ip link set peer$$ master br0 up
         ip address add {NET}.2/24 dev eth0; ip link set eth0 address 02:00:00:00:29:02 up"""
     with Engine(folder, host=wire) as peer:
         key = peer.json("PUT", "/faering/network", document(2, []))["key"]

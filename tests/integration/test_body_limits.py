@@ -241,6 +241,7 @@ def test_engine_with_buildkit_and_its_port_for_images(tmp_path: Path, monkeypatc
     known = re.findall(r'^ +\{"([A-Z]+)", "(\S+)", ', (ROOT / "src/containers/api/routes.c").read_text(), re.M)
     large = ["POST /containers/create", "POST /containers/one/exec", "POST /commit", "POST /networks/create", "POST /volumes/create"]
     archives = ["PUT /containers/one/archive", "POST /images/load", "POST /build"]
+    limits = dict.fromkeys(large, 4 * MIB) | dict.fromkeys(archives, 1024 * GIB) | {"PUT /faering/network": 8 * MIB}
     images = tmp_path / "images.sock"
     assert len(known) > 60
     with Engine(tmp_path, "--serve-images", f"unix://{images}") as engine:
@@ -248,12 +249,13 @@ def test_engine_with_buildkit_and_its_port_for_images(tmp_path: Path, monkeypatc
         engine.create("true", name="one")
         with capped(Daemon(engine.process.pid, engine.socket)) as api:
             for route in [*(f"{method} {re.sub('[*]+', 'one', path)}" for method, path in known), "POST /unknown"]:
-                api.check_limit(route.replace(" ", " /v1.41"), 4 * MIB if route in large else 1024 * GIB if route in archives else SMALL)
+                api.check_limit(route.replace(" ", " /v1.41"), limits.get(route, SMALL))
             api.check_limit("POST /images/create?fromSrc=-", 1024 * GIB, words=f"at most {1024 * GIB} bytes")
             for route in each_method(["/v2/", "/v2/bb/manifests/latest", "/metrics"]):
                 Daemon(api.pid, images).check_limit(route, SMALL)
             for route in large:
                 api.check_values(route, 4 * MIB, 100000 if route == "POST /containers/create" else 65536)
+            api.check_values("PUT /faering/network", 8 * MIB, 250000)
             check_documents_inside_of_bodies(api)
             for method, limit in (("Info", SMALL), ("Status", SMALL), ("Prune", SMALL), ("Solve", 16 * MIB)):
                 assert b"\x018" in grpc_refusal(api, f"/moby.buildkit.v1.Control/{method}", limit + 1), method  # RESOURCE_EXHAUSTED

@@ -237,7 +237,8 @@ def test_a_place_is_for_one_container_of_a_listed_unit(lab: Lab):
     assert "no place for the unit web2.service on this machine" in start_error(engine, "cluster:web2.service", 404)
     assert "the container front has the place of front.service" in start_error(engine, "cluster:front.service", 409)
     for mode, configs, words in (("cluster:", {}, "needs the name of a unit"), ("cluster:a", {"cluster:b": {}}, "only one unit"),
-                                 ("cluster:a", {"cluster:a": {"IPAMConfig": {"IPv4Address": FRONT}}}, "cannot be chosen")):
+                                 ("cluster:a", {"cluster:a": {"IPAMConfig": {"IPv4Address": FRONT}}}, "cannot be chosen"),
+                                 ("cluster:a", {"cluster:a": {"Aliases": ["web"]}}, "give names with Network=")):
         body = {"Image": "bb", "Cmd": ["true"], "HostConfig": {"NetworkMode": mode}, "NetworkingConfig": {"EndpointsConfig": configs}}
         assert words in engine.json("POST", "/containers/create", body, 400)["message"]
     place = engine.inspect("front")["NetworkSettings"]["Networks"]["cluster:front.service"]

@@ -4,7 +4,8 @@
 #include "containers/api/handlers.h"
 #include "containers/network/echo.h"
 
-#define NO_BRIDGE "this engine runs without a bridge, and so cannot be in the cluster network: start it without --no-bridge"
+#define NO_BRIDGE                                                                                                      \
+        "this engine runs without a bridge, and so cannot be in the cluster network: start it without --no-bridge"
 
 /* A GET that waits for the peers. The document may be replaced meanwhile, so it keeps what it needs. */
 typedef struct Inquiry {
@@ -36,11 +37,13 @@ void api_cluster_network_put(ContainersApi *api, HttpRequest *request, const cha
         ClusterNetwork *cluster = api->engine->cluster;
         json_auto_t *answer = NULL;
         Error error = ERROR_NONE;
-        int r = cluster ? cluster_network_put(cluster, http_request_body(request), &error) : error_set(&error, -EIO, NO_BRIDGE);
+        int r = cluster ? cluster_network_put(cluster, http_request_body(request), &error)
+                        : error_set(&error, -EIO, NO_BRIDGE);
 
         (void)argument;
         if (r < 0) {
-                api_fail(request, r == -EINVAL || r == -EADDRINUSE ? 400 : 500, error.text[0] ? error.text : strerror(-r));
+                api_fail(request, r == -EINVAL || r == -EADDRINUSE ? 400 : 500,
+                         error.text[0] ? error.text : strerror(-r));
                 return;
         }
         answer = json_pack("{s:s}", "key", tunnel_key(cluster_network_tunnel(cluster)));
@@ -87,8 +90,8 @@ static int inquire(Engine *engine, HttpRequest *request, Error *error) {
         (void)cluster_network_check(engine->cluster, &problem);
         inquiry->request = request;
         inquiry->peers = json_incref(json_object_get(document->json, "peers"));
-        inquiry->answer = json_pack("{s:s, s:s, s:[], s:s*}", "key", tunnel_key(tunnel), "tunnel", tunnel_kind(tunnel), "silent",
-                                    "problem", problem.text[0] ? problem.text : NULL);
+        inquiry->answer = json_pack("{s:s, s:s, s:[], s:s*}", "key", tunnel_key(tunnel), "tunnel", tunnel_kind(tunnel),
+                                    "silent", "problem", problem.text[0] ? problem.text : NULL);
         for (size_t i = 0; i < document->n_peers; i++)
                 addresses[i] = document->peers[i].own;
         r = echo_start(engine->loop, addresses, document->n_peers, on_answers, inquiry, &inquiry->echo, error);

@@ -234,7 +234,8 @@ static HttpBodyLimit body_limit(void *userdata, const HttpRequest *request) {
         if (takes_archive(request))
                 return (HttpBodyLimit){.bytes = UPLOAD_MAX, .refuse = api_fail};
         if (http_request_method(request) == HTTP_METHOD_PUT && slice_equals(path, slice_from("/faering/network")))
-                return (HttpBodyLimit){.bytes = CLUSTER_DOCUMENT_MAX, .json_values = CLUSTER_VALUES_MAX, .refuse = api_fail};
+                return (HttpBodyLimit){
+                        .bytes = CLUSTER_DOCUMENT_MAX, .json_values = CLUSTER_VALUES_MAX, .refuse = api_fail};
         for (size_t i = 0; i < ARRAY_SIZE(large); i++)
                 if (http_request_method(request) == HTTP_METHOD_POST &&
                     route_matches(&(const Route){.pattern = large[i]}, path, &name))

@@ -9,7 +9,9 @@
 enum { SHORT_ID_LENGTH = 12 };
 
 const char *cluster_place_unit(const Endpoint *endpoint) {
-        return str_starts_with(endpoint->network, CLUSTER_PLACE_PREFIX) ? endpoint->network + strlen(CLUSTER_PLACE_PREFIX) : NULL;
+        return str_starts_with(endpoint->network, CLUSTER_PLACE_PREFIX)
+                       ? endpoint->network + strlen(CLUSTER_PLACE_PREFIX)
+                       : NULL;
 }
 
 /* A container has one at most. */
@@ -32,11 +34,19 @@ int cluster_place_check(const Container *container, const Endpoint *endpoint, Er
         if (!unit)
                 return 0;
         if (!unit[0])
-                return error_set(error, -EINVAL, "the network " CLUSTER_PLACE_PREFIX " needs the name of a unit, as in --network cluster:%%n");
+                return error_set(error, -EINVAL,
+                                 "the network " CLUSTER_PLACE_PREFIX
+                                 " needs the name of a unit, as in --network cluster:%%n");
         if (find_place(container) != endpoint)
-                return error_set(error, -EINVAL, "a container can take the place of only one unit in the cluster network");
+                return error_set(error, -EINVAL,
+                                 "a container can take the place of only one unit in the cluster network");
         if (endpoint->fixed || endpoint->address6[0] || endpoint->more.length > 0)
-                return error_set(error, -EINVAL, "addresses in the cluster network cannot be chosen: fleet gives each unit its own");
+                return error_set(error, -EINVAL,
+                                 "addresses in the cluster network cannot be chosen: fleet gives each unit its own");
+        if (endpoint->aliases.length > 0 || endpoint->links.length > 0)
+                return error_set(error, -EINVAL,
+                                 "the cluster network has no aliases or links: give names with Network= in the unit's "
+                                 "section [X-Fleet]");
         return 0;
 }
 
@@ -49,16 +59,20 @@ int cluster_place_take(const Container *container, Endpoint *endpoint, Error *er
                 return 0;
         if (!member)
                 return error_set(error, -ENODEV,
-                                 "the cluster network has no place for the unit %.255s on this machine. Only a unit that fleet runs "
-                                 "here, with Network= in its section [X-Fleet], can use --network cluster:%%n", unit);
+                                 "the cluster network has no place for the unit %.255s on this machine. Only a unit "
+                                 "that fleet runs "
+                                 "here, with Network= in its section [X-Fleet], can use --network cluster:%%n",
+                                 unit);
         map_foreach (&container->engine->by_id, entry) {
                 const Container *other = entry->value;
                 const Endpoint *place = find_place(other);
 
                 if (place && place->up && str_equals(place->network, endpoint->network))
                         return error_set(error, -EBUSY,
-                                         "the container %s has the place of %s in the cluster network. Stop it first, or share its "
-                                         "address with --network container:%s", other->name, unit, other->name);
+                                         "the container %s has the place of %s in the cluster network. Stop it first, "
+                                         "or share its "
+                                         "address with --network container:%s",
+                                         other->name, unit, other->name);
         }
         (void)cluster_address_format(member->address, endpoint->address);
         endpoint->internal = member->internal;
@@ -83,10 +97,10 @@ bool cluster_place_resolve(const Container *container, const char *name, StringL
 
         if (!member || string_list_add(&own, container->name) < 0 ||
             string_list_add(&own, container->spec.host_name ?: container->name) < 0 ||
-            string_list_add_slice(&own, (Slice){container->id, SHORT_ID_LENGTH}) < 0 ||
-            string_list_add_all(&own, &find_place(container)->aliases) < 0)
+            string_list_add_slice(&own, (Slice){container->id, SHORT_ID_LENGTH}) < 0)
                 return false;
-        return cluster_document_resolve(cluster_network_document(container->engine->cluster), member, &own, name, &address) &&
+        return cluster_document_resolve(cluster_network_document(container->engine->cluster), member, &own, name,
+                                        &address) &&
                string_list_add(addresses, cluster_address_format(address, room)) >= 0;
 }
 
@@ -98,7 +112,8 @@ char *cluster_place_find_name(const Container *container, const char *address) {
         if (member && member->address == wanted)
                 return strdup(container->name);
         for (size_t i = 0; member && i < document->n_services; i++)
-                if (document->services[i].address == wanted && cluster_member_is_in(member, document->services[i].network))
+                if (document->services[i].address == wanted &&
+                    cluster_member_is_in(member, document->services[i].network))
                         return str_printf("%s.%s", document->services[i].name, document->services[i].network);
         return NULL;
 }
@@ -117,7 +132,8 @@ static void displace(Container *container, Endpoint *place) {
 
         container_network_part(cluster_network_routed(container->engine->cluster), container->id);
         place->up = false;
-        (void)error_set(&error, 0, "the container %s has lost its address %s in the cluster network: restart the unit %s",
+        (void)error_set(&error, 0,
+                        "the container %s has lost its address %s in the cluster network: restart the unit %s",
                         container->name, place->address, cluster_place_unit(place));
         container->engine->settings->note(error.text);
         if (container_save(container, &error) < 0)

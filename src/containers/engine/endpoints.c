@@ -215,7 +215,8 @@ static int join_running(Container *container, Endpoint *endpoint, Error *error) 
         int r;
 
         endpoint->index = free_index(container);
-        r = cluster_place_take(container, endpoint, error) ?: join_one(container, endpoint, find_lead(container) == endpoint, error);
+        r = cluster_place_take(container, endpoint, error)
+                    ?: join_one(container, endpoint, find_lead(container) == endpoint, error);
         if (r < 0)
                 return r;
         r = update_resolver(container, error);

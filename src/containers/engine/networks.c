@@ -134,7 +134,8 @@ static int check_overlap(const Engine *engine, const char *address, Error *error
         bool found = container_network_overlaps(engine->network, address);
 
         if (routed && container_network_overlaps(routed, address))
-                return error_set(error, -EINVAL, "Pool overlaps with the cluster network's range %s: choose another subnet",
+                return error_set(error, -EINVAL,
+                                 "Pool overlaps with the cluster network's range %s: choose another subnet",
                                  container_network_subnet(routed));
         map_foreach (&engine->networks, entry) {
                 const Network *other = entry->value;
@@ -452,7 +453,9 @@ static int choose_link(const Engine *engine, Network *network, Error *error) {
         if (!network->link)
                 return -ENOMEM;
         if (str_starts_with(network->link, RULES_CLUSTER_LINKS))
-                return error_set(error, -EINVAL, "a bridge's name cannot begin with " RULES_CLUSTER_LINKS ": the cluster network's links do");
+                return error_set(error, -EINVAL,
+                                 "a bridge's name cannot begin with " RULES_CLUSTER_LINKS
+                                 ": the cluster network's links do");
         if (is_link_taken(engine, network->link))
                 return error_set(error, -EINVAL, "\"%.64s\" cannot be the name of a new bridge, because it is in use",
                                  network->link);

@@ -80,7 +80,8 @@ static int read_number(const Reader *reader, const char *key, unsigned least, un
         const json_int_t number = json_integer_value(json_object_get(reader->document->json, key));
 
         if (number < least || number > UINT16_MAX)
-                return error_set(reader->error, -EINVAL, "\"%s\" must be a number from %u to %u", key, least, UINT16_MAX);
+                return error_set(reader->error, -EINVAL, "\"%s\" must be a number from %u to %u", key, least,
+                                 UINT16_MAX);
         *ret = (unsigned)number;
         return 0;
 }
@@ -95,8 +96,9 @@ static int read_blocks(Reader *reader, const json_t *blocks, BlockOwner owner, u
 
                 if (!parse_range(text, &first, &prefix) || prefix != BLOCK_PREFIX ||
                     first - reader->document->first >= reader->half)
-                        return error_set(reader->error, -EINVAL, "the block \"%.64s\" is not a /24 in the lower half of %s",
-                                         text, reader->document->range);
+                        return error_set(reader->error, -EINVAL,
+                                         "the block \"%.64s\" is not a /24 in the lower half of %s", text,
+                                         reader->document->range);
                 if (reader->owners[(first - reader->document->first) >> 8] != BLOCK_FREE)
                         return error_set(reader->error, -EINVAL, "the block %s is listed twice", text);
                 reader->owners[(first - reader->document->first) >> 8] = (uint8_t)owner;
@@ -124,10 +126,11 @@ static int read_peer(Reader *reader, const json_t *json, size_t at) {
                         return error_set(reader->error, -EINVAL, "the address \"%.64s\" of %s is not an IP address",
                                          peer->address, peer->name);
         } else if (address - reader->document->first < 2 * reader->half) {
-                return error_set(reader->error, -EINVAL,
-                                 "the address %s of %s lies in the cluster network's range %s. Choose another range with "
-                                 "`faering cluster network --range CIDR`",
-                                 peer->address, peer->name, reader->document->range);
+                return error_set(
+                        reader->error, -EINVAL,
+                        "the address %s of %s lies in the cluster network's range %s. Choose another range with "
+                        "`faering cluster network --range CIDR`",
+                        peer->address, peer->name, reader->document->range);
         }
         return read_blocks(reader, peer->blocks, BLOCK_PEER, &peer->own);
 }
@@ -137,8 +140,9 @@ static int read_unit_address(const Reader *reader, const json_t *json, uint32_t 
 
         if (!parse_address(text, ret) || *ret - reader->document->first >= reader->half || (*ret & 255) < 2 ||
             (*ret & 255) > 254)
-                return error_set(reader->error, -EINVAL, "\"%.64s\" is not an address from .2 to .254 in the lower half of %s",
-                                 text, reader->document->range);
+                return error_set(reader->error, -EINVAL,
+                                 "\"%.64s\" is not an address from .2 to .254 in the lower half of %s", text,
+                                 reader->document->range);
         return 0;
 }
 
@@ -186,7 +190,8 @@ static int read_service(Reader *reader, const json_t *json, size_t at) {
                 return error_set(reader->error, -EINVAL, "\"%.64s\" is not an address in the upper half of %s",
                                  text_of(json, "address"), reader->document->range);
         if (!is_name(service->network) || !is_name(service->name))
-                return error_set(reader->error, -EINVAL, "\"network\" and \"name\" must have 1 to %d characters", TEXT_MAX);
+                return error_set(reader->error, -EINVAL, "\"network\" and \"name\" must have 1 to %d characters",
+                                 TEXT_MAX);
         if (!json_is_array(instances))
                 return error_set(reader->error, -EINVAL, "\"instances\" must be a list of addresses");
         service->instances = calloc(json_array_size(instances) + 1, sizeof(*service->instances));
@@ -235,7 +240,8 @@ static int sort_services(ClusterDocument *document, Error *error) {
                 if (map_put(&seen, address_key(&service->address), service, &other) < 0)
                         return -ENOMEM;
                 if (other || (i > 0 && compare_services(service - 1, service) == 0))
-                        return error_set(error, -EINVAL, "the service %s of the network %s, or its address, is listed twice",
+                        return error_set(error, -EINVAL,
+                                         "the service %s of the network %s, or its address, is listed twice",
                                          service->name, service->network);
         }
         return 0;
@@ -246,7 +252,8 @@ static int read_settings(Reader *reader) {
         const json_int_t format = json_integer_value(json_object_get(document->json, "format"));
 
         if (format != FORMAT)
-                return error_set(reader->error, -EINVAL, "it has format %lld, and this version of faering-containers knows only format %d",
+                return error_set(reader->error, -EINVAL,
+                                 "it has format %lld, and this version of faering-containers knows only format %d",
                                  (long long)format, FORMAT);
         document->range = text_of(document->json, "range");
         if (!parse_range(document->range, &document->first, &document->prefix) || document->prefix < PREFIX_MIN ||
@@ -269,7 +276,7 @@ static int read_document(ClusterDocument *document, Error *error) {
 
         if (r < 0)
                 return r;
-        reader.owners = owners = calloc(reader.half >> 8, 1);
+        reader.owners = owners = calloc((reader.half >> 8) + 1, 1);
         document->peers = calloc(n_peers + 1, sizeof(*document->peers));
         document->members = calloc(n_members + 1, sizeof(*document->members));
         document->services = calloc(n_services + 1, sizeof(*document->services));
@@ -294,7 +301,8 @@ int cluster_document_parse(Slice text, ClusterDocument **ret, Error *error) {
         if (!document)
                 return -ENOMEM;
         document->json = json_loadb(text.data ?: "", text.length, JSON_REJECT_DUPLICATES, &problem);
-        r = document->json ? read_document(document, error) : error_set(error, -EINVAL, "invalid JSON: %s", problem.text);
+        r = document->json ? read_document(document, error)
+                           : error_set(error, -EINVAL, "invalid JSON: %s", problem.text);
         if (r < 0)
                 return r == -EINVAL ? error_prefix(error, r, "cannot use the cluster network's document") : r;
         *ret = take_ptr(document);
@@ -379,8 +387,8 @@ bool cluster_document_resolve(const ClusterDocument *document, const ClusterMemb
         if (has_name(member, name) || list_has_name(more_names, name))
                 return true;
         for (size_t i = 0; i < n_networks; i++) {
-                const ClusterService *service =
-                        cluster_document_service(document, json_string_value(json_array_get(member->networks, i)), name);
+                const ClusterService *service = cluster_document_service(
+                        document, json_string_value(json_array_get(member->networks, i)), name);
 
                 if (service) {
                         *ret = service->address;

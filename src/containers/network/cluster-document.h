@@ -11,7 +11,7 @@
 
 #define CLUSTER_BLOCK_MASK UINT32_C(0xffffff00)
 
-enum { CLUSTER_DOCUMENT_MAX = 32 * 1024 * 1024, CLUSTER_VALUES_MAX = 2000000, CLUSTER_KEY_LENGTH = 44 };
+enum { CLUSTER_DOCUMENT_MAX = 8 * 1024 * 1024, CLUSTER_VALUES_MAX = 250000, CLUSTER_KEY_LENGTH = 44 };
 
 typedef struct ClusterPeer {
         const char *name, *key, *address;

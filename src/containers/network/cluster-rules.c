@@ -54,32 +54,38 @@ static int format_spreading(const ClusterDocument *document, Buffer *to) {
                 is_used[document->services[i].n_instances] = true;
         for (size_t n = 1; n <= most; n++)
                 if (n <= USUAL_INSTANCES || is_used[n])
-                        (void)buffer_printf(to, "  chain one_of_%zu { dnat ip to ip daddr . numgen random mod %zu map @instances; }\n", n, n);
+                        (void)buffer_printf(
+                                to,
+                                "  chain one_of_%zu { dnat ip to ip daddr . numgen random mod %zu map @instances; }\n",
+                                n, n);
         return 0;
 }
 
 /* `here` and `there` are "saddr" and "daddr": the end that is on this machine, and the other. */
 static void format_common_network(size_t n_networks, const char *here, const char *there, Buffer *to) {
         for (size_t i = 0; i < n_networks; i++)
-                (void)buffer_printf(to, "    meta priority set ip %s map @network_%zu meta priority . ip %s @members meta priority set none accept\n",
+                (void)buffer_printf(to,
+                                    "    meta priority set ip %s map @network_%zu meta priority . ip %s @members meta "
+                                    "priority set none accept\n",
                                     here, i, there);
 }
 
 static void format_translation(const char *range, const char *services, Buffer *to) {
-        (void)buffer_printf(to,
-                            "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n"
-                            "    iifname " VETHS " ip daddr vmap @services\n  }\n"
-                            "  chain output {\n    type nat hook output priority -100; policy accept;\n"
-                            "    ip daddr vmap @services\n  }\n"
-                            "  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n"
-                            "    ip saddr %s ip daddr != %s oifname != \"lo\" masquerade\n"
-                            /* Without the next two, the answer would not come back the way that undoes the translation. */
-                            "    ip saddr . ip daddr @itself masquerade\n"
-                            "    oifname " TUNNEL " ip saddr != %s masquerade\n"
-                            /* to a published port, from the machine's loopback or from a container */
-                            "    oifname " VETHS " ip saddr 127.0.0.0/8 masquerade\n"
-                            "    oifname " VETHS " ip saddr %s ct status dnat ct original ip daddr != %s masquerade\n  }\n",
-                            range, range, range, range, services);
+        (void)buffer_printf(
+                to,
+                "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n"
+                "    iifname " VETHS " ip daddr vmap @services\n  }\n"
+                "  chain output {\n    type nat hook output priority -100; policy accept;\n"
+                "    ip daddr vmap @services\n  }\n"
+                "  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n"
+                "    ip saddr %s ip daddr != %s oifname != \"lo\" masquerade\n"
+                /* Without the next two, the answer would not come back the way that undoes the translation. */
+                "    ip saddr . ip daddr @itself masquerade\n"
+                "    oifname " TUNNEL " ip saddr != %s masquerade\n"
+                /* to a published port, from the machine's loopback or from a container */
+                "    oifname " VETHS " ip saddr 127.0.0.0/8 masquerade\n"
+                "    oifname " VETHS " ip saddr %s ct status dnat ct original ip daddr != %s masquerade\n  }\n",
+                range, range, range, range, services);
 }
 
 /* The range exists only on our own links. That holds also while the tunnel is away, and its route with it. */
@@ -105,15 +111,17 @@ static void format_machine(const char *services, Buffer *to) {
                             "    ip saddr != @outward goto refuse\n  }\n"
                             "  chain local {\n    type filter hook output priority filter; policy accept;\n"
                             "    ip daddr %s goto refuse\n"
-                            "    oifname " TUNNEL " ct state new ct status ! dnat ip daddr & 255.255.255.0 @blocks goto refuse\n  }\n",
+                            "    oifname " TUNNEL
+                            " ct state new ct status ! dnat ip daddr & 255.255.255.0 @blocks goto refuse\n  }\n",
                             services);
 }
 
 static void format_forward(const ClusterDocument *document, const char *services, size_t n_networks, Buffer *to) {
-        (void)buffer_printf(to, "  chain outward { ip saddr @outward accept; goto refuse; }\n"
-                                "  chain from_container {\n"
-                                "    ip daddr != %s goto outward\n"
-                                "    ct status dnat ct original ip daddr != %s goto outward\n",
+        (void)buffer_printf(to,
+                            "  chain outward { ip saddr @outward accept; goto refuse; }\n"
+                            "  chain from_container {\n"
+                            "    ip daddr != %s goto outward\n"
+                            "    ct status dnat ct original ip daddr != %s goto outward\n",
                             document->range, services);
         format_common_network(n_networks, "saddr", "daddr", to);
         /* The receiver drops, because it may hear of a new sender a moment later. */
@@ -138,9 +146,9 @@ static void format_forward(const ClusterDocument *document, const char *services
 static char *format_chains(const ClusterDocument *document) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         char room[ADDRESS_TEXT];
-        _cleanup_free_ char *services =
-                str_printf("%s/%u", cluster_address_format(document->first | UINT32_C(1) << (31 - document->prefix), room),
-                           document->prefix + 1);
+        _cleanup_free_ char *services = str_printf(
+                "%s/%u", cluster_address_format(document->first | UINT32_C(1) << (31 - document->prefix), room),
+                document->prefix + 1);
         size_t n_networks = USUAL_NETWORKS;
 
         for (size_t i = 0; i < document->n_members; i++)
@@ -194,7 +202,8 @@ static int add_members(ClusterRules *rules, const ClusterRules *before, const Cl
                 const ClusterMember *member = &document->members[i];
 
                 for (size_t k = 0; k < json_array_size(member->networks); k++) {
-                        const uint32_t number = number_of(rules, json_string_value(json_array_get(member->networks, k)));
+                        const uint32_t number =
+                                number_of(rules, json_string_value(json_array_get(member->networks, k)));
 
                         if (number > 0 && add_element(rules, "members %x:%x . %s", number >> 16, number & UINT16_MAX,
                                                       cluster_address_format(member->address, room)) < 0)
@@ -210,9 +219,12 @@ static int add_service(ClusterRules *rules, const ClusterService *service) {
 
         (void)cluster_address_format(service->address, address);
         for (size_t i = 0; i < service->n_instances; i++)
-                if (add_element(rules, "instances %s . %zu : %s", address, i, cluster_address_format(service->instances[i], room)) < 0)
+                if (add_element(rules, "instances %s . %zu : %s", address, i,
+                                cluster_address_format(service->instances[i], room)) < 0)
                         return -ENOMEM;
-        return service->n_instances > 0 ? add_element(rules, "services %s : goto one_of_%zu", address, service->n_instances) : 0;
+        return service->n_instances > 0
+                       ? add_element(rules, "services %s : goto one_of_%zu", address, service->n_instances)
+                       : 0;
 }
 
 static int add_machines(ClusterRules *rules, const ClusterDocument *document) {
@@ -246,7 +258,8 @@ static void remove_repeats(StringList *sorted) {
 }
 
 int cluster_rules_make(const ClusterDocument *document, const ClusterRules *before, ClusterRules *ret) {
-        *ret = (ClusterRules){.chains = format_chains(document), .numbers = json_object(), .last_number = before->last_number};
+        *ret = (ClusterRules){
+                .chains = format_chains(document), .numbers = json_object(), .last_number = before->last_number};
         if (!ret->chains || !ret->numbers || add_machines(ret, document) < 0 || add_members(ret, before, document) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < document->n_services; i++)

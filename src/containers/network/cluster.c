@@ -89,7 +89,8 @@ static void on_timer(uv_timer_t *timer);
 /* Makes rules and tunnel agree with the document that is in force. Each trouble is noted once, and tried again. */
 static void repair(ClusterNetwork *cluster) {
         Error error = ERROR_NONE;
-        int r = write_rules(cluster, cluster->document, &error) ?: tunnel_apply(cluster->tunnel, cluster->document, &error);
+        int r = write_rules(cluster, cluster->document, &error)
+                        ?: tunnel_apply(cluster->tunnel, cluster->document, &error);
 
         (void)uv_timer_stop(&cluster->timer);
         if (r >= 0) {
@@ -142,9 +143,12 @@ static bool has_same_tunnel(const ClusterDocument *one, const ClusterDocument *o
 
 static int make_routed(ClusterNetwork *cluster, const ClusterDocument *document, ContainerNetwork **ret, Error *error) {
         char room[ADDRESS_TEXT];
-        _cleanup_free_ char *address = str_printf("%s/%u", cluster_address_format(document->own, room), document->prefix);
+        _cleanup_free_ char *address =
+                str_printf("%s/%u", cluster_address_format(document->own, room), document->prefix);
 
-        return address ? container_network_new_routed(cluster->settings.first, address, on_rules_lost, cluster, ret, error) : -ENOMEM;
+        return address ? container_network_new_routed(cluster->settings.first, address, on_rules_lost, cluster, ret,
+                                                      error)
+                       : -ENOMEM;
 }
 
 /* Takes `document`, and `routed` if the range is new. Nothing fails from here on. */
@@ -241,7 +245,10 @@ static int load(ClusterNetwork *cluster, Error *error) {
 
         if (access(cluster->path, F_OK) < 0)
                 return 0;
-        r = file_read(cluster->path, CLUSTER_DOCUMENT_MAX, &text, error) ?: cluster_document_parse(buffer_slice(&text), &document, error);
+        r = file_read(cluster->path, CLUSTER_DOCUMENT_MAX, &text, error);
+        if (r < 0)
+                return r;
+        r = cluster_document_parse(buffer_slice(&text), &document, error);
         if (r < 0)
                 return r;
         /* After a boot the machine may be in another network, which our route would cut off. */
@@ -280,7 +287,8 @@ int cluster_network_new(const ClusterSettings *settings, ClusterNetwork **ret, E
                                                     .userdata = cluster};
         (void)uv_timer_init(settings->loop, &cluster->timer);
         cluster->timer.data = cluster;
-        r = cluster->path && cluster->key_file ? tunnel_new(&cluster->tunnel_settings, &cluster->tunnel, error) : -ENOMEM;
+        r = cluster->path && cluster->key_file ? tunnel_new(&cluster->tunnel_settings, &cluster->tunnel, error)
+                                               : -ENOMEM;
         if (r < 0) {
                 cluster_network_free(cluster);
                 return r;

@@ -54,7 +54,8 @@ static bool is_own_address(in_addr_t address) {
 }
 
 static const struct nlattr *find_tuple(const struct nlmsghdr *flow, uint16_t type) {
-        return find_between(mnl_nlmsg_get_payload_offset(flow, sizeof(struct nfgenmsg)), mnl_nlmsg_get_payload_tail(flow), type);
+        return find_between(mnl_nlmsg_get_payload_offset(flow, sizeof(struct nfgenmsg)),
+                            mnl_nlmsg_get_payload_tail(flow), type);
 }
 
 static int on_flow(const struct nlmsghdr *header, void *userdata) {

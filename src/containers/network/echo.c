@@ -54,7 +54,8 @@ static void finish(Echo *echo) {
 
 static void send_request(const Echo *echo, size_t at) {
         const struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(echo->addresses[at])};
-        struct icmphdr request = {.type = ICMP_ECHO, .un.echo = {.id = htons(echo->id), .sequence = htons((uint16_t)at)}};
+        struct icmphdr request = {.type = ICMP_ECHO,
+                                  .un.echo = {.id = htons(echo->id), .sequence = htons((uint16_t)at)}};
         uint32_t sum = (ICMP_ECHO << 8) + echo->id + (uint32_t)at; /* RFC 1071 */
 
         while (sum > UINT16_MAX)
@@ -107,8 +108,8 @@ static void on_readable(uv_poll_t *poll, int status, int events) {
                 finish(echo);
 }
 
-int echo_start(uv_loop_t *loop, const uint32_t *addresses, size_t n_addresses, EchoDone done, void *userdata, Echo **ret,
-               Error *error) {
+int echo_start(uv_loop_t *loop, const uint32_t *addresses, size_t n_addresses, EchoDone done, void *userdata,
+               Echo **ret, Error *error) {
         _cleanup_(echo_freep) Echo *echo = calloc(1, sizeof(*echo));
         int r;
 

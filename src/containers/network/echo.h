@@ -10,8 +10,8 @@ typedef struct Echo Echo;
 typedef void (*EchoDone)(void *userdata, const bool *answered);
 
 /* `addresses` are in host byte order, and are copied. `done` comes in a later turn: when all have answered, or after a second. */
-int echo_start(uv_loop_t *loop, const uint32_t *addresses, size_t n_addresses, EchoDone done, void *userdata, Echo **ret,
-               Error *error);
+int echo_start(uv_loop_t *loop, const uint32_t *addresses, size_t n_addresses, EchoDone done, void *userdata,
+               Echo **ret, Error *error);
 
 /* `done` does not come. */
 void echo_cancel(Echo *echo);

@@ -137,7 +137,8 @@ static Way follow(const json_t *table, const char *chain, unsigned depth) {
 static bool is_wanted(const json_t *base, const FirewallOpening *opening) {
         const bool is_ipv6 = str_equals(text_of(base, "family"), "ip6");
 
-        return str_equals(text_of(base, "hook"), "input") ? (opening->store || opening->tunnel) && !is_ipv6 : opening->ipv6 || !is_ipv6;
+        return str_equals(text_of(base, "hook"), "input") ? (opening->store || opening->tunnel) && !is_ipv6
+                                                          : opening->ipv6 || !is_ipv6;
 }
 
 static size_t count_rules(const json_t *base, const FirewallOpening *opening) {
@@ -205,7 +206,8 @@ static void add_rules(const Plan *plan, const json_t *base, const Way *way, cons
         for (size_t i = 0; i < count_rules(base, opening); i++) {
                 begin_rule(plan, base, way);
                 if (is_input && opening->tunnel)
-                        (void)buffer_append_string(plan->commands, "iifname \"" RULES_CLUSTER_TUNNEL "*\" meta l4proto icmp");
+                        (void)buffer_append_string(plan->commands,
+                                                   "iifname \"" RULES_CLUSTER_TUNNEL "*\" meta l4proto icmp");
                 else if (is_input)
                         (void)buffer_printf(plan->commands, "iifname \"%s\" ip daddr 127.0.0.1 tcp dport %d", bridge,
                                             ports[i]);

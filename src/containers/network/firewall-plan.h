@@ -12,9 +12,9 @@
 /* What is to pass for one network. */
 typedef struct FirewallOpening {
         const char *bridge; /* or the beginning of several links' names, and a star */
-        bool ipv6;  /* its containers have such addresses */
-        bool store; /* they reach the machine's store */
-        bool tunnel; /* it is the cluster network, whose machines send each other echo requests */
+        bool ipv6;          /* its containers have such addresses */
+        bool store;         /* they reach the machine's store */
+        bool tunnel;        /* it is the cluster network, whose machines send each other echo requests */
 } FirewallOpening;
 
 enum { FIREWALL_PLAN_BLOCKED = 1 };

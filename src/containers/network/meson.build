@@ -28,8 +28,9 @@ libcontainer_network = static_library('container-network', container_network_sou
                                       dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 container_network_dep = declare_dependency(link_with: libcontainer_network, dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 
-unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'dns-message', 'dns-servers', 'firewall-plan', 'rules', 'subnet', 'subnet6']}]
+unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-rules', 'dns-message', 'dns-servers', 'firewall-plan', 'rules', 'subnet', 'subnet6', 'tunnel-plan']}]
 fuzzers += [{'name': 'bridge-options', 'dependencies': [container_network_dep]}]
+fuzzers += [{'name': 'cluster-document', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-message', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-servers', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'firewall-plan', 'dependencies': [container_network_dep]}]

@@ -132,7 +132,8 @@ bool subnet_find_overlap(Slice routes, uint32_t first, unsigned prefix, const ch
 
         while (routes.length > 0 && slice_split(&routes, '\n', &line))
                 if (parse_route(line, ret_link, &route) && route.mask >= 0xff000000 && overlap(&range, &route) &&
-                    !slice_equals((Slice){ret_link->data, min_of(ret_link->length, strlen(except))}, slice_from(except))) {
+                    !slice_equals((Slice){ret_link->data, min_of(ret_link->length, strlen(except))},
+                                  slice_from(except))) {
                         format_at(&route, 0, ret);
                         return true;
                 }

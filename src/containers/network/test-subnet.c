@@ -61,12 +61,31 @@ static void test_applications_share_a_range_that_nothing_else_uses(void **state)
         assert_string_equal(text, "172.19.4.1/22");
 }
 
+static void test_routes_in_the_way_of_the_cluster_network(void **state) {
+        const Slice routes =
+                slice_from(HEAD ROUTE("vpn", "00000000", "00000080") ROUTE("faering-wg1", "0000D20A", "0000FFFF")
+                                   ROUTE("lan", "0005D30A", "00FFFFFF") ROUTE("wide", "000010AC", "0000F0FF"));
+        char text[SUBNET_TEXT];
+        Slice link;
+
+        (void)state;
+        assert_false(subnet_find_overlap(routes, 0x0ad20000, 16, "faering-", &link, text));
+        assert_true(subnet_find_overlap(routes, 0x0ad30000, 16, "faering-", &link, text));
+        assert_string_equal(text, "10.211.5.0/24");
+        assert_true(subnet_find_overlap(routes, 0xac140000, 16, "faering-", &link, text));
+        assert_true(slice_equals(link, slice_from("wide")));
+        assert_true(subnet_find_route(routes, "faering-wg1", text));
+        assert_string_equal(text, "10.210.0.0/16");
+        assert_false(subnet_find_route(routes, "faering-wg", text));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_next_free_range_is_taken),
                 cmocka_unit_test(test_what_is_asked_for_or_there_is_kept),
                 cmocka_unit_test(test_applications_share_a_range_that_nothing_else_uses),
                 cmocka_unit_test(test_no_range_is_free),
+                cmocka_unit_test(test_routes_in_the_way_of_the_cluster_network),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

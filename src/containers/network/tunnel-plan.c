@@ -41,7 +41,8 @@ static char *format_blocks(const ClusterDocument *document, const char *key) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         for (size_t i = 0; i < document->n_peers; i++)
-                for (size_t k = 0; str_equals(document->peers[i].key, key) && k < json_array_size(document->peers[i].blocks); k++)
+                for (size_t k = 0;
+                     str_equals(document->peers[i].key, key) && k < json_array_size(document->peers[i].blocks); k++)
                         (void)buffer_printf(&text, "%s%s", buffer_length(&text) > 0 ? "," : "",
                                             json_string_value(json_array_get(document->peers[i].blocks, k)));
         return buffer_steal_string(&text, NULL);
@@ -96,7 +97,8 @@ int tunnel_plan_peers(const ClusterDocument *document, Slice dump, StringList *a
 
                 if (known)
                         *known = line;
-                else if (string_list_add(arguments, "peer") < 0 || string_list_add_slice(arguments, column(line, PEER_KEY)) < 0 ||
+                else if (string_list_add(arguments, "peer") < 0 ||
+                         string_list_add_slice(arguments, column(line, PEER_KEY)) < 0 ||
                          string_list_add(arguments, "remove") < 0)
                         return -ENOMEM;
         }

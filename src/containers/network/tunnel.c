@@ -46,7 +46,8 @@ int tunnel_new(const TunnelSettings *settings, Tunnel **ret, Error *error) {
                 return -ENOMEM;
         tunnel->settings = settings;
         /* The control socket is named after the link, and engines in different network namespaces may share its folder. */
-        (void)snprintf(tunnel->link, sizeof(tunnel->link), RULES_CLUSTER_TUNNEL "%05x", (unsigned)(namespace.st_ino & 0xfffff));
+        (void)snprintf(tunnel->link, sizeof(tunnel->link), RULES_CLUSTER_TUNNEL "%05x",
+                       (unsigned)(namespace.st_ino & 0xfffff));
         *ret = tunnel;
         return 0;
 }
@@ -60,7 +61,8 @@ const char *tunnel_kind(const Tunnel *tunnel) {
 }
 
 static int run_wg(const char *const *argv, Slice input, Buffer *output, Error *error) {
-        int r = run_program_with(&(RunProgram){.argv = argv, .input = input, .out = -1, .seconds = PROGRAM_SEC}, output, error);
+        int r = run_program_with(&(RunProgram){.argv = argv, .input = input, .out = -1, .seconds = PROGRAM_SEC}, output,
+                                 error);
 
         return r == -ENOENT ? error_set(error, r, "the program wg is missing: install the package wireguard-tools") : r;
 }
@@ -82,7 +84,9 @@ static int load_key(Tunnel *tunnel, Error *error) {
                 return r;
         r = run_wg((const char *[]){"wg", "pubkey", NULL}, buffer_slice(&private), &public, error);
         if (r < 0)
-                return r == -EIO ? error_prefix(error, r, "cannot use the key in %s (if you remove it, a new one is made)", path) : r;
+                return r == -EIO ? error_prefix(error, r,
+                                                "cannot use the key in %s (if you remove it, a new one is made)", path)
+                                 : r;
         (void)snprintf(tunnel->key, sizeof(tunnel->key), "%s", buffer_string(&public) ?: "");
         return 0;
 }
@@ -141,7 +145,8 @@ static int start_program(Tunnel *tunnel, Error *error) {
         if (!run_program_is_there("wireguard-go"))
                 return error_set(error, -ENOENT, "this kernel has no WireGuard: install the package wireguard-go");
         if (access("/dev/net/tun", R_OK | W_OK) < 0)
-                return error_set_errno(error, -errno, "this kernel has no WireGuard, and wireguard-go needs /dev/net/tun");
+                return error_set_errno(error, -errno,
+                                       "this kernel has no WireGuard, and wireguard-go needs /dev/net/tun");
         r = tunnel->settings->find_group(tunnel->settings->userdata, &program.cgroup_fds, &program.n_cgroup_fds, error);
         if (r < 0)
                 return r;
@@ -159,8 +164,10 @@ static int check_port(unsigned port, Error *error) {
 
         if (fd >= 0 && bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 && errno == EADDRINUSE)
                 return error_set(error, -EADDRINUSE,
-                                 "another program uses UDP port %u, which the tunnel needs. Stop that program, or choose another "
-                                 "port with `faering cluster network --port PORT`", port);
+                                 "another program uses UDP port %u, which the tunnel needs. Stop that program, or "
+                                 "choose another "
+                                 "port with `faering cluster network --port PORT`",
+                                 port);
         return 0;
 }
 
@@ -196,7 +203,8 @@ static int set_route(const Tunnel *tunnel, const ClusterDocument *document, Erro
         int r;
 
         (void)cluster_address_format(document->own, own);
-        r = link_add_address(tunnel->link, own, error) ?: link_add_route(tunnel->link, document->range, NULL, own, error);
+        r = link_add_address(tunnel->link, own, error)
+                    ?: link_add_route(tunnel->link, document->range, NULL, own, error);
         if (r < 0 || getifaddrs(&addresses) < 0)
                 return r;
         for (const struct ifaddrs *one = addresses; one; one = one->ifa_next)
@@ -212,8 +220,8 @@ static int set_peers(const Tunnel *tunnel, const ClusterDocument *document, Erro
 
         if (r < 0)
                 return r;
-        if (string_list_add(&argv, "wg") < 0 || string_list_add(&argv, "set") < 0 || string_list_add(&argv, tunnel->link) < 0 ||
-            !buffer_string(&dump))
+        if (string_list_add(&argv, "wg") < 0 || string_list_add(&argv, "set") < 0 ||
+            string_list_add(&argv, tunnel->link) < 0 || !buffer_string(&dump))
                 return -ENOMEM;
         /* The key is passed as input: some distributions let wg read files only in /etc/wireguard. */
         if (!memmem(buffer_string(&dump), strcspn(buffer_string(&dump), "\n"), tunnel->key, CLUSTER_KEY_LENGTH)) {
@@ -233,7 +241,8 @@ static int set_peers(const Tunnel *tunnel, const ClusterDocument *document, Erro
 static bool find_route(const Tunnel *tunnel, char ret[static SUBNET_TEXT]) {
         _cleanup_buffer_ Buffer routes = BUFFER_INIT;
 
-        return file_read(ROUTES, ROUTES_MAX, &routes, NULL) >= 0 && subnet_find_route(buffer_slice(&routes), tunnel->link, ret);
+        return file_read(ROUTES, ROUTES_MAX, &routes, NULL) >= 0 &&
+               subnet_find_route(buffer_slice(&routes), tunnel->link, ret);
 }
 
 bool tunnel_is_routed(const Tunnel *tunnel, const ClusterDocument *document) {
@@ -281,10 +290,11 @@ Tunnel *tunnel_free(Tunnel *tunnel) {
 /* ---- the range ---- */
 
 static int refuse_range(const ClusterDocument *document, const char *what, const char *text, Slice link, Error *error) {
-        return error_set(error, -EADDRINUSE,
-                         "the cluster network's range %s overlaps this machine's %s %s on %.*s. Choose another range with "
-                         "`faering cluster network --range CIDR`",
-                         document->range, what, text, (int)link.length, link.data);
+        return error_set(
+                error, -EADDRINUSE,
+                "the cluster network's range %s overlaps this machine's %s %s on %.*s. Choose another range with "
+                "`faering cluster network --range CIDR`",
+                document->range, what, text, (int)link.length, link.data);
 }
 
 int tunnel_check_range(const ClusterDocument *document, Error *error) {
@@ -296,7 +306,8 @@ int tunnel_check_range(const ClusterDocument *document, Error *error) {
 
         if (r < 0)
                 return r;
-        if (subnet_find_overlap(buffer_slice(&routes), document->first, document->prefix, RULES_CLUSTER_LINKS, &link, text))
+        if (subnet_find_overlap(buffer_slice(&routes), document->first, document->prefix, RULES_CLUSTER_LINKS, &link,
+                                text))
                 return refuse_range(document, "route to", text, link, error);
         if (getifaddrs(&addresses) < 0)
                 return error_set_errno(error, -errno, "cannot list this machine's addresses");

@@ -1,0 +1,68 @@
+#include "containers/network/cluster-rules.h"
+
+#include "containers/network/test-cluster.h"
+
+#define TABLE " element ip faering-cluster-networks "
+
+/* The commands that lead from the sample to a changed one. The caller frees them. */
+static char *change_to(const char *changes) {
+        _cleanup_(cluster_document_freep) ClusterDocument *sample = test_document("{}"),
+                                                          *document = test_document(changes);
+        _cleanup_cluster_rules_ ClusterRules before = {0}, rules = {0};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        assert_int_equal(cluster_rules_make(sample, &(ClusterRules){0}, &before), 0);
+        assert_int_equal(cluster_rules_make(document, &before, &rules), 0);
+        assert_int_equal(cluster_rules_format_change(&before, &rules, &text), 0);
+        return buffer_steal_string(&text, NULL);
+}
+
+static void test_nothing_is_written_for_what_the_rules_do_not_show(void **state) {
+        _cleanup_free_ char *text = change_to("{'port':9}");
+
+        (void)state;
+        assert_string_equal(text, "");
+}
+
+static void test_an_instance_moves(void **state) {
+        _cleanup_free_ char *text = change_to(
+                "{'services':[{'address':'10.210.128.1','network':'shop','name':'db','instances':['10.210.1.2']}]}");
+
+        (void)state;
+        assert_string_equal(text, "delete" TABLE
+                                  "instances {\n 10.210.128.1 . 0 : 10.210.2.2,\n 10.210.128.3 . 0 : 10.210.2.3,\n}\n"
+                                  "delete" TABLE "services {\n 10.210.128.3 : goto one_of_1,\n}\n"
+                                  "add" TABLE "instances {\n 10.210.128.1 . 0 : 10.210.1.2,\n}\n");
+}
+
+static void test_networks_keep_their_numbers(void **state) {
+        _cleanup_free_ char *text = change_to(
+                "{'members':[{'address':'10.210.1.3','networks':['blog'],'unit':'a','internal':true},"
+                "{'address':'10.210.1.2','networks':['shop','Back'],'unit':'web.service'},"
+                "{'address':'10.210.2.2','networks':['shop','shop']},{'address':'10.210.2.3','networks':['blog']}]}");
+
+        (void)state;
+        assert_string_equal(text, "add" TABLE "itself {\n 10.210.1.3 . 10.210.1.3,\n}\n"
+                                  "add" TABLE "members {\n 0:3 . 10.210.1.3,\n 0:3 . 10.210.2.3,\n}\n"
+                                  "add" TABLE "network_0 {\n 10.210.1.3 : 0:3,\n}\n");
+}
+
+static void test_new_chains_leave_the_elements(void **state) {
+        _cleanup_free_ char *text = change_to("{'mtu':1400}");
+
+        (void)state;
+        assert_true(str_starts_with(text, "flush table "));
+        assert_non_null(strstr(text, "maxseg size set 1360"));
+        assert_null(strstr(text, "element"));
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_nothing_is_written_for_what_the_rules_do_not_show),
+                cmocka_unit_test(test_an_instance_moves),
+                cmocka_unit_test(test_networks_keep_their_numbers),
+                cmocka_unit_test(test_new_chains_leave_the_elements),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,40 @@
+/* The cluster network's document: no name gets into the rules. What follows a NUL is taken for the output of wg. */
+#include <assert.h>
+
+#include "containers/network/cluster-rules.h"
+#include "containers/network/tunnel-plan.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
+
+static void check_rules(const ClusterDocument *document) {
+        _cleanup_cluster_rules_ ClusterRules rules = {0}, again = {0};
+        _cleanup_buffer_ Buffer change = BUFFER_INIT;
+
+        if (cluster_rules_make(document, &(ClusterRules){0}, &rules) < 0 ||
+            cluster_rules_make(document, &rules, &again) < 0 ||
+            cluster_rules_format_change(&rules, &again, &change) < 0)
+                return;
+        assert(buffer_length(&change) == 0);
+        for (size_t i = 0; i < rules.elements.length; i++) {
+                const char *element = strchr(rules.elements.items[i], ' ');
+
+                assert(element && element[strspn(element, "0123456789abcdef.: goto one_of_")] == '\0');
+        }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
+        _cleanup_(cluster_document_freep) ClusterDocument *document = NULL;
+        _cleanup_string_list_ StringList arguments = {0};
+        Slice rest = {(const char *)bytes, length}, text;
+        uint32_t address;
+
+        if (!slice_split(&rest, '\0', &text) || cluster_document_parse(text, &document, NULL) < 0)
+                return 0;
+        check_rules(document);
+        (void)tunnel_plan_peers(document, rest, &arguments);
+        for (size_t i = 0; i < document->n_members; i++) {
+                assert(cluster_document_keeps(document, &document->members[i]));
+                (void)cluster_document_resolve(document, &document->members[i], &(StringList){0}, "db.shop", &address);
+        }
+        return 0;
+}
