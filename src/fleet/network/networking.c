@@ -301,7 +301,7 @@ static int send_document(Networking *networking) {
                 return r;
         networking->lacks_names = r > 0 && has_room_for_names(networking);
         /* A unit that is about to start has it sent all the same: the engine may have lost its files. */
-        if (slice_equals(buffer_slice(&text), buffer_slice(&networking->sent)) &&
+        if (slice_equals(buffer_text(&text), buffer_text(&networking->sent)) &&
             (networking->asked == networking->served || networking->lacks_names))
                 return 0;
         r = networking->host->apply(networking->host, buffer_slice(&text), on_applied, networking);
