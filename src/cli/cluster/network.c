@@ -52,7 +52,7 @@ static void add_machine(Table *table, const json_t *machine) {
 
 static void print_network(const json_t *network) {
         static const char *const headings[] = {"MACHINE", "ADDRESSES", "STATE"};
-        _cleanup_table_ Table table;
+        _cleanup_table_ Table table = {0};
         const json_t *machine;
         size_t i;
 
