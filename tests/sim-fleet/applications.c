@@ -59,7 +59,9 @@ static void begin_trial(World *world, int index) {
         const TrialRecord *before = registry_trial(world->seen, names[index]);
         TrialRecord trial = {.steady = 3 * USEC_PER_SEC, .timeout = 60 * USEC_PER_SEC};
 
-        if ((before && trial_is_under_way(before)) || unit->desired != UNIT_LAUNCHED)
+        /* While the store is away, writes only queue up, and a trial that has begun is not seen. */
+        if ((before && trial_is_under_way(before)) || unit->desired != UNIT_LAUNCHED ||
+            world->store_state != STORE_WELL)
                 return;
         put_text(world, index, (unsigned)random_below(&world->people_chance, GOOD_VERSIONS + 2), trial.to);
         (void)snprintf(trial.from, sizeof(trial.from), "%s", unit->hash);
