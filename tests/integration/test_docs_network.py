@@ -1,0 +1,18 @@
+"""The page about the cluster network does what it says; pages.py tells how it is read."""
+import os
+from pathlib import Path
+
+import pytest
+from applications import BUSYBOX, prepare
+from machines import Machines
+from test_docs_moving_data import MachinesReader
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+
+
+def test_network(tmp_path: Path) -> None:
+    with Machines(tmp_path) as machines:
+        prepare(machines)
+        for name in machines.names:
+            machines.sh(name, f"{BUSYBOX if name != 'm1' else ''}\ndocker tag bb busybox")
+        MachinesReader(machines).follow("network")
