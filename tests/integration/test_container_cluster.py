@@ -310,10 +310,20 @@ def test_peers_come_go_and_move_without_disturbing_others(lab: Lab):
         key = lab.keys.pop(3)
         lab.put(1)
         assert lab.state(3)["silent"] == ["m1"] and is_silent(lab.pids["web3"], FRONT)
-        lab.keys[3], lab.addresses[3] = key, "2001:db8::3"
-        lab.put(1)
-        assert ask(lab.pids["front"], WEB3) == f"web3 from {FRONT}"
-        assert "[2001:db8::3]:2372" in lab.engines[1].run("wg", "show", lab.tunnel(1), "endpoints").stdout
+        lab.keys[3], lab.addresses[3] = key, "192.0.2.33"
+        lab.sh(lab.machine(3), "ip addr flush dev eth0 to 192.0.2.0/24; ip addr add 192.0.2.33/24 dev eth0")
+        try:
+            lab.put(1)
+            assert ask(lab.pids["front"], WEB3) == f"web3 from {FRONT}"
+        finally:
+            lab.sh(lab.machine(3), "ip addr add 192.0.2.3/24 dev eth0")
+
+
+def test_machines_with_ipv6_addresses(tmp_path: Path):
+    lab = Lab(tmp_path)
+    lab.addresses = {n: f"2001:db8::{n}" for n in lab.addresses}
+    with lab:
+        assert "[2001:db8::2]:2372" in lab.engines[1].run("wg", "show", lab.tunnel(1), "endpoints").stdout
 
 
 def test_the_port_and_the_mtu_change(lab: Lab):
