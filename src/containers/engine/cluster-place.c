@@ -4,23 +4,10 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
+#include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 
 enum { SHORT_ID_LENGTH = 12 };
-
-const char *cluster_place_unit(const Endpoint *endpoint) {
-        return str_starts_with(endpoint->network, CLUSTER_PLACE_PREFIX)
-                       ? endpoint->network + strlen(CLUSTER_PLACE_PREFIX)
-                       : NULL;
-}
-
-/* A container has one at most. */
-static Endpoint *find_place(const Container *container) {
-        for (size_t i = 0; i < container->n_endpoints; i++)
-                if (cluster_place_unit(&container->endpoints[i]))
-                        return &container->endpoints[i];
-        return NULL;
-}
 
 static uint32_t parse_address(const char *text) {
         struct in_addr address;
@@ -28,31 +15,9 @@ static uint32_t parse_address(const char *text) {
         return inet_pton(AF_INET, text, &address) == 1 ? ntohl(address.s_addr) : 0;
 }
 
-int cluster_place_check(const Container *container, const Endpoint *endpoint, Error *error) {
-        const char *unit = cluster_place_unit(endpoint);
-
-        if (!unit)
-                return 0;
-        if (!unit[0])
-                return error_set(error, -EINVAL,
-                                 "the network " CLUSTER_PLACE_PREFIX
-                                 " needs the name of a unit, as in --network cluster:%%n");
-        if (find_place(container) != endpoint)
-                return error_set(error, -EINVAL,
-                                 "a container can take the place of only one unit in the cluster network");
-        if (endpoint->fixed || endpoint->address6[0] || endpoint->more.length > 0)
-                return error_set(error, -EINVAL,
-                                 "addresses in the cluster network cannot be chosen: fleet gives each unit its own");
-        if (endpoint->aliases.length > 0 || endpoint->links.length > 0)
-                return error_set(error, -EINVAL,
-                                 "the cluster network has no aliases or links: give names with Network= in the unit's "
-                                 "section [X-Fleet]");
-        return 0;
-}
-
 int cluster_place_take(const Container *container, Endpoint *endpoint, Error *error) {
         const ClusterDocument *document = cluster_network_document(container->engine->cluster);
-        const char *unit = cluster_place_unit(endpoint);
+        const char *unit = endpoint_unit(endpoint);
         const ClusterMember *member = document && unit ? cluster_document_unit(document, unit) : NULL;
 
         if (!unit)
@@ -65,7 +30,7 @@ int cluster_place_take(const Container *container, Endpoint *endpoint, Error *er
                                  unit);
         map_foreach (&container->engine->by_id, entry) {
                 const Container *other = entry->value;
-                const Endpoint *place = find_place(other);
+                const Endpoint *place = endpoint_find_place(other);
 
                 if (place && place->up && str_equals(place->network, endpoint->network))
                         return error_set(error, -EBUSY,
@@ -84,9 +49,9 @@ int cluster_place_take(const Container *container, Endpoint *endpoint, Error *er
 /* NULL: the container has no place, or the document has dropped it. */
 static const ClusterMember *find_member(const Container *container) {
         const ClusterDocument *document = cluster_network_document(container->engine->cluster);
-        const Endpoint *place = find_place(container);
+        const Endpoint *place = endpoint_find_place(container);
 
-        return document && place && place->up ? cluster_document_unit(document, cluster_place_unit(place)) : NULL;
+        return document && place && place->up ? cluster_document_unit(document, endpoint_unit(place)) : NULL;
 }
 
 bool cluster_place_resolve(const Container *container, const char *name, StringList *addresses) {
@@ -124,7 +89,7 @@ char *cluster_place_find_name(const Container *container, const char *address) {
 static bool is_displaced(const ClusterDocument *document, const Endpoint *place) {
         const ClusterMember *of_address = cluster_document_member(document, parse_address(place->address));
 
-        return of_address != cluster_document_unit(document, cluster_place_unit(place));
+        return of_address != cluster_document_unit(document, endpoint_unit(place));
 }
 
 static void displace(Container *container, Endpoint *place) {
@@ -134,7 +99,7 @@ static void displace(Container *container, Endpoint *place) {
         place->up = false;
         (void)error_set(&error, 0,
                         "the container %s has lost its address %s in the cluster network: restart the unit %s",
-                        container->name, place->address, cluster_place_unit(place));
+                        container->name, place->address, endpoint_unit(place));
         container->engine->settings->note(error.text);
         if (container_save(container, &error) < 0)
                 container->engine->settings->note(error.text);
@@ -146,7 +111,7 @@ void cluster_places_make_room(void *engine, const ClusterDocument *document, boo
         if (!cluster_network_routed(own->cluster))
                 return;
         map_foreach (&own->by_id, entry) {
-                Endpoint *place = find_place(entry->value);
+                Endpoint *place = endpoint_find_place(entry->value);
 
                 if (place && place->up && (all || is_displaced(document, place)))
                         displace(entry->value, place);

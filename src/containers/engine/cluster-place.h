@@ -3,14 +3,6 @@
 #include "containers/engine/container.h"
 #include "containers/network/cluster-document.h"
 
-#define CLUSTER_PLACE_PREFIX "cluster:"
-
-/* The unit of such an endpoint; NULL for any other. */
-const char *cluster_place_unit(const Endpoint *endpoint);
-
-/* For a new endpoint of any kind. -EINVAL: it asks for what a place does not allow. */
-int cluster_place_check(const Container *container, const Endpoint *endpoint, Error *error);
-
 /* Before the endpoint joins: gives it the unit's address, and says whether it is internal. Does nothing for other endpoints.
  * -ENODEV: the document has no such unit; -EBUSY: another container has the place. */
 int cluster_place_take(const Container *container, Endpoint *endpoint, Error *error);

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "containers/engine/cluster-place.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
 #include "containers/runtime/json-fields.h"
@@ -101,6 +100,41 @@ static int check_options(const json_t *options, Error *error) {
         return 0;
 }
 
+const char *endpoint_unit(const Endpoint *endpoint) {
+        return str_starts_with(endpoint->network, CLUSTER_PLACE_PREFIX)
+                       ? endpoint->network + strlen(CLUSTER_PLACE_PREFIX)
+                       : NULL;
+}
+
+Endpoint *endpoint_find_place(const Container *container) {
+        for (size_t i = 0; i < container->n_endpoints; i++)
+                if (endpoint_unit(&container->endpoints[i]))
+                        return &container->endpoints[i];
+        return NULL;
+}
+
+static int check_place(const Container *container, const Endpoint *endpoint, Error *error) {
+        const char *unit = endpoint_unit(endpoint);
+
+        if (!unit)
+                return 0;
+        if (!unit[0])
+                return error_set(error, -EINVAL,
+                                 "the network " CLUSTER_PLACE_PREFIX
+                                 " needs the name of a unit, as in --network cluster:%%n");
+        if (endpoint_find_place(container) != endpoint)
+                return error_set(error, -EINVAL,
+                                 "a container can take the place of only one unit in the cluster network");
+        if (endpoint->fixed || endpoint->address6[0] || endpoint->more.length > 0)
+                return error_set(error, -EINVAL,
+                                 "addresses in the cluster network cannot be chosen: fleet gives each unit its own");
+        if (endpoint->aliases.length > 0 || endpoint->links.length > 0)
+                return error_set(error, -EINVAL,
+                                 "the cluster network has no aliases or links: give names with Network= in the unit's "
+                                 "section [X-Fleet]");
+        return 0;
+}
+
 static json_t *object_of(const json_t *config, const char *key) {
         json_t *value = json_object_get(config, key);
 
@@ -134,7 +168,7 @@ int endpoint_add(Container *container, char *network, const json_t *config, Erro
                 r = error_set(error, -EINVAL,
                               "network-scoped alias is supported only for containers in user defined networks");
         (void)snprintf(endpoint->mac, sizeof(endpoint->mac), "%s", json_text(config, "MacAddress"));
-        return r < 0 ? r : read_address(config, endpoint, error) ?: cluster_place_check(container, endpoint, error);
+        return r < 0 ? r : read_address(config, endpoint, error) ?: check_place(container, endpoint, error);
 }
 
 /* The settings of the network that the container is in first may stand under its name, its id, or "default". */
@@ -253,7 +287,7 @@ ContainerNetwork *endpoint_network(const Container *container, const Endpoint *e
 
         if (str_equals(endpoint->network, NETWORK_BRIDGE_ID))
                 return container->engine->network;
-        if (cluster_place_unit(endpoint))
+        if (endpoint_unit(endpoint))
                 return cluster_network_routed(container->engine->cluster);
         return network_find(container->engine, endpoint->network, &network, NULL) >= 0 ? network->network : NULL;
 }

@@ -2,6 +2,8 @@
 /* The networks that a container is to be in, as data. Nothing here changes the kernel: endpoints.h does that. */
 #include "containers/engine/container.h"
 
+#define CLUSTER_PLACE_PREFIX "cluster:"
+
 /* Fills container->endpoints from Docker's create object. -EINVAL, -EOPNOTSUPP. */
 int endpoints_parse(Container *container, const json_t *body, Error *error);
 void endpoints_free(Container *container);
@@ -25,6 +27,12 @@ ContainerNetwork *endpoint_network(const Container *container, const Endpoint *e
 
 /* The endpoint in that network ("bridge", or an id); NULL: it is in another. */
 const Endpoint *endpoint_find(const Container *container, const char *network);
+
+/* The unit of an endpoint "cluster:UNIT"; NULL for any other. */
+const char *endpoint_unit(const Endpoint *endpoint);
+
+/* A container has one such endpoint at most. NULL: it has none. */
+Endpoint *endpoint_find_place(const Container *container);
 
 /* Whether it is in a network that people made, and has the name server of its own that goes with that. */
 bool endpoints_have_names(const Container *container);

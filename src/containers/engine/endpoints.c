@@ -81,7 +81,7 @@ static void bind_ports(Container *container, const ContainerNetwork *network) {
 /* An instance of an application keeps its address, because programs such as nginx resolve a name only once. */
 static const char *address_owner(const Container *container, const Endpoint *endpoint) {
         return json_object_get(json_object_get(container->config, "Labels"), APPLICATION_LABEL) &&
-                               !str_equals(endpoint->network, NETWORK_BRIDGE_ID) && !cluster_place_unit(endpoint)
+                               !str_equals(endpoint->network, NETWORK_BRIDGE_ID) && !endpoint_unit(endpoint)
                        ? container->name
                        : NULL;
 }
@@ -93,7 +93,7 @@ static int join_one(Container *container, Endpoint *endpoint, bool leads, Error 
                               .index = endpoint->index,
                               .no_route = !leads,
                               .owner = address_owner(container, endpoint),
-                              .exact = endpoint->fixed || cluster_place_unit(endpoint),
+                              .exact = endpoint->fixed || endpoint_unit(endpoint),
                               .more = &endpoint->more};
         int r;
 

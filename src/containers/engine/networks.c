@@ -9,7 +9,7 @@
 #include "base/app-labels.h"
 #include "base/encode.h"
 #include "base/random.h"
-#include "containers/engine/cluster-place.h"
+#include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/network/rules.h"
 #include "containers/network/subnet.h"
