@@ -27,7 +27,7 @@ exec httpd -f -p 0.0.0.0:80 -h /www
 """
 # It asks until it is told to stop, and then says how often it got an answer and how often none.
 CALLER = """good=0 bad=0; rm -f /tmp/stop; echo ready
-until [ -e /tmp/stop ]; do if timeout 10 wget -q -O /dev/null http://web/cgi-bin/who; then good=$((good + 1)); else bad=$((bad + 1)); fi; usleep 20000; done
+until [ -e /tmp/stop ]; do if timeout 30 wget -q -O /dev/null http://web/cgi-bin/who; then good=$((good + 1)); else bad=$((bad + 1)); fi; usleep 20000; done
 echo $good $bad"""
 
 

@@ -305,12 +305,13 @@ static void on_caller(uv_stream_t *listener, int status) {
 /* ---- beginning and end ---- */
 
 /* Runs in the container's namespace. Ports of the kernel's choice leave 53 to the container's own programs, and rules
- * lead there what is for port 53 of our address. */
+ * lead there what is for port 53 of our address. While the engine restarts, a client hears nothing and asks again. If it
+ * heard that the port is closed, it would give up at once. */
 static int listen_inside(void *userdata, Error *error) {
         Resolver *resolver = userdata;
         struct sockaddr_in udp, tcp;
         int length = sizeof(udp), fd, r;
-        char rules[512];
+        char rules[1024];
 
         (void)uv_ip4_addr(RESOLVER_ADDRESS, 0, &udp);
         tcp = udp;
@@ -328,7 +329,9 @@ static int listen_inside(void *userdata, Error *error) {
                        "table ip faering-names\ndelete table ip faering-names\ntable ip faering-names {\n"
                        "  chain output {\n    type nat hook output priority -100; policy accept;\n"
                        "    ip daddr " RESOLVER_ADDRESS " udp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n"
-                       "    ip daddr " RESOLVER_ADDRESS " tcp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n  }\n}\n",
+                       "    ip daddr " RESOLVER_ADDRESS " tcp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n  }\n"
+                       "  chain patience {\n    type filter hook output priority 0; policy accept;\n"
+                       "    ip saddr " RESOLVER_ADDRESS " icmp type destination-unreachable drop\n  }\n}\n",
                        ntohs(udp.sin_port), ntohs(tcp.sin_port));
         return nft_apply(rules, error);
 }
