@@ -219,6 +219,14 @@ def test_flows_to_a_member_end_when_it_goes(lab: Lab):
             reader.recv(1)
 
 
+def test_only_udp_leaves_an_instance_that_is_withdrawn(lab: Lab):
+    front = lab.pids["front"]
+    with connect(front, WEB) as tcp, connect(front, WEB, kind=socket.SOCK_DGRAM) as udp:
+        assert (say(tcp), say(udp)) == (f"web2 from {FRONT}", "web2")
+        lead_to(lab, "web3")
+        assert (say(tcp), say(udp)) == (f"web2 from {FRONT}", "web3")
+
+
 def test_names(lab: Lab):
     host_name = lab.engines[1].inspect("web1")["Config"]["Hostname"]
     assert [resolve(lab, "front", name) for name in ("web", "WEB.shop", "vault.back", "front")] == [[WEB], [WEB], ["10.210.128.4"], [FRONT]]
@@ -351,6 +359,8 @@ def test_traffic_goes_on_while_the_engine_is_away(lab: Lab, end):
             steady_requests(lab.outside, "192.0.2.1", 8080):
         end(lab.engines[1])
         assert ask(lab.pids["front"], WEB) == f"web2 from {FRONT}"
+        with connect(lab.pids["front"], "127.0.0.11", 53, socket.SOCK_DGRAM, SILENCE_SECONDS) as look_up:
+            assert say(look_up) == "silence"  # a refusal would make the client give up
         lab.engines[1].start()
         assert say(held) == f"web2 from {FRONT}"
     assert resolve(lab, "front", "web") == [WEB] and ask(lab.outside, "192.0.2.1", 8080) == f"web1 from {OUTSIDE}"

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/array.h"
 #include "containers/network/cluster-rules.h"
 #include "containers/network/conntrack.h"
 #include "containers/network/nft.h"
@@ -80,6 +81,30 @@ static void forget_flows(const ClusterDocument *before, const ClusterDocument *d
                 if (!document || !cluster_document_keeps(document, &before->members[i]))
                         gone[n++] = before->members[i].address;
         conntrack_forget_addresses(gone, n);
+}
+
+static bool has_instance(const ClusterService *service, uint32_t address) {
+        for (size_t i = 0; service && i < service->n_instances; i++)
+                if (service->instances[i] == address)
+                        return true;
+        return false;
+}
+
+/* A UDP flow has no end. For as long as its sender keeps sending, it would stay with an instance that is stopped or unhealthy. */
+static void forget_withdrawn(const ClusterDocument *before, const ClusterDocument *document) {
+        _cleanup_free_ uint32_t *withdrawn = NULL;
+        size_t n = 0, capacity = 0;
+
+        for (size_t i = 0; i < before->n_services; i++) {
+                const ClusterService *earlier = &before->services[i];
+                const ClusterService *service = cluster_document_service(document, earlier->network, earlier->name);
+
+                for (size_t k = 0; k < earlier->n_instances; k++)
+                        if (!has_instance(service, earlier->instances[k]) &&
+                            array_reserve(&withdrawn, &capacity, n + 1) == 0)
+                                withdrawn[n++] = earlier->instances[k];
+        }
+        conntrack_forget_udp_to(withdrawn, n);
 }
 
 /* ---- repairs ---- */
@@ -161,8 +186,10 @@ static void adopt(ClusterNetwork *cluster, ClusterDocument *document, ContainerN
                 cluster->routed = routed;
         }
         container_network_set_gateway(cluster->routed, cluster_address_format(document->own, room));
-        if (cluster->document)
+        if (cluster->document) {
                 forget_flows(cluster->document, document);
+                forget_withdrawn(cluster->document, document);
+        }
         cluster_document_free(cluster->document);
         cluster->document = document;
 }

@@ -123,9 +123,26 @@ static bool has_address(const Sweep *sweep, const struct nlmsghdr *flow) {
                comes_from_address(sweep, find_tuple(flow, CTA_TUPLE_REPLY));
 }
 
-void conntrack_forget_addresses(uint32_t *addresses, size_t n_addresses) {
+static bool is_udp_to_address(const Sweep *sweep, const struct nlmsghdr *flow) {
+        const struct nlattr *reply = find_tuple(flow, CTA_TUPLE_REPLY);
+        const struct nlattr *protocol = find_nested(find_nested(reply, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
+
+        return protocol && mnl_attr_get_u8(protocol) == IPPROTO_UDP && comes_from_address(sweep, reply);
+}
+
+static void sweep_addresses(Sweep sweep, uint32_t *addresses, size_t n_addresses) {
         if (n_addresses == 0)
                 return;
         qsort(addresses, n_addresses, sizeof(*addresses), compare_addresses);
-        sweep_flows(&(Sweep){.is_meant = has_address, .addresses = addresses, .n_addresses = n_addresses});
+        sweep.addresses = addresses;
+        sweep.n_addresses = n_addresses;
+        sweep_flows(&sweep);
+}
+
+void conntrack_forget_addresses(uint32_t *addresses, size_t n_addresses) {
+        sweep_addresses((Sweep){.is_meant = has_address}, addresses, n_addresses);
+}
+
+void conntrack_forget_udp_to(uint32_t *addresses, size_t n_addresses) {
+        sweep_addresses((Sweep){.is_meant = is_udp_to_address}, addresses, n_addresses);
 }

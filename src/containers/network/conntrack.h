@@ -8,3 +8,6 @@ void conntrack_forget_udp(const NetworkPort *ports, size_t n_ports);
 
 /* Drops the tracked flows from or to these IPv4 addresses (host byte order), also those that were translated to them. Sorts `addresses`. */
 void conntrack_forget_addresses(uint32_t *addresses, size_t n_addresses);
+
+/* The same for UDP alone, and only for flows that these addresses answer. */
+void conntrack_forget_udp_to(uint32_t *addresses, size_t n_addresses);
