@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "fleet/api/handlers.h"
+#include "fleet/api/volume-waits.h"
 #include "fleet/registry/volumes.h"
 #include "fleet/schedule/forecast.h"
 #include "fleet/schedule/homes.h"
@@ -237,7 +238,23 @@ static int forecast_body(const Registry *registry, const Picture *picture, json_
         return r;
 }
 
-/* {"units": [{"name", "desiredState", "options"}], "destroy": ["NAME"]} */
+/* For those who stop one unit before they submit another, and must know that the cluster will take it. */
+static int admit_units(const FleetApi *api, json_t *body, Error *error) {
+        json_t *one;
+        size_t i;
+
+        json_array_foreach(json_object_get(body, "units"), i, one) {
+                _cleanup_unitfile_ UnitFile file = {0};
+                const int r = fleet_parse_options(json_object_get(one, "options"), &file, error)
+                                      ?: fleet_admit_keys(api, &file, json_string_value(json_object_get(one, "name")), error);
+
+                if (r < 0)
+                        return r;
+        }
+        return 0;
+}
+
+/* {"units": [{"name", "desiredState", "options"}], "destroy": ["NAME"], "admit": true} */
 void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path) {
         Slice text = http_request_body(request);
         _cleanup_forecast_ Forecast forecast = {0};
@@ -260,6 +277,8 @@ void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 return;
         }
         r = picture ? forecast_body(api->registry, picture, body, &forecast, &error) : -ENOMEM;
+        if (r >= 0 && json_is_true(json_object_get(body, "admit")))
+                r = admit_units(api, body, &error);
         json_decref(body);
         if (r < 0) {
                 fleet_fail(request, r == -ENOMEM ? 500 : 400, error.text[0] ? error.text : "out of memory");
