@@ -278,7 +278,14 @@ static void tend_transfer(Copying *copying, const JobView *view, const RegistryT
                 compose_report(task);
 }
 
-/* A database that is still being set up would fail its CopyBefore=, and the copy would be worth nothing. */
+static bool has_launched_user(const CopyGroup *group) {
+        for (size_t i = 0; i < group->users.length; i++)
+                if (group->users.items[i]->desired == UNIT_LAUNCHED)
+                        return true;
+        return false;
+}
+
+/* A database that is only placed, or still being set up, would miss its CopyBefore=, and the copy would be worth nothing. */
 static bool is_warming_up(Task *task, const JobView *view, const CopyGroup *group) {
         Copying *copying = task->copying;
         const RegistryVolume *first = registry_volume(view->registry, group->volumes.items[0]);
@@ -286,7 +293,7 @@ static bool is_warming_up(Task *task, const JobView *view, const CopyGroup *grou
 
         task->due_since = task->due_since ?: copying->now;
         if (copy || task->failures > 0 || copying->now >= task->due_since + WARM_UP_SEC * USEC_PER_SEC ||
-            registry_prove(view->registry, group, view->machine) != PROOF_PENDING)
+            (has_launched_user(group) && registry_prove(view->registry, group, view->machine) != PROOF_PENDING))
                 return false;
         wake_at(copying, copying->now + USEC_PER_SEC);
         return true;
