@@ -142,21 +142,25 @@ static bool has_volumes(const json_t *record) {
 }
 
 /*
- * The keys hold for all volumes of the application, so one unit would be enough. A job runs again when its unit changes,
- * so it gets the application's settings only if no lasting service can carry them.
+ * The keys hold for all volumes of a group, so one unit would be enough. A job runs again when its unit changes, so it gets
+ * the application's settings only if no lasting service of its group can carry them.
  */
-static bool is_carrier(const json_t *version, const json_t *record) {
-        const json_t *other;
-        const char *name;
+static bool is_carrier(const json_t *version, const char *service) {
+        const json_t *services = json_object_get(version, "services"), *record = json_object_get(services, service);
+        _cleanup_string_list_ StringList group = {0};
 
         if (!has_volumes(record))
                 return false;
         if (!str_equals(app_text(record, "kind"), "job") || json_object_get(record, "copies"))
                 return true;
-        json_object_foreach (json_object_get(version, "services"), name, other)
+        (void)app_group_of(version, service, &group); /* without memory, the job carries them, too */
+        for (size_t i = 0; i < group.length; i++) {
+                const json_t *other = json_object_get(services, group.items[i]);
+
                 if (has_volumes(other) && !str_equals(app_text(other, "kind"), "job") &&
                     app_number(other, "replicas") > 0)
                         return false;
+        }
         return true;
 }
 
@@ -191,7 +195,7 @@ int app_copying_settle(ComposeProject *project, AppDraft *draft, Error *error) {
                             name, first_file_key(own)) < 0)
                         return -ENOMEM;
                 has_data |= has_volumes(record);
-                if (!is_carrier(draft->version, record)) {
+                if (!is_carrier(draft->version, name)) {
                         (void)json_object_del(record, "copies");
                         continue;
                 }
@@ -252,7 +256,7 @@ const char *app_copying_value(const json_t *options, const json_t *version, cons
         const json_t *option = json_object_get(options, keys[key].record);
         const char *value;
 
-        if (!is_carrier(version, record))
+        if (!is_carrier(version, service))
                 return "";
         value = option_holds(option, version, key) ? app_text(option, "value")
                                                    : app_text(json_object_get(record, "copies"), keys[key].record);

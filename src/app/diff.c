@@ -76,6 +76,10 @@ static int put_file(json_t *flat, json_t *file) {
 static int flatten_bundle(const json_t *files, json_t *flat) {
         json_auto_t *container = app_container_of(files);
         json_t *body = json_object_get(container, "create"), *value;
+        json_auto_t *networks =
+                json_pack("[O?, O?, O?, O?]", json_object_get(flat, "networks"), json_object_get(container, "networks"),
+                          json_object_get(body, "NetworkingConfig"),
+                          json_object_get(json_object_get(body, "HostConfig"), "NetworkMode"));
         size_t i;
 
         json_array_foreach (json_object_get(body, "Env"), i, value) {
@@ -93,21 +97,24 @@ static int flatten_bundle(const json_t *files, json_t *flat) {
                         return -ENOMEM;
         return put_members(flat, "label ", json_object_get(body, "Labels"), "")
                ?: put_members(flat, "setting ", body, "Env Labels Image HostConfig NetworkingConfig")
-               ?: put_members(flat, "setting ", json_object_get(body, "HostConfig"), "PortBindings")
+               ?: put_members(flat, "setting ", json_object_get(body, "HostConfig"), "NetworkMode PortBindings")
                ?: put(flat, "ports", slice_from(""), json_object_get(json_object_get(body, "HostConfig"), "PortBindings"))
-               ?: put(flat, "names in networks", slice_from(""), json_object_get(body, "NetworkingConfig"))
-               ?: put(flat, "networks", slice_from(""), json_object_get(container, "networks"))
+               ?: put(flat, "networks", slice_from(""), networks)
                ?: put(flat, "volumes", slice_from(""), json_object_get(container, "volumes"));
 }
 
 static int flatten(AppSide side, bool with_bundle, json_t *flat) {
-        static const char *const keys[][2] = {
-                {"replicas", "number of instances"}, {"needs", "dependencies"}, {"schedule", "schedule"}};
+        static const char *const keys[][2] = {{"replicas", "number of instances"},
+                                              {"needs", "dependencies"},
+                                              {"schedule", "schedule"},
+                                              {"cluster", "networks"},
+                                              {"together", "placement"}};
 
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
                 if (put(flat, keys[i][1], slice_from(""), json_object_get(side.record, keys[i][0])) < 0)
                         return -ENOMEM;
-        if (put_members(flat, "copy_", json_object_get(side.record, "copies"), "") < 0)
+        if (put_members(flat, "copy_", json_object_get(side.record, "copies"), "") < 0 ||
+            put_members(flat, "https://", json_object_get(side.record, "publish"), "") < 0)
                 return -ENOMEM;
         return put(flat, "image", slice_from(""), json_object_get(json_object_get(side.record, "image"), "use"))
                        ?: with_bundle ? flatten_bundle(side.files, flat)

@@ -1,4 +1,4 @@
-/* Puts the services in order, and drafts each: its dependencies, networks and container. Other files do its mounts and its unit. */
+/* Puts the services in order, and drafts each: its dependencies and container. Other files do its mounts, networks and unit. */
 #include <errno.h>
 
 #include "app/internal.h"
@@ -102,83 +102,32 @@ static json_t *find_jobs(const json_t *services) {
         return jobs;
 }
 
-/* ---- networks ---- */
+/* ---- a service ---- */
 
-/* Removes what only repeats a default, so that equal networks have equal digests. */
-// NOLINTNEXTLINE(misc-no-recursion): the bodies of networks are three levels deep
-static bool prune_defaults(json_t *value) {
-        const char *key, *text = json_string_value(value);
-        json_t *member;
-        void *next;
+static int read_replicas(Drafting *service) {
+        const json_t *count = json_object_get(service->model, "scale")
+                                      ?: json_object_get(json_object_get(service->model, "deploy"), "replicas");
 
-        json_object_foreach_safe(value, next, key, member) {
-                if (prune_defaults(member))
-                        (void)json_object_del(value, key);
-        }
-        return json_is_null(value) || json_is_false(value) || (json_is_object(value) && json_object_size(value) == 0) ||
-               (json_is_array(value) && json_array_size(value) == 0) ||
-               (text && (!*text || str_equals(text, "bridge") || str_equals(text, "default")));
-}
-
-static int label_network(json_t *body, const char *app) {
-        json_auto_t *settings = json_deep_copy(body);
-        char digest[APP_DIGEST_TEXT];
-
-        (void)json_object_del(settings, "Name");
-        (void)json_object_del(settings, "Labels");
-        (void)json_object_del(settings, "CheckDuplicate");
-        (void)json_object_del(settings, "Attachable");
-        (void)prune_defaults(settings);
-        if (!settings || app_digest_json(settings, digest) < 0 ||
-            (!json_is_object(json_object_get(body, "Labels")) &&
-             json_object_set_new(body, "Labels", json_object()) < 0))
-                return -ENOMEM;
-        return json_object_update_new(json_object_get(body, "Labels"),
-                                      json_pack("{s:s, s:s}", APPLICATION_LABEL, app, APP_SETTINGS_LABEL, digest)) < 0
+        return json_object_set_new(service->record, "replicas", json_integer(count ? json_integer_value(count) : 1)) < 0
                        ? -ENOMEM
                        : 0;
 }
 
-/* An external network is made on demand, as its own application defines it or else with the defaults. */
-static int read_network(Drafting *service, const char *key, json_t *defined, Error *error) {
-        const json_t *declared = json_object_get(json_object_get(service->project->model, "networks"), key);
-        const bool is_external = json_is_true(json_object_get(declared, "external"));
-        const char *name = app_text(declared, "name");
-        json_auto_t *body = json_incref(json_object_get(is_external ? service->input->shared : defined, name));
-        int r = 0;
+/* Only when all services are drafted is it known whose instances share a machine. */
+static int check_all_replicas(const ComposeProject *project, const AppDraft *draft, Error *error) {
+        const json_t *record;
+        const char *name;
 
-        if (is_external && slice_find_word(slice_from("bridge host none"), ' ', slice_from(name)) >= 0)
-                return 0;
-        if (!body) {
-                if (is_external)
-                        body = json_pack("{s:s}", "Name", name);
-                else
-                        r = compose_network(service->project, key, &body, error);
-                r = r ?: body ? label_network(body, service->app) : -ENOMEM;
+        json_object_foreach (json_object_get(draft->version, "services"), name, record) {
+                const json_t *model = json_object_get(json_object_get(draft->work, name), "model");
+                const bool has_scale = json_object_get(model, "scale");
+                Error why = ERROR_NONE;
+
+                if (app_check_replicas(name, record, (uint64_t)app_number(record, "replicas"), &why) < 0)
+                        return compose_refuse(project, has_scale ? model : json_object_get(model, "deploy"),
+                                              has_scale ? "scale" : "replicas", error, "%s", why.text);
         }
-        if (r < 0)
-                return r;
-        if (!is_external && json_object_set(defined, name, body) < 0)
-                return -ENOMEM;
-        if (json_array_append_new(json_object_get(service->container, "networks"),
-                                  json_pack("{s:O, s:b}", "create", body, "external", is_external)) < 0)
-                return -ENOMEM;
-        return app_list_add(json_object_get(service->record, "networks"), name);
-}
-
-/* ---- a service ---- */
-
-static int read_replicas(Drafting *service, Error *error) {
-        const json_t *deploy = json_object_get(service->model, "deploy");
-        const json_t *count = json_object_get(service->model, "scale") ?: json_object_get(deploy, "replicas");
-        const json_int_t replicas = count ? json_integer_value(count) : 1;
-        Error why = ERROR_NONE;
-
-        if (app_check_replicas(service->name, service->record, (uint64_t)replicas, &why) < 0)
-                return compose_refuse(
-                        service->project, json_object_get(service->model, "scale") ? service->model : deploy,
-                        json_object_get(service->model, "scale") ? "scale" : "replicas", error, "%s", why.text);
-        return json_object_set_new(service->record, "replicas", json_integer(replicas)) < 0 ? -ENOMEM : 0;
+        return 0;
 }
 
 int app_check_replicas(const char *name, const json_t *record, uint64_t replicas, Error *error) {
@@ -186,18 +135,16 @@ int app_check_replicas(const char *name, const json_t *record, uint64_t replicas
 
         if (replicas > APP_REPLICAS_MAX)
                 return error_set(error, -EINVAL, "a service can have 0 to %d instances", APP_REPLICAS_MAX);
-        if (replicas > 1 && json_array_size(ports) > 0)
+        if (replicas > 1 && json_array_size(ports) > 0 && app_instances_share(record))
                 return error_set(error, -EINVAL,
                                  "%s can have only one instance, because it publishes the port %s and its instances "
-                                 "share a machine. Put a proxy in front of it, or publish a range",
+                                 "share a machine. Use --publish instead of the port, or give a range of ports",
                                  name, app_item(ports, 0));
         return 0;
 }
 
 static int draft_service(Drafting *service, AppDraft *draft, const json_t *sources, Error *error) {
         json_auto_t *mounts = json_array(), *body = NULL;
-        const char *key;
-        json_t *value;
         int r;
 
         if (strlen(service->name) > APP_SERVICE_MAX)
@@ -219,38 +166,44 @@ static int draft_service(Drafting *service, AppDraft *draft, const json_t *sourc
         r = compose_container(service->project, service->name, mounts, service->input->disk, &body, error);
         if (r < 0)
                 return r;
+        r = app_draft_published(service, body, error);
+        if (r < 0)
+                return r;
         r = app_draft_unit(service, body, error);
         if (r < 0)
                 return r;
-        r = read_replicas(service, error);
+        r = app_draft_networks(service, body, error);
         if (r < 0)
                 return r;
-        json_object_foreach (json_object_get(service->model, "networks"), key, value) {
-                r = read_network(service, key, json_object_get(draft->version, "networks"), error);
-                if (r < 0)
-                        return r;
-        }
-        if (json_object_set_new(json_object_get(body, "Labels"), APPLICATION_LABEL, json_string(service->app)) < 0 ||
+        if (read_replicas(service) < 0 ||
+            json_object_set_new(json_object_get(body, "Labels"), APPLICATION_LABEL, json_string(service->app)) < 0 ||
             json_object_set(service->container, "create", body) < 0)
                 return -ENOMEM;
         return 0;
 }
 
 static int add_service(const AppInput *input, AppDraft *draft, const char *name, bool is_job, const json_t *sources,
-                       Error *error) {
-        Drafting service = {.input = input, .project = input->project, .app = input->project->name, .name = name};
+                       const json_t *published, Error *error) {
+        Drafting service = {.input = input,
+                            .project = input->project,
+                            .app = input->project->name,
+                            .name = name,
+                            .version = draft->version,
+                            .published = published};
 
         service.model = json_object_get(json_object_get(input->project->model, "services"), name);
         service.record =
                 json_pack("{s:s, s:{}, s:[], s:[], s:[], s:[], s:[], s:{}}", "kind", is_job ? "job" : "service",
                           "needs", "ports", "links", "networks", "volumes", "ownVolumes", "data");
-        if (json_object_set_new(json_object_get(draft->version, "services"), name, service.record) < 0)
+        if (json_object_set_new(json_object_get(draft->version, "services"), name, service.record) < 0 ||
+            (!json_object_get(draft->version, "bound") &&
+             json_object_set_new(service.record, "spread", json_true()) < 0))
                 return -ENOMEM;
         service.work = json_pack(
-                "{s:{s:i, s:s, s:s, s:[], s:[], s:[]}, s:{s:[], s:[], s:[], s:[], s:[]}, s:[], s:[], s:[], s:O}",
+                "{s:{s:i, s:s, s:s, s:[], s:[], s:[]}, s:{s:[], s:[], s:[], s:[], s:[], s:[]}, s:[], s:[], s:[], s:O}",
                 "container", "format", APP_FORMAT, "application", service.app, "service", name, "networks", "volumes",
-                "seeds", "unit", "Unit", "Service", "X-Fleet", "calendars", "follows", "files", "uploads", "external",
-                "model", service.model);
+                "seeds", "unit", "Unit", "Service", "X-Fleet", "calendars", "follows", "local", "files", "uploads",
+                "external", "model", service.model);
         if (json_object_set_new(draft->work, name, service.work) < 0)
                 return -ENOMEM;
         service.container = json_object_get(service.work, "container");
@@ -260,7 +213,7 @@ static int add_service(const AppInput *input, AppDraft *draft, const char *name,
 
 int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
         const json_t *services = json_object_get(input->project->model, "services");
-        json_auto_t *jobs = find_jobs(services), *sources = NULL;
+        json_auto_t *jobs = find_jobs(services), *sources = NULL, *published = json_object();
         json_t *order;
         int r = app_name_check(input->project->name, error);
 
@@ -277,11 +230,16 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
         if (r == -ELOOP)
                 return compose_refuse(input->project, services, NULL, error,
                                       "the services depend on each other in a circle");
-        r = r ?: app_survey_sources(input, &sources, error);
+        r = r ?: app_find_bridge_need(input->project, draft->version);
+        if (r < 0)
+                return r;
+        r = app_read_published(input, published, error) ?: app_survey_sources(input, &sources, error);
         for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
                 r = add_service(input, draft, app_item(order, i), json_object_get(jobs, app_item(order, i)), sources,
-                                error);
-        return r;
+                                published, error);
+        if (r < 0)
+                return r;
+        return app_draft_groups(draft) ?: check_all_replicas(input->project, draft, error);
 }
 
 /* ---- the image ---- */
@@ -357,7 +315,9 @@ int app_draft_set_image(AppDraft *draft, const char *service, json_t *image, Err
         json_t *record = json_object_get(json_object_get(draft->version, "services"), service);
         json_t *container = json_object_get(json_object_get(draft->work, service), "container");
         json_t *body = json_object_get(container, "create");
-        const json_t *volumes = json_object_get(image, "volumes");
+        /* A migration often runs in its database's image. That image's VOLUME must not make it wait for a machine. */
+        const bool is_free_job = str_equals(app_text(record, "kind"), "job") && !app_instances_share(record);
+        const json_t *volumes = is_free_job ? NULL : json_object_get(image, "volumes");
         const json_int_t msec = health_msec(json_object_get(body, "Healthcheck"), json_object_get(image, "health"));
 
         for (size_t i = 0; i < json_array_size(volumes); i++)

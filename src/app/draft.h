@@ -25,13 +25,21 @@ typedef struct AppSource {
 #define APP_BUNDLE_BYTES ((size_t)3 << 20)
 enum { APP_BUNDLE_ENTRIES = 9000 };
 
+/* What only the cluster knows. Each member may be NULL. */
+typedef struct AppKnown {
+        const json_t *renamed;    /* Compose's name of a volume → the cluster's, after a takeover */
+        const json_t *shared;     /* name of a network → its body, as other applications define it */
+        const json_t *on_bridge;  /* name of a network → who needs the others in its bridge */
+        const json_t *off_bridge; /* name of a network → who is in it only by the cluster network */
+        const json_t *publish;    /* the head's options for publishing */
+} AppKnown;
+
 typedef struct AppInput {
         ComposeProject *project; /* gets the warnings */
         const ComposeDisk *disk;
         int (*look)(void *userdata, const char *path, AppSource *ret, Error *error); /* with disk->userdata */
-        const char *home;      /* the user's home directory; may be NULL */
-        const json_t *renamed; /* Compose's name of a volume → the cluster's, after a takeover; may be NULL */
-        const json_t *shared;  /* name of a network → its body, as other applications define it; may be NULL */
+        const char *home; /* the user's home directory; may be NULL */
+        AppKnown known;
 } AppInput;
 
 typedef struct AppDraft {
@@ -59,7 +67,7 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error);
 
 /*
  * `image` has "name" as people read it, "use" for the container, "tag", and from the image's settings "volumes" and
- * "health". The paths of its VOLUME lines get volumes, unless the service mounts something there.
+ * "health". The paths of its VOLUME lines get volumes, unless the service mounts something there or is a job that shares nothing.
  */
 int app_draft_set_image(AppDraft *draft, const char *service, json_t *image, Error *error);
 

@@ -1,6 +1,7 @@
 #pragma once
 /* What the files that make a draft share. */
 #include "app/draft.h"
+#include "app/placement.h"
 
 #define APP_PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
@@ -9,9 +10,11 @@ typedef struct Drafting {
         const AppInput *input;
         ComposeProject *project;
         const char *app, *name;
-        json_t *model;  /* the service in Compose's model */
-        json_t *record; /* in the version */
-        json_t *work;   /* in AppDraft.work; the next two are its members */
+        json_t *version;
+        const json_t *published; /* name → target, for all services */
+        json_t *model;           /* the service in Compose's model */
+        json_t *record;          /* in the version */
+        json_t *work;            /* in AppDraft.work; the next two are its members */
         json_t *container, *unit;
         size_t bytes, entries; /* that its bundle has so far */
 } Drafting;
@@ -25,6 +28,24 @@ int app_draft_mounts(Drafting *service, const json_t *sources, json_t *mounts, E
 /* mounts.c: notes a volume of each instance for that path. *ret_name has APP_INSTANCE in it, and is the caller's. */
 int app_add_unnamed_volume(const char *app, const char *service, const char *target, json_t *record, json_t *work,
                            char **ret_name);
+
+/* networks.c: if the project needs bridges, sets the version's "bound" to the reason. -ENOMEM. */
+int app_find_bridge_need(const ComposeProject *project, json_t *version);
+
+/* networks.c: notes the service's bridges and its names in the cluster network, and changes the container's body to match. */
+int app_draft_networks(Drafting *service, json_t *body, Error *error);
+
+/* networks.c: appends a name that may have any character as one that Network= and Together= take. Different names stay so. */
+void app_encode_name(const char *name, Buffer *to);
+
+/* placement.c: once all services are drafted, says which of them share a machine. -ENOMEM. */
+int app_draft_groups(AppDraft *draft);
+
+/* publish.c: sets the target of each name, or "", in `targets`; gives the service its names, and takes the ports out of its
+ * body that the entrance replaces; says whether an entry of `ports` is such a one. */
+int app_read_published(const AppInput *input, json_t *targets, Error *error);
+int app_draft_published(Drafting *service, json_t *body, Error *error);
+bool app_is_port_replaced(const json_t *record, const char *published, const char *protocol);
 
 /* build.c: reads `image`, `build` and the keys that go with them. */
 int app_draft_image(Drafting *service, Error *error);

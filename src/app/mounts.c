@@ -1,8 +1,8 @@
 /*
  * Decides where each mount of a service comes from in the cluster:
  *
- *   a named or unnamed volume                      a volume, which ties the application to its machine
- *   an absolute path                               that path; it ties the application, unless it belongs to the system
+ *   a named or unnamed volume                      a volume, which ties the service to its machine
+ *   an absolute path                               that path; it ties the service, unless it belongs to the system
  *   a relative file, or a read-only folder         the service's sealed bundle
  *   a relative folder that is writable or empty    the application's folder volume, filled from the bundle
  *   a secret or config                             the bundle
@@ -192,6 +192,16 @@ static bool looks_like_file(const char *path) {
                (dot && dot > name && slice_find_word(slice_from(endings), ' ', slice_from(dot)) >= 0);
 }
 
+/* Two services may talk through these, so they share a machine, although it can be any. */
+static int note_local(Drafting *service, const char *source) {
+        static const char *const trees[] = {"/dev/shm", "/run", "/tmp", "/var"};
+        bool counts = !volume_is_path(source) || str_ends_with(source, ".sock");
+
+        for (size_t i = 0; i < ARRAY_SIZE(trees); i++)
+                counts |= volume_contains(trees[i], source);
+        return counts ? app_list_add(json_object_get(service->unit, "local"), source) : 0;
+}
+
 static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
         _cleanup_free_ char *path = strdup(app_text(mount, "source"));
         int r;
@@ -206,9 +216,11 @@ static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
                 return compose_warn(service->project, mount, NULL,
                                     "through docker.sock, %s sees only the containers of its own machine",
                                     service->name);
-        if (volume_is_system_path(path) || is_on_all_machines(service, path) || str_ends_with(path, ".sock") ||
-            (is_read_only(mount) && volume_contains("/var/log", path)))
+        if (is_on_all_machines(service, path))
                 return 0;
+        if (volume_is_system_path(path) || str_ends_with(path, ".sock") ||
+            (is_read_only(mount) && volume_contains("/var/log", path)))
+                return note_local(service, path);
         r = note_data(service->record, app_text(mount, "target"), path);
         if (r < 0)
                 return r;
@@ -264,9 +276,9 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
                             ?: compose_warn(
                                        service->project, mount, NULL,
                                        "%s is too large for the store (%zu MiB or %d files for each service). It is "
-                                       "copied to the application's machine, and %s",
+                                       "copied to the service's machine, and %s",
                                        path, APP_BUNDLE_BYTES >> 20, APP_BUNDLE_ENTRIES,
-                                       is_data ? "a rollback leaves it as it is" : "ties the application to that");
+                                       is_data ? "a rollback leaves it as it is" : "ties it to that");
         }
         if (r < 0)
                 return r;
@@ -351,8 +363,8 @@ static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error
         r = own_name ? compose_volume(service->project, key, &body, error) : -ENOMEM;
         if (r < 0)
                 return r;
-        name = *app_text(service->input->renamed, app_text(declared, "name"))
-                       ? app_text(service->input->renamed, app_text(declared, "name"))
+        name = *app_text(service->input->known.renamed, app_text(declared, "name"))
+                       ? app_text(service->input->known.renamed, app_text(declared, "name"))
                        : app_text(declared, "name");
         if (json_object_set_new(body, "Name", json_string(name)) < 0 ||
             (is_external ? app_list_add(json_object_get(service->work, "external"), name)
@@ -361,8 +373,10 @@ static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error
              app_list_add(json_object_get(service->record, "ownVolumes"), name) < 0) ||
             set_source(own, "", name) < 0)
                 return -ENOMEM;
-        if (str_equals(app_text(options, "type"), "tmpfs") || is_on_all_machines(service, key))
+        if (is_on_all_machines(service, key))
                 return 0;
+        if (str_equals(app_text(options, "type"), "tmpfs"))
+                return note_local(service, name);
         device = app_text(options, "device");
         if (device[0] == '/' && strstr(app_text(options, "o"), "bind")) /* the data lies there, not in the volume */
                 name = device;

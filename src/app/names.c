@@ -26,6 +26,14 @@ AppName app_unit_name(const char *app, const char *service, unsigned instance, c
         return name;
 }
 
+AppName app_unit_pattern(const char *app, const char *service) {
+        AppName name = app_unit_name(app, service, 0, "");
+        char *instance = strrchr(name.text, '@') + 1;
+
+        (void)snprintf(instance, sizeof(name.text) - (size_t)(instance - name.text), "%s.service", APP_INSTANCE);
+        return name;
+}
+
 AppName app_container_name(const char *app, const char *service, unsigned instance) {
         AppName name;
 

@@ -27,7 +27,10 @@ enum {
 /* The label of a container with the files that have changed both at the source and in the volume, one on a line. */
 #define APP_CONFLICTS_LABEL "faering.conflicts"
 
-/* It stands for the number of the instance in the names of volumes. */
+/* Followed by a unit's name, it is the network that gives a container that unit's place in the cluster network. */
+#define APP_CLUSTER_NETWORK "cluster:"
+
+/* It stands for the number of the instance in the names of volumes, and in that of the cluster network. */
 #define APP_INSTANCE "%i"
 
 typedef struct AppName {
@@ -39,6 +42,9 @@ int app_name_check(const char *name, Error *error);
 
 /* "shop-web@2.service", or "shop.web-ui@2.service" for a service with a dash. Instance 0 gives the template. */
 AppName app_unit_name(const char *app, const char *service, unsigned instance, const char *type);
+
+/* "shop-web@%i.service". */
+AppName app_unit_pattern(const char *app, const char *service);
 
 /* "shop.web.2". Instance 0 gives "shop.web", which is also the name of the service's bundle. */
 AppName app_container_name(const char *app, const char *service, unsigned instance);

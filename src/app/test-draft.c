@@ -7,6 +7,8 @@
 #include <cmocka.h>
 
 #include "app/diff.h"
+#include "app/placement.h"
+#include "app/publish.h"
 #include "app/test-project.h"
 
 /* `keys` are those of the service "web" in flow style. All that it gives is searched: its units, its work and warnings. */
@@ -93,7 +95,9 @@ static void test_keys_become_settings_of_the_unit(void **state) {
                 {"ports: [80-82:80-82, '127.0.0.1:53:53/udp', '[::1]:90:90']",
                  "Port=80-82/tcp\nPort=127.0.0.1:53/udp\nPort=[::1]:90/tcp\n", NULL},
                 {"ports: [80, 8000-8010:81], scale: 2", "Files=b@v", "Port="},
-                {"ports: [80:80], deploy: {replicas: 2}", "web can have only one instance", NULL},
+                {"ports: [80:80], deploy: {replicas: 2}", "Port=80/tcp\n", NULL},
+                {"ports: [80:80], deploy: {replicas: 2}, volumes: [./pages:/p]", "web can have only one instance",
+                 NULL},
                 {"healthcheck: {test: 'true'}", "HealthCheck=container:project.web.%i\n", NULL},
                 {"healthcheck: {disable: true}", "Files=b@v", "HealthCheck="},
                 {"deploy: {resources: {reservations: {cpus: '0.5', memory: 64m}}}", "Memory=67108864\nCPU=0.500\n",
@@ -123,9 +127,199 @@ static void test_keys_become_settings_of_the_unit(void **state) {
                "  seed: {image: x, depends_on: {migrate: {condition: service_completed_successfully}}}\n"
                "  migrate: {image: x, depends_on: {db: {condition: service_healthy}}}\n  db: {image: x}",
                "Needs=project-db@.service healthy\n", "migrate");
-        expect("network_mode: 'service:vpn'", "  vpn: {image: x}", "\nFollows=vpn ", "network:");
-        expect("networks: [n]", "networks: {n: {name: 'a %n'}}", "Together=application:project network:a+20+25n\n",
-               NULL);
+        expect("network_mode: 'service:vpn'", "  vpn: {image: x}", "\nFollows=vpn ", "Network=");
+        expect("tty: true", "x-faering: {machines: m1}", "MachineName=m1\n", NULL);
+        expect("x-faering: {machines: m2}", "x-faering: {machines: m1}", "MachineName=m2\n", "MachineName=m1");
+}
+
+static void test_a_service_has_all_its_names_in_the_cluster_network(void **state) {
+        static const char *const cases[][4] = {
+                {"tty: true", "", "\nNetwork=project_default web project-web-%i\n", "Together="},
+                {"tty: true", "", "\"NetworkMode\":\"cluster:project-web@%i.service\"", "\"create\":{\"Labels"},
+                {"container_name: box, hostname: own, networks: {default: {aliases: [other]}}",
+                 "  a: {image: x, links: ['web:linked']}",
+                 "Network=project_default box linked other web own project-web-%i\n", NULL},
+                {"networks: {default: {aliases: ['a b']}}", "", "no container finds web by this name", "default a b"},
+                {"networks: [n]", "networks: {n: {name: 'a %n', internal: true}}", "\nInternalNetwork=a+20+25n web",
+                 NULL},
+                {"networks: [n]", "networks: {n: {driver: overlay, ipam: {driver: default}}}", "\nNetwork=project_n ",
+                 "Together="},
+                {"networks: [n]", "networks: {n: {external: true}}", "\nNetwork=n web", "Together="},
+                {"network_mode: host", "", "Files=", "Network="},
+                {"network_mode: none", "", "Files=", "Network="},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], cases[i][1], cases[i][2], cases[i][3]);
+}
+
+static void test_what_only_a_bridge_can_do_keeps_the_application_on_one_machine(void **state) {
+        static const char *const cases[][2] = {
+                {"tty: true", "networks: {default: {ipam: {config: [{subnet: 172.30.0.0/24}]}}}"},
+                {"tty: true", "networks: {default: {enable_ipv6: true}}"},
+                {"tty: true", "networks: {default: {driver_opts: {com.docker.network.driver.mtu: '1400'}}}"},
+                {"mac_address: '02:42:ac:11:00:02'", ""},
+                {"external_links: [other]", ""},
+                {"tty: true", "  proxy: {image: x, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}"},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], cases[i][1], "Together=application:project network:project_default\n", "cluster:");
+}
+
+/* The text is recorded from before the cluster network. A deploy that needs bridges must find such a unit unchanged. */
+static void test_a_unit_on_bridges_keeps_its_text(void **state) {
+        (void)state;
+        expect("volumes: [rows:/rows], ports: [81:80], depends_on: [db], mac_address: '02:42:ac:11:00:02', tmpfs: "
+               "/image",
+               "  db: {image: x}\nvolumes: {rows: }",
+               "TimeoutStopSec=20\n\n[X-Fleet]\nTogether=application:project network:project_default\nFiles=b@v\n"
+               "Needs=project-db@.service\nPort=81/tcp\nVolume=project_rows\n\n[X-Faering]\nApplication=project\n{",
+               "cluster:");
+}
+
+/* The network "n" has a neighbour on its bridge, or with `is_bound` one in the cluster network. */
+static void expect_both_forms(bool is_bound) {
+        _cleanup_free_ char *text = str_printf("services: {web: {image: x, networks: [n, default]%s}, db: {image: x}}\n"
+                                               "networks: {n: {external: true}}",
+                                               is_bound ? ", external_links: [other]" : "");
+        json_auto_t *neighbour = json_pack("{s:s}", "n", "other");
+        _cleanup_compose_project_ ComposeProject project = {0};
+        _cleanup_app_draft_ AppDraft draft = {0};
+        const json_t *web;
+
+        assert_int_equal(
+                draft_knowing(slice_from(text),
+                              is_bound ? (AppKnown){.off_bridge = neighbour} : (AppKnown){.on_bridge = neighbour},
+                              &project, &draft, NULL),
+                0);
+        web = json_object_get(json_object_get(draft.version, "services"), "web");
+        assert_non_null(strstr(app_text(web, "unit"), "\nNetwork=n web"));
+        assert_non_null(strstr(app_text(web, "unit"), "network:n"));
+        assert_int_equal(json_array_size(json_object_get(web, "networks")), is_bound ? 2 : 1);
+        assert_int_equal(json_object_size(json_object_get(web, "cluster")), is_bound ? 1 : 2);
+        assert_int_equal(app_instances_share(json_object_get(json_object_get(draft.version, "services"), "db")),
+                         is_bound);
+}
+
+static void test_a_shared_network_is_joined_in_the_form_of_its_neighbours_too(void **state) {
+        (void)state;
+        expect_both_forms(false);
+        expect_both_forms(true);
+}
+
+static void test_only_services_that_share_something_share_a_machine(void **state) {
+        static const char *const cases[][4] = {
+                {"tty: true", "", "Avoids=project-web@*.service\n", "Together="},
+                {"volumes: [/own], ports: [81:80]", "", "Avoids=", "Together="},
+                {"volumes: [rows:/p]", "volumes: {rows: }", "Together=data:project:project_rows\n", "Avoids="},
+                {"volumes: [rows:/p]", "volumes: {rows: {driver_opts: {type: tmpfs, device: tmpfs}}}",
+                 "Together=data:", NULL},
+                {"volumes: [/srv/a/b:/p]", "  db: {image: x, volumes: [/srv/a:/p]}",
+                 "Together=data:project:+2fsrv+2fa\n", NULL},
+                {"volumes: [/run/a:/p]", "  db: {image: x, volumes: [/run/a/b.sock:/p]}",
+                 "Together=data:project:+2frun+2fa\n", NULL},
+                {"volumes: [/run/a:/p, /etc/localtime:/q]", "  db: {image: x, volumes: [/etc/localtime:/q]}",
+                 "Avoids=", "Together="},
+                {"volumes: [/mnt/a:/p], x-faering: {shared: /mnt}", "  db: {image: x, volumes: [/mnt/a:/p]}",
+                 "Avoids=", "Together="},
+                {"network_mode: 'service:vpn'", "  vpn: {image: x}", "Together=container:project:vpn\n", NULL},
+                {"tty: true", "  a: {image: x, pid: 'service:web'}", "Together=container:project:web\n", NULL},
+                {"volumes_from: ['db:ro']", "  db: {image: x}", "Together=container:project:db\n", NULL},
+                {"network_mode: host", "  db: {image: x}", "Avoids=", "Together="},
+                {"ports: ['127.0.0.1:81:80']", "  a: {image: x, network_mode: host}", "Together=host:project\n", NULL},
+                {"ipc: host", "  a: {image: x, ipc: host}", "Together=host:project\n", NULL},
+                {"x-faering: {schedule: daily}", "", "AccuracySec=1s\n\n[X-Fleet]\nTogether=timer:project.web.%i\n",
+                 NULL},
+                {"x-faering: {once: true}", "", "Once=", "Volume="},
+                {"x-faering: {once: true}", "  a: {image: x, volumes_from: [web]}", "Volume=project.web.%i.image-",
+                 NULL},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], cases[i][1], cases[i][2], cases[i][3]);
+}
+
+static void test_publish_becomes_a_key_of_the_unit(void **state) {
+        static const char *const cases[][4] = {
+                {"x-faering: {publish: [81=B.example/api/, 'web:80=a.example']}", "",
+                 "Publish=a.example 80\nPublish=b.example/api 81\n", NULL},
+                {"ports: [80:8000, 443:8443, 81:8000]", "x-faering: {publish: 'web:8000=a.example'}", "\nPort=81/tcp\n",
+                 "443/tcp\":["},
+                {"ports: [80:80, 443:443/udp], x-faering: {publish: 80=a.example}", "", "\nPort=443/udp\n", "Port=80"},
+                {"network_mode: host, x-faering: {publish: 80=a.example}", "", "Publish=", "Network="},
+                {"mac_address: '02:42:ac:11:00:02', x-faering: {publish: 80=a.example}", "",
+                 "InternalNetwork=project.web+3apublished\n", NULL},
+                {"x-faering: {publish: a.example}", "", "compose.yaml:2:31: publish: expected PORT=HOST", NULL},
+                {"x-faering: {publish: 80}", "", "publish: expected PORT=HOST", NULL},
+                {"x-faering: {publish: \"80=a.example\\nExecStart=x\"}", "", "expected a host name", NULL},
+                {"x-faering: {publish: '80=a.example/%n'}", "", "a path may have", NULL},
+                {"x-faering: {publish: 'db:80=a.example'}", "", "it names another service", NULL},
+                {"x-faering: {publish: [80=a.example, 81=A.example.]}", "", "a.example is given twice", NULL},
+                {"tty: true", "x-faering: {publish: 'wbe:80=a.example'}", "there is no service \"wbe\"", NULL},
+                {"x-faering: {publish: 80=a.example, once: true}", "", "meant to end", NULL},
+                {"network_mode: 'service:vpn', x-faering: {publish: 80=a.example}", "  vpn: {image: x}",
+                 "no address of its own", NULL},
+                {"network_mode: none, x-faering: {publish: 80=a.example}", "", "it has no network", NULL},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                expect(cases[i][0], cases[i][1], cases[i][2], cases[i][3]);
+}
+
+static void test_an_option_for_publishing_holds_until_the_file_changes_that_name(void **state) {
+        /* The file's entries, the option, which takes a name back if it has no "=", and what is published then. */
+        static const char *const steps[][3] = {
+                {"", "web:80=a.example", "{\"a.example\":80}"},
+                {"81=b.example", NULL, "{\"a.example\":80,\"b.example\":81}"},
+                {"81=b.example", "b.example", "{\"a.example\":80}"},
+                {"81=b.example", NULL, "{\"a.example\":80}"},
+                {"82=b.example, 83=a.example", NULL, "{\"a.example\":83,\"b.example\":82}"},
+                {"", NULL, NULL},
+        };
+        json_auto_t *head = json_object();
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(steps); i++) {
+                _cleanup_free_ char *text = str_printf("services: {web: {image: x, x-faering: {publish: [%s]}}}",
+                                                       steps[i][0]),
+                                    *result = NULL;
+                _cleanup_compose_project_ ComposeProject read = {0}, project = {0};
+                _cleanup_app_draft_ AppDraft draft = {0};
+                json_auto_t *given = json_object();
+
+                assert_true(!steps[i][1] ||
+                            app_publish_read_option(steps[i][1], !strchr(steps[i][1], '='), given, NULL) == 0);
+                assert_int_equal(load_bundle(slice_from(text), &read, NULL), 0);
+                assert_int_equal(app_publish_remember(&read, given, head, NULL), 0);
+                assert_int_equal(draft_knowing(slice_from(text),
+                                               (AppKnown){.publish = json_object_get(head, "publish")}, &project,
+                                               &draft, NULL),
+                                 0);
+                result = json_dumps(
+                        json_object_get(json_object_get(json_object_get(draft.version, "services"), "web"), "publish"),
+                        JSON_COMPACT);
+                assert_string_equal(result ?: "", steps[i][2] ?: "");
+        }
+        assert_null(json_object_get(head, "publish"));
+}
+
+static void test_labels_for_traefik_give_suggestions(void **state) {
+        json_auto_t *arguments = json_array();
+        json_auto_t *service = json_pack("{s:{s:s, s:s, s:s}}", "labels", "traefik.http.routers.a.rule",
+                                         "Host(`A.example`) || Host(`not a name`) || Host(`b.example`)",
+                                         "traefik.http.routers.b.rule", "Host(`c.example`) && PathPrefix(`/api`)",
+                                         "traefik.http.services.a.loadbalancer.server.port", "81");
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)state;
+        assert_int_equal(app_publish_suggest("web", service, arguments), 0);
+        app_list_join(arguments, " ", &text);
+        assert_string_equal(buffer_string(&text), "web:81=a.example web:81=b.example web:81=c.example/api");
 }
 
 static void test_only_units_with_data_get_the_keys_for_copies(void **state) {
@@ -136,8 +330,10 @@ static void test_only_units_with_data_get_the_keys_for_copies(void **state) {
                 {"x-faering: {copy_every: never}", top, "CopyTo=", "CopyEvery"},
                 {"tmpfs: /image", top, "compose.yaml:3:13: no service has data", "CopyEvery"},
                 {"tmpfs: /image, x-faering: {copy_pause: 1s}", "", "web has no data, so its copy_pause", "CopyPause"},
-                {"x-faering: {once: true}", top, "CopyEvery=1h\n", NULL},
-                {"x-faering: {once: true}", "  db: {image: x}\nx-faering: {copy_every: 1h}", "Once=", "CopyEvery"},
+                {"x-faering: {once: true}, volumes: [/srv/a:/a]", "  db: {image: x}\nx-faering: {copy_every: 1h}",
+                 "CopyEvery=1h\n", NULL},
+                {"x-faering: {once: true}, volumes: [/srv/a:/a]",
+                 "  db: {image: x, volumes: [/srv/a:/a]}\nx-faering: {copy_every: 1h}", "Once=", "CopyEvery"},
                 {"tmpfs: /image, network_mode: 'service:db'", "  db: {image: x}\nx-faering: {copy_every: 1h}",
                  "\nFollowsCopies=", "CopyEvery"},
                 {"x-faering: {copy_every: 60}", "", "compose.yaml:2:31: copy_every: the unit is missing", NULL},
@@ -230,6 +426,14 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_each_mount_comes_from_its_place),
                 cmocka_unit_test(test_keys_become_settings_of_the_unit),
+                cmocka_unit_test(test_a_service_has_all_its_names_in_the_cluster_network),
+                cmocka_unit_test(test_what_only_a_bridge_can_do_keeps_the_application_on_one_machine),
+                cmocka_unit_test(test_a_unit_on_bridges_keeps_its_text),
+                cmocka_unit_test(test_a_shared_network_is_joined_in_the_form_of_its_neighbours_too),
+                cmocka_unit_test(test_only_services_that_share_something_share_a_machine),
+                cmocka_unit_test(test_publish_becomes_a_key_of_the_unit),
+                cmocka_unit_test(test_an_option_for_publishing_holds_until_the_file_changes_that_name),
+                cmocka_unit_test(test_labels_for_traefik_give_suggestions),
                 cmocka_unit_test(test_only_units_with_data_get_the_keys_for_copies),
                 cmocka_unit_test(test_an_option_for_copies_holds_until_the_file_changes_that_key),
                 cmocka_unit_test(test_a_job_keeps_its_text_until_it_changes),

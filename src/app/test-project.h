@@ -16,17 +16,19 @@ static inline int look_by_name(void *userdata, const char *path, AppSource *ret,
 }
 
 /* Each image has the VOLUME /image, and each bundle the version "v". */
-static inline int draft_bundle(Slice text, ComposeProject *project, AppDraft *draft, Error *error) {
+static inline int draft_knowing(Slice text, AppKnown known, ComposeProject *project, AppDraft *draft, Error *error) {
         const ComposeDisk disk = {read_bundle, &text};
         json_auto_t *image = json_pack("{s:s, s:[s]}", "use", "image", "volumes", "/image/");
         const json_t *order;
         int r = load_bundle(text, project, error);
 
         r = r
-                    ?: app_draft(
-                               &(AppInput){
-                                       .project = project, .disk = &disk, .look = look_by_name, .home = "/home/user"},
-                               draft, error);
+                    ?: app_draft(&(AppInput){.project = project,
+                                             .disk = &disk,
+                                             .look = look_by_name,
+                                             .home = "/home/user",
+                                             .known = known},
+                                 draft, error);
         order = json_object_get(draft->version, "order");
         for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
                 r = app_draft_set_image(draft, app_item(order, i), image, error);
@@ -34,4 +36,8 @@ static inline int draft_bundle(Slice text, ComposeProject *project, AppDraft *dr
         for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
                 r = app_draft_finish(draft, app_item(order, i), "b@v", NULL, 1);
         return r;
+}
+
+static inline int draft_bundle(Slice text, ComposeProject *project, AppDraft *draft, Error *error) {
+        return draft_knowing(text, (AppKnown){0}, project, draft, error);
 }

@@ -59,8 +59,9 @@ static int read_machines(Drafting *service, const json_t *own, Error *error) {
 
 /* `node` is a service, or the whole model. */
 static int check_keys(const ComposeProject *project, const json_t *node, Error *error) {
-        static const char *const keys[] = {"copy_every",  "copy_keep", "copy_pause", "copy_to", /* also at the top */
-                                           "before_copy", "machines",  "once",       "schedule", "shared"};
+        static const char *const keys[] = {"copy_every",  "copy_keep", "copy_pause", "copy_to",
+                                           "machines",    "publish", /* also at the top */
+                                           "before_copy", "once",      "schedule",   "shared"};
         json_t *own = json_object_get(node, "x-faering"), *value;
         const char *key;
 
@@ -73,9 +74,10 @@ static int check_keys(const ComposeProject *project, const json_t *node, Error *
                         return compose_refuse(project, own, key, error, "x-faering has no key \"%s\"; %s%s", key,
                                               near ? "did you mean "
                                                    : "it has before_copy, copy_every, copy_keep, copy_pause, copy_to, "
-                                                     "machines, once, schedule and shared",
+                                                     "machines, once, publish, schedule and shared",
                                               near ?: "");
-                if (node == project->model && !str_starts_with(key, "copy_"))
+                if (node == project->model && !str_starts_with(key, "copy_") && !str_equals(key, "machines") &&
+                    !str_equals(key, "publish"))
                         return compose_refuse(project, own, key, error,
                                               "%s belongs into the x-faering of a service. Give a template for several "
                                               "services another name",
@@ -118,15 +120,17 @@ static int read_kind(Drafting *service, const json_t *own, Error *error) {
 
 int app_draft_own_keys(Drafting *service, Error *error) {
         const json_t *own = json_object_get(service->model, "x-faering");
+        const json_t *with_machines =
+                json_object_get(own, "machines") ? own : json_object_get(service->project->model, "x-faering");
         json_auto_t *copies = json_object();
         int r = check_keys(service->project, service->model, error);
 
         if (r < 0)
                 return r;
-        r = read_list(service, own, "machines", error) ?: read_list(service, own, "shared", error);
+        r = read_list(service, with_machines, "machines", error) ?: read_list(service, own, "shared", error);
         if (r < 0)
                 return r;
-        r = read_machines(service, own, error) ?: read_kind(service, own, error);
+        r = read_machines(service, with_machines, error) ?: read_kind(service, own, error);
         if (r < 0)
                 return r;
         r = app_read_copy_keys(service->project, own, copies, error) ?: app_read_before_copy(service, own, error);
@@ -224,7 +228,8 @@ static int read_ports(Drafting *service, Error *error) {
                 Error why = ERROR_NONE;
                 UnitPort port;
 
-                if (!*published || str_equals(published, "0") || strchr(published, '-'))
+                if (!*published || str_equals(published, "0") || strchr(published, '-') ||
+                    app_is_port_replaced(service->record, published, app_text(entry, "protocol")))
                         continue;
                 text = str_printf("%s%s%s%s%s/%s", is_ipv6 ? "[" : "", address, is_ipv6 ? "]" : "", *address ? ":" : "",
                                   published, *app_text(entry, "protocol") ? app_text(entry, "protocol") : "tcp");

@@ -9,20 +9,45 @@ static void write_each(Buffer *to, const char *before, const json_t *list, const
                 (void)buffer_printf(to, "%s%s%s\n", before, app_item(list, i), after);
 }
 
-/* The name of a network can have any character. */
-static void write_together(Buffer *to, const char *app, const json_t *record) {
+/* Begins [X-Fleet] with the keys that choose the machine. A service and its timer get the same. */
+static void write_placement(Buffer *to, const char *app, const char *name, const json_t *record) {
         const json_t *networks = json_object_get(record, "networks");
+        const AppName template = app_unit_name(app, name, 0, "");
 
-        (void)buffer_printf(to, "\n[X-Fleet]\nTogether=application:%s", app);
-        for (size_t i = 0; i < json_array_size(networks); i++) {
-                (void)buffer_append_string(to, " network:");
-                for (const char *at = app_item(networks, i); *at; at++)
-                        if (strchr(APP_PLAIN_CHARACTERS, *at))
-                                (void)buffer_append_byte(to, *at);
-                        else
-                                (void)buffer_printf(to, "+%02x", (unsigned char)*at);
+        (void)buffer_append_string(to, "\n[X-Fleet]\n");
+        if (!app_is_spread(record)) {
+                (void)buffer_printf(to, "Together=application:%s", app);
+                for (size_t i = 0; i < json_array_size(networks); i++) {
+                        (void)buffer_append_string(to, " network:");
+                        app_encode_name(app_item(networks, i), to);
+                }
+                (void)buffer_append_byte(to, '\n');
+                return;
         }
-        (void)buffer_append_byte(to, '\n');
+        write_each(to, "Together=", json_object_get(record, "together"), "");
+        if (app_instances_share(record))
+                return;
+        if (str_equals(app_text(record, "kind"), "scheduled"))
+                (void)buffer_printf(to, "Together=timer:%s.%%i\n", app_container_name(app, name, 0).text);
+        (void)buffer_printf(to, "Avoids=%.*s*.service\n", (int)strlen(template.text) - 1, template.text);
+}
+
+static void write_networks(Buffer *to, const json_t *record) {
+        const json_t *value;
+        const char *name;
+
+        json_object_foreach (json_object_get(record, "cluster"), name, value) {
+                const json_t *names = json_object_get(value, "names");
+
+                (void)buffer_printf(to,
+                                    "%sNetwork=", json_is_true(json_object_get(value, "internal")) ? "Internal" : "");
+                app_encode_name(name, to);
+                for (size_t i = 0; i < json_array_size(names); i++)
+                        (void)buffer_printf(to, " %s", app_item(names, i));
+                (void)buffer_append_byte(to, '\n');
+        }
+        json_object_foreach (json_object_get(record, "publish"), name, value)
+                (void)buffer_printf(to, "Publish=%s %" JSON_INTEGER_FORMAT "\n", name, json_integer_value(value));
 }
 
 /* A job that has finished does not run after a boot or a move, so those who wait for it also wait for what it needs. */
@@ -73,7 +98,7 @@ static int write_timer(const char *app, const char *name, json_t *record, const 
         (void)buffer_printf(&text, "[Unit]\nDescription=Schedule of %s of %s\n\n[Timer]\n", name, app);
         write_each(&text, "OnCalendar=", json_object_get(unit, "calendars"), "");
         (void)buffer_append_string(&text, "AccuracySec=1s\n");
-        write_together(&text, app, record);
+        write_placement(&text, app, name, record);
         write_needs(&text, app, needs);
         /* A timer fails when its service is unloaded, so it is replaced with that. */
         (void)buffer_printf(&text, "\n[X-Faering]\nApplication=%s\n", app);
@@ -104,7 +129,8 @@ static void write_service(Buffer *to, const char *app, const char *name, const j
                 "ExecStopPost=-/bin/sh -c \"faering containers stop %s.%%i >/dev/null 2>&1\"\n",
                 container.text, container.text);
         write_each(to, "", json_object_get(unit, "Service"), "");
-        write_together(to, app, record);
+        write_placement(to, app, name, record);
+        write_networks(to, record);
         (void)buffer_printf(to, "Files=%s\n", app_text(record, "bundle"));
         if (!str_equals(kind, "scheduled"))
                 write_needs(to, app, needs);

@@ -80,8 +80,7 @@ static const Limitation of_endpoint[] = {
 };
 
 static const Limitation of_network[] = {
-        {"driver", true, "Faering's networks are bridges", "bridge default overlay"},
-        {"driver", false, "the network is a bridge on the application's machine", "bridge default"},
+        {"driver", true, "Faering has only its cluster network and bridges", "bridge default overlay"},
         {"ipam.driver", true, "Faering's engine assigns the addresses itself", "default"},
         {"ipam.options", false, "Faering's engine assigns the addresses itself", NULL},
         {0},
@@ -405,5 +404,5 @@ void support_check_volume(Loader *l, const json_t *volume) {
                 "driver_opts needs type and device");
         if (model_place(l, json_object_get(options, "device"))->relative)
                 loader_warn(l, json_object_get(options, "device"),
-                            "this folder is not copied: it must exist at the same path on the application's machine");
+                            "this folder is not copied: it must exist at the same path on the service's machine");
 }

@@ -1,6 +1,7 @@
 /* Applications: any project is refused with a reason, or gives units that fleet takes, with no command but our two. */
 #include <assert.h>
 
+#include "app/publish.h"
 #include "app/test-project.h"
 #include "fleet/unit/validate.h"
 
@@ -31,7 +32,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         }
         json_object_foreach (json_object_get(draft.version, "services"), service, record) {
                 _cleanup_free_ char *text = app_unit_text(NULL, draft.version, service, false);
+                json_auto_t *suggested = json_array();
 
+                assert(app_publish_suggest(service, json_object_get(json_object_get(draft.work, service), "model"),
+                                           suggested) == 0);
                 check_unit(project.name, app_unit_name(project.name, service, 1, "service").text, text, 2);
                 if (json_object_get(record, "timer"))
                         check_unit(project.name, app_unit_name(project.name, service, 1, "timer").text,

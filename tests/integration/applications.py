@@ -64,18 +64,22 @@ class Application:
     def states(self, machine: str = "m1") -> dict[str, str]:
         return {name: row["state"] for name, row in self.ps(machine).items()}
 
-    def home(self) -> str:
-        (machine,) = {row["machine"] for row in self.ps().values()} - {""}
+    def places(self, name: str = "") -> list[str]:
+        """The machine of each instance of that service, or of all."""
+        return [row["machine"] for row in self.ps().values() if row["machine"] and name in ("", row["service"])]
+
+    def home(self, name: str = "") -> str:
+        (machine,) = set(self.places(name))
         return machine
 
     def sh(self, name: str, script: str, instance: int = 1) -> str:
         return self.app("exec", name, "--instance", str(instance), "--", "sh", "-ec", script).strip()
 
     def inspect(self, instance: str) -> dict:
-        return json.loads(self.machines.sh(self.home(), f"docker inspect {self.name}.{instance}"))[0]
+        return json.loads(self.machines.sh(self.ps()[instance]["machine"], f"docker inspect {self.name}.{instance}"))[0]
 
     def starts(self) -> dict[str, str]:
         """When each container last started."""
-        lines = self.machines.sh(self.home(), "docker inspect -f '{{.Name}} {{.State.StartedAt}}' "
-                                              f"$(docker ps -aq -f label=faering.application={self.name})")
+        script = f"docker ps -aq -f label=faering.application={self.name} | xargs -r docker inspect -f '{{{{.Name}}}} {{{{.State.StartedAt}}}}'"
+        lines = "".join(self.machines.sh(machine, script) for machine in set(self.places()))
         return dict(line.removeprefix(f"/{self.name}.").split() for line in lines.splitlines())

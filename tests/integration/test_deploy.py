@@ -263,26 +263,31 @@ def test_a_tag_is_fixed_until_pull_and_only_kept_versions_keep_their_images(thre
         assert app.app("run", "job") == "private-2\n"
 
 
-def test_a_built_application_without_data_moves_as_a_whole(three: Machines) -> None:
+def test_a_built_service_without_data_moves_by_itself(three: Machines) -> None:
     built = {"build": {"context": ".", "dockerfile_inline": "FROM bb\nRUN echo built >/note\n"}, **service(ports=["8080:80"])}
     del built["image"]
     with Application(three, "light", {"front": built, "back": service()}) as app:
         assert "light is running: http://10.66.0.1" in app.deploy()
-        image, home = app.inspect("front.1")["Config"]["Image"], app.home()
+        image, home, started = app.inspect("front.1")["Config"]["Image"], app.home("front"), app.starts()["back.1"]
         assert sum(three.run(name, "docker", "inspect", image).returncode == 0 for name in three.names) >= 2
         assert "light-front@1" in three.sh("m1", f"faering fleet whatif node-loss {home}; faering fleet explain light-front@1")
         three.sh("m1", f"faering machine drain {home}")
         wait_for("it runs elsewhere", app.ps, lambda rows: all(row["state"] == "running" and row["machine"] != home for row in rows.values()))
         three.sh("m1", f"faering machine uncordon {home}")
-        assert app.home() != home and app.sh("front", "cat /note; ping -c 1 back >/dev/null") == "built"
+        assert app.starts()["back.1"] == started and app.sh("front", "cat /note; ping -c 1 back >/dev/null") == "built"
         app.services["back"]["ports"], app.services["front"]["ports"] = ["8080:80"], []
         app.deploy()
         assert app.ps()["back.1"]["ports"] == ["8080->80/tcp"]
-        app.file["networks"] = {"default": {"internal": True}}
-        del app.services["back"]["ports"]
+        assert three.sh(home, "docker ps -aq") == "" or home in app.places()
+
+
+def test_a_bridge_gets_new_settings(three: Machines) -> None:
+    fixed = {"ipam": {"config": [{"subnet": "172.30.0.0/24"}]}}
+    with Application(three, "bridge", {"front": service(), "back": service()}, networks={"default": fixed}) as app:
         app.deploy()
-        assert three.sh(app.home(), "docker network inspect -f '{{.Internal}}' light_default") == "true\n"
-        assert three.sh(home, "docker ps -aq") == "" or app.home() == home
+        fixed["internal"] = True
+        app.deploy()
+        assert three.sh(app.home(), "docker network inspect -f '{{.Internal}}' bridge_default") == "true\n"
 
 
 def test_all_come_back_in_order_after_a_power_cut_of_all_machines(three: Machines) -> None:
@@ -301,7 +306,7 @@ def test_no_command_waits_for_the_machine_with_the_data(three: Machines) -> None
         app.deploy()
         three.ok("down", "m3")
         wait_for("it waits", app.states, lambda states: set(states.values()) == {"waiting"})
-        refusals = [app.try_deploy(), three.run("m1", "faering", "app", "run", "away", "web")]
+        refusals = [app.try_deploy(), three.run("m1", "faering", "app", "run", "away", "db")]
         listed = three.sh("m1", "faering app list")
         three.up("m3")
         assert [(one.returncode, "m3" in one.stderr) for one in refusals] == [(1, True)] * 2 and " away" in listed.partition(" m3 ")[2]
@@ -309,10 +314,10 @@ def test_no_command_waits_for_the_machine_with_the_data(three: Machines) -> None
 
 
 def test_a_container_differs_from_that_of_compose_only_as_the_manual_says(three: Machines) -> None:
-    """test_compose.py tries many more options, but without the steps of a deploy."""
+    """test_compose.py tries many more options, but without the steps of a deploy. The MAC address keeps it in a bridge."""
     web = service(environment={"A": "b"}, labels={"a": "b"}, user="70", working_dir="/tmp", restart="always", init=True, mem_limit="64m", ports=["80"],
                   volumes=["rows:/rows", "./pages:/pages:ro", "/etc/passwd:/etc/passwd:ro"], tmpfs="/run", healthcheck={**CHECK, "test": "true"},
-                  networks={"default": {"aliases": ["other"]}}, stop_grace_period="3s", **{"x-faering": {"machines": "m1"}})
+                  networks={"default": {"aliases": ["other"]}}, mac_address="02:42:ac:11:00:42", stop_grace_period="3s", **{"x-faering": {"machines": "m1"}})
     with open(compose(), "rb") as program:
         subprocess.run(three.command("exec", "m1", "--", "install", "/dev/stdin", "/root/compose"), stdin=program, check=True)
     with Application(three, "same", {"web": web}, volumes={"rows": {}}) as app:

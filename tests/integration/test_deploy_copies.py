@@ -70,7 +70,7 @@ def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machine
         starts = app.starts()
         output = app.deploy("--copy-every", "1h")
         assert "changed: copies" in output and "The data is copied every 1h" in output and "warning" not in output, output
-        assert f"The first copy is on {rows(app)['copy']['hostname']}.\n" in output and rows(app)["copy"]["hostname"] != app.home()
+        assert f"The first copy of shop_rows is on {rows(app)['copy']['hostname']}.\n" in output and rows(app)["copy"]["hostname"] != app.home("db")
         assert [name for name, start in app.starts().items() if start != starts[name]] == ["db.1"]
 
         app.services["web"]["environment"]["VERSION"] = "2"
@@ -87,6 +87,19 @@ def test_the_option_is_remembered_and_a_change_begins_with_a_copy(three: Machine
         assert rows(app)["copyEverySec"] == 3600 and len(made_for_deploys(app)) == 2
         assert "The data is no longer copied" in app.deploy("--copy-every", "never", "--no-copy")
         assert rows(app)["copyEverySec"] == 0 and len(made_for_deploys(app)) == 2
+
+
+@needs_root
+def test_each_group_has_its_own_copies(three: Machines) -> None:
+    with shop(three, "apart") as app:
+        app.services["web"]["volumes"] = ["/uploads"]
+        app.services["db"]["x-faering"] = {"copy_every": "1h"}
+        assert "The data of web has no copy" in app.deploy() and app.home("web") != app.home("db")
+        app.deploy("--copy-every", "2h")
+        app.services["web"]["environment"]["VERSION"] = "2"
+        assert re.findall(r"volume rewind (apart.\w+)", app.deploy()) == ["apart.web"]
+        app.services["migrate"]["command"][2] = "true"
+        assert sorted(re.findall(r"volume rewind (apart.\w+)", app.deploy())) == ["apart.web", "apart_rows"]
 
 
 @needs_root
@@ -112,7 +125,7 @@ def test_a_deploy_stops_if_its_copy_cannot_be_made(three: Machines) -> None:
     with shop(three, "stuck") as app:
         del app.services["migrate"], app.services["web"]
         output = app.deploy("--copy-every", "1h", "--copy-to", "nowhere")
-        assert "warning: the data has no copy yet" in output and "nowhere, but no machine has that name" in output
+        assert "warning: there is no copy of stuck_rows yet" in output and "nowhere, but no machine has that name" in output
         app.services["db"]["environment"]["VERSION"] = "2"
         done = app.try_deploy()
         assert done.returncode == 1 and "nothing was changed. --no-copy" in done.stderr, done.stderr

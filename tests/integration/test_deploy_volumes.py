@@ -66,7 +66,7 @@ def test_all_kinds_of_data_are_copied_once_and_a_removed_volume_starts_empty(pai
         assert "left no data" in refusal(app.try_deploy("--takeover", "m9"))
         assert "--yes" in refusal(pair.run("m1", "env", "-C", app.folder, "faering", "deploy")) and not volumes(pair)
         output = app.deploy()
-        assert "has data on m1. It is copied to m2" in output and "B) becomes shop.volume.rows" in output, output
+        assert "has data on m1. It is copied" in output and "B) becomes shop.volume.rows on m2" in output, output
         assert app.sh("db", LIST) == before.strip()
         assert app.sh("db", "cat /own/note /unnamed/note /files/note; echo new >/rows/hard").split() == ["own", "unnamed", "files"]
         assert pair.sh("m2", attribute % ("shop.volume.rows", "print(os.getxattr(path, 'user.note'))")) == "b'kept'\n"
@@ -93,7 +93,8 @@ def test_data_on_another_machine_and_under_another_name_is_found(pair: Machines)
         compose(app, "-p earlier exec -T db sh -c 'for place in rows files fixed; do echo $place >/$place/note; done'", "m2")
         assert "still run on m2" in refusal(app.try_deploy("--takeover", "none"))
         compose(app, "-p earlier stop", "m2")
-        assert "project earlier has data on m2. It is copied to m2" in app.deploy()
+        output = app.deploy()
+        assert "project earlier has data on m2" in output and "becomes far.volume.rows on m2" in output, output
         assert app.sh("db", "cat /rows/note /files/note /fixed/note").split() == ["rows", "files", "fixed"]
     assert "its files stay" in pair.sh("m1", "faering volume remove --yes /srv/fixed/")
     wait_for("the mark is gone", lambda: pair.sh("m2", "python3 -c \"import os; print(os.listxattr('/srv/fixed'))\"") == "[]\n")
@@ -191,7 +192,7 @@ def test_a_user_brings_the_data_of_dockerd_from_a_laptop(tmp_path_factory: pytes
         import_image(one)
         keyholder(laptop, "context", "add", "prod", f"core@{one.address}")
         output = laptop.ok(*as_keyholder("DOCKER_HOST=unix:///srv/trip/engine.sock", "faering", "deploy", "--yes", "/srv/trip/compose.yaml"))
-        assert "has data on Docker. It is copied to h1" in output
+        assert "has data on Docker" in output and "becomes trip.volume.rows on h1" in output
         script = "busybox cat /rows/note /shut/note; busybox stat -c %a /shut"
         assert keyholder(laptop, "app", "exec", "trip", "db", "--", "sh", "-c", script) == "rows\nshut\n700\n"
         keyholder(laptop, "app", "remove", "trip", "--yes")

@@ -3,6 +3,7 @@
  * An application as the cluster has it: its records, its lock and its units. docs/formats/applications.md describes the
  * records. Unless a comment says otherwise, functions return 0, or the exit code after they have said why.
  */
+#include "app/draft.h"
 #include "app/instance.h"
 #include "cli/fleet/fleet.h"
 
@@ -18,16 +19,19 @@ typedef struct App {
         FleetGroup *group;
         const char *name;
         json_t *head;
-        json_int_t index;      /* of the head in the store; 0: there is none yet */
-        json_t *scale_before;  /* the head's "scale" as it was read */
-        json_t *copies_before; /* likewise its "copies"; may be NULL */
-        json_t *current;       /* the version that was last deployed with success, or NULL */
-        json_t *pending;       /* the version of a deploy that has not ended well, or NULL */
-        json_t *units;         /* name → entry of /faering/v1/instances, for the application's own units */
-        json_t *foreign;       /* name → true, for other units whose names begin alike */
+        json_int_t index;       /* of the head in the store; 0: there is none yet */
+        json_t *scale_before;   /* the head's "scale" as it was read */
+        json_t *copies_before;  /* likewise its "copies"; may be NULL */
+        json_t *publish_before; /* likewise its "publish"; may be NULL */
+        json_t *current;        /* the version that was last deployed with success, or NULL */
+        json_t *pending;        /* the version of a deploy that has not ended well, or NULL */
+        json_t *units;          /* name → entry of /faering/v1/instances, for the application's own units */
+        json_t *foreign;        /* name → true, for other units whose names begin alike */
         json_int_t changes;
-        json_t *homes; /* for the plan: new volume → the ID of the machine that has its data; may be NULL */
-        char *planned; /* the ID of the machine that the plan has named, or NULL */
+        json_t *homes;   /* for the plan: new volume → the ID of the machine that has its data; may be NULL */
+        json_t *planned; /* unit → the ID of the machine that the plan has named; NULL before the plan */
+        json_t *routes;  /* all that the cluster publishes; NULL before the plan */
+        json_t *on_bridge, *off_bridge; /* of AppKnown; NULL before neighbours.h has read them */
         AppLock lock;
 } App;
 
@@ -52,6 +56,8 @@ int app_read(App *app, bool must_exist);
 /* Takes the lock if `changes`, and reads an application that must exist. */
 int app_open(App *app, FleetGroup *group, const char *name, bool changes);
 
+/* The caller releases the version. If the store lacks it, the first sets NULL, and the second fails. */
+int app_find_version(App *app, json_int_t number, json_t **ret);
 int app_read_version(App *app, json_int_t number, json_t **ret);
 int app_write_version(App *app, const json_t *version);
 int app_write_head(App *app);
@@ -101,15 +107,21 @@ AppName app_service_of(const App *app, const char *unit, unsigned *ret_number);
 /* Whether the unit is an instance of a service. The one-off units of "app run" have higher numbers. */
 bool app_is_instance(const App *app, const char *unit);
 
-/* Says that services may still run on the application's machine, if that is away. */
+/* Says that services may still run on a machine that is away. */
 void app_warn_if_away(const App *app);
 /* Whether a service of the version has a volume. */
 bool app_is_tied(const json_t *version);
-/* Complains if the version needs data, and the application's machine is away. */
-int app_check_present(const App *app, const json_t *version);
+/* Complains if one of the services needs data whose machine is away. `only` NULL means all. */
+int app_check_present(const App *app, const json_t *version, const StringList *only);
 
-/* The ID of the machine where the application is placed, or NULL. Borrowed until the next look. */
-const char *app_machine(const App *app);
+/* The ID of the machine where that instance is placed, or "". Borrowed until the next look. */
+const char *app_machine_of(const App *app, const char *service, unsigned number);
+
+/* Adds the IDs of the machines where instances are placed, each once. -ENOMEM. */
+int app_machines(const App *app, json_t *ids);
+
+/* Appends the names of those machines, sorted and with commas; if there are many, their number. */
+void app_name_machines(const json_t *ids, Buffer *to);
 
 /* The text of a service's unit or timer, with the settings for copies. The caller frees it. */
 int app_text_of(const App *app, const json_t *version, const char *service, bool is_timer, char **ret);
@@ -144,6 +156,9 @@ typedef struct AppChange {
 /* Brings the units in line with the version, in the order of their dependencies, and waits until they work. */
 int app_apply(App *app, AppChange *change);
 
+/* Whether the service's units must go before those of the version come, so that it is not replaced one by one. */
+bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service);
+
 /* ---- switch.c ---- */
 
 /* Makes the version the current one, or goes back to that if it fails. The caller may set `only`, `work` and `yes` of `change`. */
@@ -151,6 +166,29 @@ int app_switch(App *app, json_t *version, AppChange *change);
 
 /* Whether the version was current once, and is still kept. */
 bool app_keeps_version(const App *app, json_int_t number);
+
+/* ---- forecast.c ---- */
+
+/* Sets `planned`, and fails if a unit of the version could run nowhere. *ret_differs: any unit would change. */
+int app_forecast(App *app, const json_t *version, bool *ret_differs);
+
+/* The ID of the machine that is planned for the volume's users, or else for any unit. NULL: none would run. Borrowed. */
+const char *app_planned_home(const App *app, const json_t *version, const char *volume);
+
+/* ---- published.c ---- */
+
+/* Sets `routes`, and fails if another owner has one of the version's names. */
+int app_check_published(App *app, const json_t *version);
+
+/* Print the plan's lines about the version's names, and the options that would replace labels for Traefik. */
+void app_describe_published(const App *app, const json_t *version);
+void app_suggest_published(const AppDraft *draft);
+
+/* Lets the entrance ask about its CA, if the version has a new name. */
+int app_ask_terms(App *app, const json_t *version, bool yes);
+
+/* A row for each name, with "url", "service", "port", "certificate" and "problem". The caller releases them. */
+json_t *app_list_published(const App *app, const json_t *version);
 
 /* ---- plan.c ---- */
 
@@ -172,12 +210,12 @@ bool app_copies_begin(const App *app, const json_t *version);
 /* Prints the plan's line about the copies of the version's data, if it has data. */
 void app_describe_copies(const App *app, const json_t *version);
 
-/* Makes a copy if the switch to the version replaces or removes a service whose data is copied, or runs a job. */
+/* Copies the data of the services that the switch to the version replaces or removes; all data if it runs a job. */
 int app_copy_before(App *app, const json_t *version);
 #define APP_NO_COPY_OPTION(no_copy)                                                                                    \
         {"no-copy", 0, OPTION_SWITCH, NULL, NULL, "do not copy the data before services are replaced", &(no_copy), NULL}
 
-/* Waits some seconds for the first copy, and says where it is or why there is none. */
+/* Waits some seconds for the first copy of each group, and says where it is or why there is none. */
 void app_report_first_copy(App *app);
 
 /* ---- control.c and run.c ---- */

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "app/diff.h"
+#include "app/placement.h"
 #include "base/array.h"
 #include "cli/app/app.h"
 #include "cli/app/upload.h"
@@ -16,6 +17,7 @@
 enum {
         TRIAL_STEADY_MSEC = 3000,
         TRIAL_MARGIN_MSEC = 120000, /* for stopping the old container and creating the new one */
+        PLACING_SEC = 10,           /* after that, the rest is placed in any order */
         TELL_SEC = 3,               /* a shorter wait is not worth a line */
 };
 
@@ -127,39 +129,56 @@ static int list_steps(Applying *run) {
 
 /* ---- what must go first ---- */
 
-/* Whether the service, as it runs, holds a port that another one wants, or is in a network whose settings change. */
-static bool is_in_the_way(const json_t *version, const json_t *earlier, const char *service,
-                          const json_t *wanted_ports) {
-        const json_t *ports = json_object_get(app_service(earlier, service), "ports");
-        const json_t *networks = json_object_get(app_service(earlier, service), "networks");
+static bool wants_port(const App *app, const json_t *version, const char *but, const char *port) {
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(version, "services"), service, record)
+                if (!str_equals(service, but) && app_list_has(json_object_get(record, "ports"), port) &&
+                    app_replicas(app, version, service) > 0)
+                        return true;
+        return false;
+}
+
+/*
+ * As it was, the service may hold a port that another one wants, or be in a bridge whose settings change. It may change
+ * between bridges and the cluster network, where it would not reach the others. Or it gets its first upload, which must go
+ * to a machine that only the new unit can choose.
+ */
+static bool blocks(const App *app, const json_t *version, const json_t *earlier, const char *service) {
+        const json_t *old = app_service(earlier, service), *new = app_service(version, service);
+        const json_t *ports = json_object_get(old, "ports"), *networks = json_object_get(old, "networks");
+        const AppName folder = app_folder_volume(app->name);
 
         for (size_t i = 0; i < json_array_size(ports); i++)
-                if (json_object_get(wanted_ports, app_item(ports, i)) &&
-                    !str_equals(app_text(wanted_ports, app_item(ports, i)), service))
+                if (wants_port(app, version, service, app_item(ports, i)))
                         return true;
         for (size_t i = 0; i < json_array_size(networks); i++)
                 if (app_network_changes(earlier, version, app_item(networks, i)))
                         return true;
-        return false;
+        if (!old || !new)
+                return false;
+        return app_is_spread(old) != app_is_spread(new) ||
+               (app_is_spread(new) && json_array_size(json_object_get(version, "uploads")) > 0 &&
+                app_list_has(json_object_get(new, "volumes"), folder.text) &&
+                !app_list_has(json_object_get(old, "volumes"), folder.text));
+}
+
+bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service) {
+        return blocks(app, version, earlier, service) || blocks(app, version, app->current, service);
 }
 
 /* A finished job that the version lacks stays until the end, so that going back does not run it again. */
 static int remove_units(Applying *run, bool is_end) {
         App *app = run->app;
         const json_t *version = run->change->version, *earlier = run->change->earlier;
-        json_auto_t *wanted = json_object(), *ports = json_object();
+        json_auto_t *wanted = json_object();
         _cleanup_string_list_ StringList units = {0};
         const char *unit;
         json_t *entry;
 
-        for (size_t i = 0; i < run->length; i++) {
-                const Step *step = &run->steps[i];
-
-                (void)json_object_set_new(wanted, step->unit.text, json_string(step->hash));
-                for (size_t k = 0; k < json_array_size(json_object_get(step->record, "ports")); k++)
-                        (void)json_object_set_new(ports, app_item(json_object_get(step->record, "ports"), k),
-                                                  json_string(step->service));
-        }
+        for (size_t i = 0; i < run->length; i++)
+                (void)json_object_set_new(wanted, run->steps[i].unit.text, json_string(run->steps[i].hash));
         if (json_object_size(wanted) != run->length)
                 return app_out_of_memory(app);
         json_object_foreach (app->units, unit, entry) {
@@ -170,11 +189,12 @@ static int remove_units(Applying *run, bool is_end) {
                     (run->change->only && !string_list_contains(run->change->only, service.text)))
                         continue;
                 if (is_wanted && (is_end || str_equals(app_text(wanted, unit), cli_text(entry, "hash")) ||
-                                  !(is_in_the_way(version, earlier, service.text, ports) ||
-                                    is_in_the_way(version, app->current, service.text, ports))))
+                                  !app_is_in_the_way(app, version, earlier, service.text)))
                         continue;
-                printf("  %-*s  %s\n", run->width, service.text,
-                       is_wanted ? "stopping, to free its network or port" : "removing an instance");
+                if (!is_wanted || str_equals(unit, app_unit_name(app->name, service.text, 1, "service").text))
+                        printf("  %-*s  %s\n", run->width, service.text,
+                               is_wanted ? "stopping, for a change of its network, port or machine"
+                                         : "removing an instance");
                 if (string_list_add(&units, unit) < 0)
                         return app_out_of_memory(app);
         }
@@ -182,13 +202,39 @@ static int remove_units(Applying *run, bool is_end) {
         return app_stop_units(app, &units, true);
 }
 
-/* fleet must know all units before it chooses the machine for the first. */
+/* fleet must know all units before it chooses the machine for the first, and all names must exist before a program looks one up. */
 static int submit_new(Applying *run) {
         for (size_t i = 0; i < run->length; i++) {
                 const Step *step = &run->steps[i];
                 const int code =
                         entry_of(run, step) ? 0 : app_put_unit(run->app, step->unit.text, step->text, "inactive");
 
+                if (code != 0)
+                        return code;
+        }
+        return app_look(run->app);
+}
+
+static bool awaits_machine(const Applying *run, const Step *step) {
+        const json_t *entry = entry_of(run, step);
+
+        return !*cli_text(entry, "machine") && !cli_flag(entry, "unplaceable") && !cli_flag(entry, "needsDecision");
+}
+
+/* Places the new units one after the other, as the plan has assumed. Only those with data take a moment for that. */
+static int place_new(Applying *run) {
+        const Usec end = clock_monotonic() + PLACING_SEC * USEC_PER_SEC;
+
+        for (size_t i = 0; i < run->length; i++) {
+                const Step *step = &run->steps[i];
+                int code;
+
+                if (!app_is_spread(step->record) || !str_equals(cli_text(entry_of(run, step), "desired"), "inactive"))
+                        continue;
+                code = app_put_unit(run->app, step->unit.text, NULL, "loaded");
+                while (code == 0 && app_stays_with_data(run->change->version, step->service) &&
+                       awaits_machine(run, step) && clock_monotonic() < end)
+                        code = app_wait(run->app, end);
                 if (code != 0)
                         return code;
         }
@@ -203,7 +249,7 @@ static int settle_volumes(Applying *run, const Step *step) {
         return fleet_wait_volumes(run->app->group, step->unit.text, &(FleetWaiting){.yes = run->change->yes});
 }
 
-/* Large folders go to the application's machine before their service starts, so that machine must be chosen first. */
+/* Large folders go to their machine before their service starts, so that machine must be chosen first. */
 static int send_uploads(Applying *run) {
         json_auto_t *sent = json_array();
         App *app = run->app;
@@ -220,13 +266,16 @@ static int send_uploads(Applying *run) {
                 if (str_equals(cli_text(entry_of(run, step), "hash"), step->hash) && state >= INSTANCE_STARTING &&
                     state != INSTANCE_FAILED && state != INSTANCE_RESTARTING) /* it has got its files */
                         continue;
-                if (!app_machine(app))
+                if (str_equals(cli_text(entry_of(run, step), "desired"), "inactive"))
                         code = app_put_unit(app, step->unit.text, NULL, "loaded") ?: app_look(app);
-                while (code == 0 && !app_machine(app) && !cli_flag(entry_of(run, step), "unplaceable"))
+                while (code == 0 && !*app_machine_of(app, step->service, 1) &&
+                       !cli_flag(entry_of(run, step), "unplaceable"))
                         code = settle_volumes(run, step) ?: app_wait(app, 0);
                 if (code != 0)
                         return code;
-                code = app_machine(app) ? app_upload(app, step->record, work, sent) : 0;
+                code = *app_machine_of(app, step->service, 1)
+                               ? app_upload(app, app_machine_of(app, step->service, 1), step->record, work, sent)
+                               : 0;
                 if (code != 0)
                         return code;
         }
@@ -400,7 +449,7 @@ static void follow_start(Applying *run, Step *step, Instance instance) {
         if (verdict == VERDICT_GOOD)
                 succeed(run, step);
         else if (verdict == VERDICT_BAD || (*cli_text(entry, "machine") && !cli_flag(entry, "present") &&
-                                            *instance.why && app_is_tied(run->change->version)))
+                                            *instance.why && app_stays_with_data(run->change->version, step->service)))
                 fail(run, step, instance.why, cli_flag(entry, "present") ? cli_text(entry, "machine") : "");
 }
 
@@ -525,7 +574,7 @@ int app_apply(App *app, AppChange *change) {
         code = remove_units(&run, false);
         if (code != 0)
                 return code;
-        code = submit_new(&run);
+        code = submit_new(&run) ?: place_new(&run);
         if (code != 0)
                 return code;
         code = send_uploads(&run);

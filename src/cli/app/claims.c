@@ -6,6 +6,7 @@
 #include "app/diff.h"
 #include "base/app-labels.h"
 #include "cli/app/engine.h"
+#include "cli/app/neighbours.h"
 #include "cli/fleet/volumes.h"
 
 static bool is_named_after(const char *name, const char *app) {
@@ -113,7 +114,6 @@ static int check_external(App *app, const char *name) {
 
 int app_settle_claims(App *app, Project *project) {
         json_auto_t *heads = NULL, *shared = json_object();
-        const json_t *renamed = json_object_get(app->head, "renamed");
         const char *name;
         json_t *value;
         int code = app_read_heads(app->group, &heads);
@@ -123,8 +123,17 @@ int app_settle_claims(App *app, Project *project) {
                 code = code ?: yield_volumes(app, project->draft.version, value) ?: check_networks(app, project->draft.version, name, value);
                 (void)json_object_update(shared, json_object_get(value, "networks"));
         }
-        if (code == 0 && json_object_size(renamed) + json_object_size(shared) > 0)
-                code = project_redraft(app->group, project, renamed, shared);
+        if (code != 0)
+                return code;
+        code = neighbours_read(app, heads) ?: neighbours_add_project(app, &project->compose);
+        if (code != 0)
+                return code;
+        code = project_redraft(app->group, project,
+                               &(AppKnown){.renamed = json_object_get(app->head, "renamed"),
+                                           .shared = shared,
+                                           .on_bridge = app->on_bridge,
+                                           .off_bridge = app->off_bridge,
+                                           .publish = json_object_get(app->head, "publish")});
         code = code ?: number_networks(app, project->draft.version, shared);
         json_object_foreach (project->draft.work, name, value)
                 for (size_t i = 0; code == 0 && i < json_array_size(json_object_get(value, "external")); i++)

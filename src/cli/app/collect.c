@@ -131,9 +131,11 @@ static void collect_containers(const App *app, ContainersGroup *engine, const ch
         json_array_foreach (containers.json, i, item)
                 if (!belongs_here(app, item, machine))
                         remove_quietly(engine, "containers", cli_text(item, "Id"), "?v=1");
-        json_object_foreach (json_object_get(app->current, "services"), name, item)
-                if (str_equals(app_machine(app) ?: "", machine))
-                        (void)json_array_extend(used, json_object_get(item, "networks"));
+        json_object_foreach (app->units, name, item)
+                if (str_equals(cli_text(item, "machine"), machine))
+                        (void)json_array_extend(
+                                used, json_object_get(app_service(app->current, app_service_of(app, name, NULL).text),
+                                                      "networks"));
         list_own(app, engine, "/networks", &networks);
         json_array_foreach (networks.json, i, item)
                 if (!app_list_has(used, cli_text(item, "Name")))

@@ -61,8 +61,8 @@ static int start(Control *control, const StringList *restarts) {
         AppChange change = {.version = app_latest(&control->app), .only = &control->services, .restarts = restarts};
         int code;
 
-        code = app_check_present(&control->app, change.version)
-                       ?: app_add_dependencies(&control->app, change.version, &control->services);
+        code = app_add_dependencies(&control->app, change.version, &control->services)
+                       ?: app_check_present(&control->app, change.version, &control->services);
         if (code != 0)
                 return code;
         return app_apply(&control->app, &change);

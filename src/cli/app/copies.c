@@ -1,5 +1,6 @@
 /* What a deploy or a rollback says and does about copies: a line of the plan, a copy before the change, and the first copy. */
 #include "app/copying.h"
+#include "app/placement.h"
 #include "base/encode.h"
 #include "cli/app/app.h"
 #include "cli/fleet/names.h"
@@ -15,6 +16,19 @@ static const char *wanted(const App *app, const json_t *version, AppCopyKey key)
 
 static const char *earlier(const App *app, AppCopyKey key) {
         return app_copying_overall(app->copies_before, app->current, key);
+}
+
+/* Whether a service of this one's group has that setting, which then holds for all their volumes. */
+static bool group_has(const App *app, const json_t *version, const char *service, AppCopyKey key) {
+        _cleanup_string_list_ StringList group = {0};
+
+        if (!app_service(version, service))
+                return *wanted(app, version, key);
+        (void)app_group_of(version, service, &group);
+        for (size_t i = 0; i < group.length; i++)
+                if (*app_copying_value(json_object_get(app->head, "copies"), version, group.items[i], key))
+                        return true;
+        return false;
 }
 
 bool app_copies_change(const App *app, const json_t *version, const char *service) {
@@ -42,6 +56,18 @@ static void warn_of_unknown_holders(const App *app, const char *to) {
         }
 }
 
+static void name_uncopied(const App *app, const json_t *version) {
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(version, "services"), service, record)
+                if (json_array_size(json_object_get(record, "volumes")) > 0 &&
+                    !group_has(app, version, service, APP_COPY_EVERY))
+                        printf("The data of %s has no copy. A copy_every at the top of the file holds for all "
+                               "services.\n",
+                               service);
+}
+
 void app_describe_copies(const App *app, const json_t *version) {
         const char *every = wanted(app, version, APP_COPY_EVERY), *to = wanted(app, version, APP_COPY_TO);
         const char *keep = wanted(app, version, APP_COPY_KEEP);
@@ -59,71 +85,67 @@ void app_describe_copies(const App *app, const json_t *version) {
                        earlier(app, APP_COPY_EVERY));
         else
                 printf("The data has no copy, and is lost with its machine. --copy-every 1h keeps one on another.\n");
+        if (*every)
+                name_uncopied(app, version);
         warn_of_unknown_holders(app, to);
 }
 
-/* The first volume of the version's services that has a home, from fleet_get_volumes(); with `only_copied`, one that is copied. */
-static json_t *find_volume(const App *app, const json_t *version, json_t *all, bool only_copied) {
-        const json_t *record;
-        const char *service;
+/* Appends the volumes of the service's instances that have a home, from fleet_get_volumes(). */
+static int add_volumes(const App *app, const json_t *version, const char *service, json_t *all, json_t *volumes) {
+        const json_t *names = json_object_get(app_service(version, service), "volumes");
+        const unsigned replicas = app_replicas(app, version, service);
 
-        json_object_foreach (json_object_get(version, "services"), service, record) {
-                const json_t *names = json_object_get(record, "volumes");
+        for (size_t i = 0; i < json_array_size(names); i++) {
+                const unsigned count = strstr(app_item(names, i), APP_INSTANCE) ? replicas : min_of(replicas, 1U);
 
-                for (size_t i = 0; i < json_array_size(names) && app_replicas(app, version, service) > 0; i++) {
+                for (unsigned number = 1; number <= count; number++) {
                         _cleanup_buffer_ Buffer name = BUFFER_INIT;
                         json_t *volume;
 
-                        app_put_instance(app_item(names, i), 1, &name);
+                        app_put_instance(app_item(names, i), number, &name);
                         volume = fleet_find_volume(all, buffer_string(&name) ?: "");
-                        if (*cli_text(volume, "machine") && (!only_copied || app_number(volume, "copyEverySec") > 0))
-                                return volume;
+                        if (*cli_text(volume, "machine") && json_array_append(volumes, volume) < 0)
+                                return app_out_of_memory(app);
                 }
         }
-        return NULL;
+        return 0;
+}
+
+/* Notes the volumes that are copied with this one. Returns whether its group is new to the list. */
+static bool note_group(const json_t *volume, json_t *seen) {
+        if (app_list_has(seen, cli_text(volume, "name")))
+                return false;
+        (void)app_list_add(seen, cli_text(volume, "name"));
+        (void)json_array_extend(seen, json_object_get(volume, "group"));
+        return true;
 }
 
 /* ---- before a change ---- */
 
-/* A job that runs counts even without a volume, because a migration changes the data of its database. */
-static bool endangers_data(const json_t *from, const json_t *to) {
-        const json_t *record;
-        const char *service;
-
-        json_object_foreach (json_object_get(from, "services"), service, record)
-                if (json_array_size(json_object_get(record, "volumes")) > 0 &&
-                    !str_equals(app_text(record, "unit"), app_text(app_service(to, service), "unit")))
-                        return true;
-        json_object_foreach (json_object_get(to, "services"), service, record)
-                if (from && str_equals(app_text(record, "kind"), "job") &&
-                    !str_equals(app_text(record, "unit"), app_text(app_service(from, service), "unit")))
-                        return true;
-        return false;
+static bool is_replaced(const json_t *from, const json_t *to, const char *service) {
+        return !str_equals(app_text(app_service(from, service), "unit"), app_text(app_service(to, service), "unit"));
 }
 
-int app_copy_before(App *app, const json_t *version) {
-        /* Machines that this deploy is the first to name are not known to fleet yet, and no other may get the data. */
-        const bool begins = *wanted(app, version, APP_COPY_EVERY) && !*wanted(app, version, APP_COPY_TO);
-        json_auto_t *all = NULL, *order = NULL, *transfer = NULL;
-        _cleanup_buffer_ Buffer word = BUFFER_INIT;
+/* A job that runs endangers all data, because a migration reaches its database over the network. */
+static bool is_endangered(const json_t *from, const json_t *to, const char *service) {
+        const json_t *record;
         const char *name;
-        int code;
 
-        if (!endangers_data(app->current, version) && !endangers_data(app->pending, version))
-                return 0;
-        if (!app_is_tied(app->current) && !app_is_tied(app->pending))
-                return 0;
-        code = fleet_get_volumes(app->group, &all);
-        if (code != 0)
-                return code;
-        name = cli_text(find_volume(app, app->current, all, !begins) ?: find_volume(app, app->pending, all, !begins),
-                        "name");
-        if (!*name)
-                return 0;
-        order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", name, "reason", "deploy");
-        if (!order)
+        if (json_array_size(json_object_get(app_service(from, service), "volumes")) == 0)
+                return false;
+        json_object_foreach (json_object_get(to, "services"), name, record)
+                if (str_equals(app_text(record, "kind"), "job") && is_replaced(from, to, name))
+                        return true;
+        return is_replaced(from, to, service);
+}
+
+static int copy_group(App *app, const char *name) {
+        json_auto_t *order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", name, "reason", "deploy"),
+                    *transfer = NULL;
+        _cleanup_buffer_ Buffer word = BUFFER_INIT, volumes = BUFFER_INIT;
+
+        if (!order || shell_quote_if_needed(name, &word) < 0 || !buffer_string(&word))
                 return app_out_of_memory(app);
-        printf("Copying the data first\n");
         cli_flush();
         if (fleet_transfer_run(app->group, order, &transfer) != 0) {
                 fleet_complain(app->group,
@@ -132,14 +154,57 @@ int app_copy_before(App *app, const json_t *version) {
                                app->name);
                 return CLI_FAILED;
         }
-        if (shell_quote_if_needed(name, &word) < 0 || !buffer_string(&word))
-                return app_out_of_memory(app);
-        printf("  The copy is on %s. To return %sto it: faering volume rewind %s --to %s\n",
-               fleet_machine_label(cli_text(transfer, "to")).text,
-               json_array_size(json_object_get(transfer, "volumes")) > 1 ? "all its volumes " : "",
+        copies_join(json_object_get(transfer, "volumes"), &volumes);
+        printf("  The copy of %s is on %s. To return to it: faering volume rewind %s --to %s\n",
+               buffer_string(&volumes) ?: name, fleet_machine_label(cli_text(transfer, "to")).text,
                buffer_string(&word), cli_text(transfer, "copy"));
         if (*cli_text(transfer, "problem"))
                 fleet_complain(app->group, "warning: %s", cli_text(transfer, "problem"));
+        return 0;
+}
+
+/* Appends the volumes that the switch from one version to the other endangers, and that are copied or about to be. */
+static int list_endangered(App *app, const json_t *from, const json_t *to, json_t **all, json_t *volumes) {
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(from, "services"), service, record) {
+                /* Machines that this deploy is the first to name are not known to fleet yet, and no other may get the data. */
+                const bool begins =
+                        group_has(app, to, service, APP_COPY_EVERY) && !group_has(app, to, service, APP_COPY_TO);
+                json_auto_t *own = json_array();
+                json_t *volume;
+                size_t i;
+                int code;
+
+                if (!is_endangered(from, to, service))
+                        continue;
+                code = (*all ? 0 : fleet_get_volumes(app->group, all)) ?: add_volumes(app, from, service, *all, own);
+                if (code != 0)
+                        return code;
+                json_array_foreach (own, i, volume)
+                        if ((begins || app_number(volume, "copyEverySec") > 0) &&
+                            json_array_append(volumes, volume) < 0)
+                                return app_out_of_memory(app);
+        }
+        return 0;
+}
+
+int app_copy_before(App *app, const json_t *version) {
+        json_auto_t *all = NULL, *volumes = json_array(), *seen = json_array();
+        const json_t *volume;
+        size_t i;
+        int code = list_endangered(app, app->current, version, &all, volumes)
+                           ?: list_endangered(app, app->pending, version, &all, volumes);
+
+        if (code != 0 || json_array_size(volumes) == 0)
+                return code;
+        printf("Copying the data first\n");
+        json_array_foreach (volumes, i, volume) {
+                code = note_group(volume, seen) ? copy_group(app, cli_text(volume, "name")) : 0;
+                if (code != 0)
+                        return code;
+        }
         return app_look(app);
 }
 
@@ -155,33 +220,58 @@ static bool tell_first_copy(const App *app, const json_t *volume, Usec began) {
         const char *state = cli_text(volume, "copyState"), *problem = cli_text(volume, "copyProblem");
         const Usec age = (Usec)app_number(copy, "ageSec") * USEC_PER_SEC;
         const MachineLabel holder = fleet_machine_label(cli_text(copy, "machine"));
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
 
+        copies_join(json_object_get(volume, "group"), &names);
         if (!json_is_object(copy) ||
             (!str_equals(state, "fresh") && !str_equals(state, "local") && age > clock_monotonic() - began)) {
                 if (*problem)
-                        fleet_complain(app->group, "warning: the data has no copy yet: %s", problem);
+                        fleet_complain(app->group, "warning: there is no copy of %s yet: %s",
+                                       buffer_string(&names) ?: "", problem);
                 return *problem;
         }
-        if (str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")))
-                printf("The first copy is on %s, beside the data. It undoes mistakes, but is lost with that machine.\n",
-                       holder.text);
-        else
-                printf("The first copy is on %s.\n", holder.text);
+        printf("The first copy of %s is on %s%s.\n", buffer_string(&names) ?: "", holder.text,
+               str_equals(cli_text(copy, "machine"), cli_text(volume, "machine"))
+                       ? ", beside the data. It undoes mistakes, but is lost with that machine"
+                       : "");
         if (*problem)
                 fleet_complain(app->group, "warning: %s", problem);
         return true;
 }
 
+/* `told` has the volumes of the groups that are reported. Returns whether one is left. */
+static bool tell_first_copies(const App *app, Usec began, json_t *told) {
+        json_auto_t *all = NULL, *volumes = json_array();
+        const json_t *value;
+        const char *service;
+        bool is_left = false;
+        size_t i;
+
+        if (fleet_get_volumes(app->group, &all) != 0)
+                return false;
+        json_object_foreach (json_object_get(app->current, "services"), service, value)
+                if (group_has(app, app->current, service, APP_COPY_EVERY) &&
+                    add_volumes(app, app->current, service, all, volumes) != 0)
+                        return false;
+        json_array_foreach (volumes, i, value) {
+                if (app_list_has(told, cli_text(value, "name")))
+                        continue;
+                if (app_number(value, "copyEverySec") > 0 && tell_first_copy(app, value, began))
+                        (void)note_group(value, told);
+                else
+                        is_left = true;
+        }
+        return is_left;
+}
+
 void app_report_first_copy(App *app) {
         const Usec began = clock_monotonic();
+        json_auto_t *told = json_array();
 
         do {
-                json_auto_t *all = NULL;
-
-                if (fleet_get_volumes(app->group, &all) != 0 ||
-                    tell_first_copy(app, find_volume(app, app->current, all, true), began))
+                if (!tell_first_copies(app, began, told))
                         return;
         } while (clock_monotonic() < began + FIRST_COPY_SEC * USEC_PER_SEC &&
                  app_wait(app, clock_monotonic() + LOOK_MSEC * USEC_PER_MSEC) == 0);
-        printf("The first copy is not complete yet. \"faering volume list\" shows when it is.\n");
+        printf("A first copy is not complete yet. \"faering volume list\" shows when it is.\n");
 }

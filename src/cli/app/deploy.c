@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "app/copying.h"
+#include "app/publish.h"
 #include "cli/app/claims.h"
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
@@ -15,7 +16,8 @@ enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
 typedef struct Deploy {
         ComposeRequest request;
         char *name;
-        StringList scale;
+        StringList scale, publish, unpublish;
+        json_t *names;                     /* what the last two say, checked */
         char *copy_options[APP_COPY_KEYS]; /* as they were given, or NULL */
         json_t *copies;                    /* the same, checked */
         bool yes, print, pull, no_copy;
@@ -34,6 +36,9 @@ static void deploy_deinit(Deploy *deploy) {
         string_list_deinit(&deploy->request.env_files);
         string_list_deinit(&deploy->request.profiles);
         string_list_deinit(&deploy->scale);
+        string_list_deinit(&deploy->publish);
+        string_list_deinit(&deploy->unpublish);
+        json_decref(deploy->names);
         free(deploy->name);
         for (size_t i = 0; i < APP_COPY_KEYS; i++)
                 free(deploy->copy_options[i]);
@@ -190,13 +195,15 @@ static int prepare(Deploy *deploy) {
         App *app = &deploy->app;
         int code = app_lock(app) ?: app_read(app, false) ?: begin_sealing(app);
 
+        code = code ?: project_remember_published(app->group, &deploy->project, deploy->names, app->head);
         code = code ?: takeover_rename(&deploy->takeover) ?: app_settle_claims(app, &deploy->project);
         project_print_warnings(app->group, &deploy->project);
         for (size_t i = 0; code == 0 && i < deploy->scale.length; i++)
                 code = app_set_scale(app, deploy->project.draft.version, deploy->scale.items[i]);
         if (code != 0)
                 return code;
-        code = app_resolve_images(app, &deploy->project.draft, deploy->pull);
+        code = app_check_published(app, deploy->project.draft.version)
+                       ?: app_resolve_images(app, &deploy->project.draft, deploy->pull);
         if (code != 0)
                 return code;
         code = project_settle_copies(app->group, &deploy->project, deploy->copies, app->head);
@@ -219,7 +226,10 @@ static int run(Deploy *deploy) {
                 return code;
         if (!changes && !deploy->pull)
                 printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
-        code = takeover_confirm(&deploy->takeover, changes, deploy->yes);
+        if (changes)
+                app_suggest_published(&deploy->project.draft);
+        code = takeover_confirm(&deploy->takeover, changes, deploy->yes)
+                       ?: app_ask_terms(app, deploy->project.draft.version, deploy->yes);
         if (code != 0)
                 return code;
         code = deploy->no_copy ? 0 : app_copy_before(app, deploy->project.draft.version);
@@ -246,9 +256,22 @@ static int read_copy_options(FleetGroup *group, Deploy *deploy) {
         return 0;
 }
 
+static int read_names(FleetGroup *group, const StringList *list, bool takes_back, json_t *names) {
+        for (size_t i = 0; i < list->length; i++) {
+                Error error = {.text = "out of memory"};
+
+                if (app_publish_read_option(list->items[i], takes_back, names, &error) < 0) {
+                        fleet_complain(group, "%s", error.text);
+                        return CLI_USAGE;
+                }
+        }
+        return 0;
+}
+
 int app_verb_deploy(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
-        _cleanup_(deploy_deinit) Deploy deploy = {.bundles = json_object(), .copies = json_object()};
+        _cleanup_(deploy_deinit)
+                Deploy deploy = {.bundles = json_object(), .copies = json_object(), .names = json_object()};
         const Option options[] = {
                 {"file", 'f', OPTION_LIST, "FILE", NULL, "a Compose file; later ones override earlier ones",
                  &deploy.request.files, NULL},
@@ -261,6 +284,9 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
                  &deploy.request.env_files, NULL},
                 {"scale", 0, OPTION_LIST, "SERVICE=N", NULL, "run so many instances; the cluster remembers this",
                  &deploy.scale, NULL},
+                {"publish", 0, OPTION_LIST, "SERVICE:PORT=HOST[/PATH]", NULL,
+                 "serve that port by HTTPS; the cluster remembers this", &deploy.publish, NULL},
+                {"unpublish", 0, OPTION_LIST, "HOST[/PATH]", NULL, "stop serving that name", &deploy.unpublish, NULL},
                 {"copy-every", 0, OPTION_STRING, "TIME", NULL,
                  "copy the data to another machine this often, such as 1h, or never; the cluster remembers this",
                  &deploy.copy_options[APP_COPY_EVERY], NULL},
@@ -293,15 +319,17 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
         if (arguments.length > 0)
                 string_list_swap(&arguments, &deploy.request.files);
         deploy.request.name = deploy.name;
+        code = read_names(group, &deploy.publish, false, deploy.names)
+                       ?: read_names(group, &deploy.unpublish, true, deploy.names);
+        if (code != 0)
+                return code;
         code = read_copy_options(group, &deploy) ?: project_read(group, &deploy.request, &deploy.project);
         if (code != 0)
                 return code;
         if (project_is_empty(group, &deploy.project) && !deploy.print)
                 return CLI_FAILED;
-        if (deploy.print) {
-                project_print_warnings(group, &deploy.project);
-                return project_print(group, &deploy.project, &deploy.scale, deploy.copies);
-        }
+        if (deploy.print)
+                return project_print(group, &deploy.project, &deploy.scale, deploy.copies, deploy.names);
         deploy.app = (App){.group = group, .name = deploy.project.compose.name};
         deploy.takeover.app = &deploy.app;
         deploy.takeover.project = &deploy.project;

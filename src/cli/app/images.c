@@ -62,13 +62,16 @@ int app_provide_image(ContainersGroup *engine, const json_t *image) {
 static int connect_first(Resolver *resolver) {
         _cleanup_string_list_ StringList serving = {0};
         App *app = resolver->app;
+        json_auto_t *placed = json_array();
         const char *preferred[2];
         const int code = resolver->engine ? 0 : app_list_image_servers(app->group, &serving);
 
         if (code != 0 || resolver->engine)
                 return code;
         preferred[0] = app_text(app->head, "builder");
-        preferred[1] = app_machine(app) ?: "";
+        if (app_machines(app, placed) < 0)
+                return app_out_of_memory(app);
+        preferred[1] = app_item(placed, 0);
         for (size_t i = 0; i < ARRAY_SIZE(preferred) + serving.length; i++) {
                 const char *id = i < ARRAY_SIZE(preferred) ? preferred[i] : serving.items[i - ARRAY_SIZE(preferred)];
 

@@ -1,6 +1,7 @@
 /* "faering app list" and "ps". Each makes its rows as JSON, and prints them as that or as a table. */
 #include <errno.h>
 
+#include "app/publish.h"
 #include "base/app-labels.h"
 #include "cli/app/app.h"
 #include "cli/app/engine.h"
@@ -66,13 +67,12 @@ static Instance judge(const App *app, const char *service, unsigned number) {
 /* ---- ps ---- */
 
 /* Only the engine knows the ports that it has chosen. A read-only context cannot ask it, and shows those of the file. */
-static json_t *ask_ports(const App *app) {
+static void ask_ports(const App *app, const char *machine, json_t *all) {
         _cleanup_free_ char *target = str_printf(
                 "/containers/json?filters=%%7B%%22label%%22:%%5B%%22" APPLICATION_LABEL "=%s%%22%%5D%%7D", app->name);
-        _cleanup_app_engine_ ContainersGroup *engine =
-                target && app_machine(app) ? app_engine_try(app->group, app_machine(app)) : NULL;
+        _cleanup_app_engine_ ContainersGroup *engine = target ? app_engine_try(app->group, machine) : NULL;
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        json_t *all = json_object(), *container, *port;
+        json_t *container, *port;
         size_t i, k;
 
         if (engine)
@@ -93,7 +93,35 @@ static json_t *ask_ports(const App *app) {
                 }
                 (void)json_object_set_new(all, app_item(json_object_get(container, "Names"), 0) + 1, ports);
         }
+}
+
+/* By the name of the container. */
+static json_t *gather_ports(const App *app) {
+        json_auto_t *asked = json_array();
+        json_t *all = json_object();
+        const json_t *entry;
+        const char *unit;
+
+        json_object_foreach (app->units, unit, entry) {
+                const char *machine = cli_text(entry, "machine");
+
+                if (cli_flag(entry, "present") && !app_list_has(asked, machine) && app_list_add(asked, machine) == 0)
+                        ask_ports(app, machine, all);
+        }
         return all;
+}
+
+/* Gives each row the names of its service. */
+static void add_published(json_t *rows, const json_t *published) {
+        json_t *row, *name;
+        size_t i, k;
+
+        json_array_foreach (rows, i, row) {
+                (void)json_object_set_new(row, "published", json_array());
+                json_array_foreach (published, k, name)
+                        if (str_equals(cli_text(name, "service"), cli_text(row, "service")))
+                                (void)json_array_append(json_object_get(row, "published"), name);
+        }
 }
 
 static json_t *describe_instance(const App *app, const char *unit, const json_t *entry, const json_t *ports) {
@@ -119,10 +147,12 @@ int app_verb_ps(void *group, int argc, char **argv) {
         static const char *const columns[] = {"SERVICE", "service", "INSTANCE", "instance", "MACHINE", "machine",
                                               "ADDRESS", "address", "STATE",    "state",    "AGE",     "since",
                                               "PORTS",   "ports",   "NOTE",     "why",      NULL};
+        static const char *const of_names[] = {"PUBLISHED",   "url",         "SERVICE", "service", "PORT", "port",
+                                               "CERTIFICATE", "certificate", "NOTE",    "problem", NULL};
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         _cleanup_string_list_ StringList arguments = {0};
-        json_auto_t *rows = json_array(), *ports = NULL;
+        json_auto_t *rows = json_array(), *ports = NULL, *published = NULL;
         _cleanup_app_ App app = {0};
         const json_t *entry;
         const char *unit;
@@ -130,12 +160,18 @@ int app_verb_ps(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        ports = ask_ports(&app);
+        ports = gather_ports(&app);
         json_object_foreach (app.units, unit, entry)
                 if (str_ends_with(unit, ".service") && app_is_instance(&app, unit) &&
                     json_array_append_new(rows, describe_instance(&app, unit, entry, ports)) < 0)
                         return app_out_of_memory(&app);
-        return app_print_rows(rows, as_json, columns);
+        published = app_list_published(&app, app_latest(&app));
+        add_published(rows, published);
+        code = app_print_rows(rows, as_json, columns);
+        if (code != 0 || as_json || json_array_size(published) == 0)
+                return code;
+        printf("\n");
+        return app_print_rows(published, false, of_names);
 }
 
 /* ---- list ---- */
@@ -144,7 +180,8 @@ int app_verb_ps(void *group, int argc, char **argv) {
 static json_t *describe_app(const App *app) {
         size_t counts[INSTANCE_FAILED + 1] = {0}, total = 0, well;
         const json_t *version = app->current ?: app->pending, *value;
-        json_auto_t *ports = json_array();
+        json_auto_t *ports = json_array(), *machines = json_array(), *names = json_object();
+        _cleanup_buffer_ Buffer places = BUFFER_INIT;
         _cleanup_free_ char *ready = NULL;
         const char *name, *state, *why = "";
         _cleanup_free_ char *named = NULL;
@@ -167,6 +204,11 @@ static json_t *describe_app(const App *app) {
                                                                           : "";
                 total++;
         }
+        (void)app_machines(app, machines);
+        app_name_machines(machines, &places);
+        (void)app_publish_list(version, names);
+        json_object_foreach (names, name, value)
+                (void)json_array_append_new(ports, json_sprintf("https://%s", name));
         json_object_foreach (json_object_get(version, "services"), name, value)
                 (void)json_array_extend(ports, json_object_get(value, "ports"));
         well = counts[INSTANCE_RUNNING] + counts[INSTANCE_DONE];
@@ -179,7 +221,7 @@ static json_t *describe_app(const App *app) {
         ready = str_printf("%zu/%zu", well, total);
         return json_pack("{s:s, s:I, s:s, s:s, s:s, s:I, s:O, s:s}", "name", app->name, "version",
                          app_number(version, "number"), "state", state, "ready", ready, "machine",
-                         app_machine(app) ? fleet_machine_label(app_machine(app)).text : "", "since",
+                         buffer_string(&places) ?: "", "since",
                          app_number(version, "time"), "ports", ports, "why",
                          app->pending ? "a deploy is under way, or has not ended well" : named ?: "");
 }

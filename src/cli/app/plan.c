@@ -1,8 +1,8 @@
-/* Shows what a deploy or a rollback would do: one row for each service, with the machine that fleet would choose. */
+/* Shows what a deploy or a rollback would do: one row for each service, with the machines that fleet would choose. */
 #include "app/copying.h"
 #include "app/diff.h"
-#include "cli/app/app.h"
-#include "cli/fleet/names.h"
+#include "app/placement.h"
+#include "cli/app/neighbours.h"
 
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
 
@@ -14,94 +14,6 @@ int app_compare(App *app, const json_t *from, const json_t *to, const json_t *fi
         if (code != 0)
                 return code;
         return app_diff((AppSide){from, old}, (AppSide){to, new}, phrases) < 0 ? app_out_of_memory(app) : 0;
-}
-
-/* ---- where it would run ---- */
-
-/* Appends the units of a service to those of the question. *ret_differs: the cluster has others, or with another text. */
-static int add_units(App *app, const json_t *version, const char *service, json_t *units, json_t *names,
-                     bool *ret_differs) {
-        const json_t *record = app_service(version, service);
-        const bool has_timer = json_object_get(record, "timer");
-
-        for (int is_timer = 0; is_timer <= has_timer; is_timer++) {
-                const char *desired = has_timer && !is_timer ? "loaded" : "launched";
-                char hash[UNIT_HASH_HEX_SIZE];
-                json_auto_t *options = NULL;
-                _cleanup_free_ char *text = NULL;
-                int code = app_text_of(app, version, service, is_timer, &text)
-                                   ?: app_parse_unit(app, text, &options, hash);
-
-                for (unsigned number = 1; code == 0 && number <= app_replicas(app, version, service); number++) {
-                        const AppName unit = app_unit_name(app->name, service, number, is_timer ? "timer" : "service");
-                        const json_t *entry = json_object_get(app->units, unit.text);
-
-                        if (json_object_get(app->foreign, unit.text)) {
-                                fleet_complain(
-                                        app->group,
-                                        "the cluster has a unit %s that does not belong to %s. Nothing was changed: "
-                                        "destroy that unit, or choose another name with --name",
-                                        unit.text, app->name);
-                                return CLI_FAILED;
-                        }
-                        *ret_differs |= !str_equals(cli_text(entry, "hash"), hash) ||
-                                        !str_equals(cli_text(entry, "desired"), desired);
-                        if (json_object_set_new(names, unit.text, json_true()) < 0 ||
-                            json_array_append_new(units, json_pack("{s:s, s:s, s:O}", "name", unit.text, "desiredState",
-                                                                   desired, "options", options)) < 0)
-                                return app_out_of_memory(app);
-                }
-                if (code != 0)
-                        return code;
-        }
-        return 0;
-}
-
-/* Also says which units of other applications would move, because they share a network with this one. */
-static int read_forecast(App *app, const json_t *rows, const json_t *names, char **ret_machine) {
-        const json_t *row;
-        size_t i;
-
-        json_array_foreach (rows, i, row) {
-                const bool is_own = json_object_get(names, cli_text(row, "unit"));
-
-                if (is_own && cli_flag(row, "homeless")) {
-                        fleet_complain(app->group, "%s of %s could not run: %s. Nothing was changed",
-                                       app_service_of(app, cli_text(row, "unit"), NULL).text, app->name,
-                                       cli_text(row, "why"));
-                        return CLI_FAILED;
-                }
-                if (is_own && *cli_text(row, "to") && !*ret_machine)
-                        *ret_machine = strdup(cli_text(row, "to"));
-                if (!is_own && *cli_text(row, "from") && *cli_text(row, "to"))
-                        fleet_complain(app->group, "warning: %s would move to %s", cli_text(row, "unit"),
-                                       cli_text(row, "to"));
-        }
-        return 0;
-}
-
-static int forecast(App *app, const json_t *version, char **ret_machine, bool *ret_differs) {
-        json_auto_t *body = json_pack("{s:[], s:[], s:O*}", "units", "destroy", "homes", app->homes);
-        json_auto_t *names = json_object();
-        const json_t *order = json_object_get(version, "order"), *entry;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
-        const char *unit;
-        int code = body && names ? 0 : app_out_of_memory(app);
-
-        for (size_t i = 0; code == 0 && i < json_array_size(order); i++)
-                code = add_units(app, version, app_item(order, i), json_object_get(body, "units"), names, ret_differs);
-        json_object_foreach (app->units, unit, entry) {
-                if (!json_object_get(names, unit) && app_is_instance(app, unit)) {
-                        *ret_differs = true;
-                        (void)app_list_add(json_object_get(body, "destroy"), unit);
-                }
-        }
-        if (code != 0 || !*ret_differs)
-                return code;
-        code = app_request(app->group, "POST", body, &answer, "/faering/v1/plan");
-        if (code != 0)
-                return code;
-        return read_forecast(app, json_object_get(answer.json, "units"), names, ret_machine);
 }
 
 /* ---- the rows ---- */
@@ -179,13 +91,31 @@ static void warn_of_other_data(const App *app, const char *service, const json_t
 
 typedef struct Rows {
         Table table;
-        const char *machine;
         size_t changed;
 } Rows;
 
-static int add_row(App *app, Rows *rows, const char *service, const json_t *record, Buffer *notes) {
-        const char *cells[COLUMNS] = {"", service, app_text(json_object_get(record, "image"), "name"), rows->machine,
-                                      buffer_string(notes)};
+/* Appends the names of the machines that the service's instances get. Returns whether one of them has another now. */
+static bool name_places(const App *app, const char *service, unsigned replicas, Buffer *to) {
+        json_auto_t *machines = json_array();
+        bool moves = false;
+
+        for (unsigned number = 1; number <= replicas; number++) {
+                const char *now = app_machine_of(app, service, number);
+                const char *planned = app_text(app->planned, app_unit_name(app->name, service, number, "service").text);
+
+                moves |= *now && *planned && !str_equals(now, planned);
+                if (*planned || *now)
+                        (void)app_list_add(machines, *planned ? planned : now);
+        }
+        app_name_machines(machines, to);
+        if (json_array_size(machines) == 0)
+                (void)buffer_append_byte(to, '-');
+        return moves;
+}
+
+static int add_row(App *app, Rows *rows, const char *service, const json_t *record, Buffer *places, Buffer *notes) {
+        const char *cells[COLUMNS] = {"", service, app_text(json_object_get(record, "image"), "name"),
+                                      buffer_string(places), buffer_string(notes)};
 
         for (size_t i = 0; i < COLUMNS; i++)
                 if (!cells[i] || table_add(&rows->table, cells[i]) < 0)
@@ -222,7 +152,8 @@ static int compare_copies(App *app, const json_t *version, const char *service, 
 static int add_service(App *app, Rows *rows, const json_t *version, const char *service, const json_t *files) {
         const json_t *record = app_service(version, service), *old = app_service(app->current, service);
         const unsigned replicas = app_replicas(app, version, service), before = count_instances(app, service);
-        _cleanup_buffer_ Buffer notes = BUFFER_INIT;
+        _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
+        const bool moves = name_places(app, service, replicas, &places);
         json_auto_t *phrases = json_array();
         const int code =
                 old ? app_compare(app, old, record, files, phrases) ?: compare_copies(app, version, service, phrases)
@@ -234,8 +165,8 @@ static int add_service(App *app, Rows *rows, const json_t *version, const char *
         rows->changed += !old || count > 0 || replicas != before;
         if (!old) {
                 (void)buffer_append_string(&notes, app->current ? "new" : "");
-                describe_service(app, record, replicas, rows->machine, &notes);
-                return add_row(app, rows, service, record, &notes);
+                describe_service(app, record, replicas, buffer_string(&places) ?: "", &notes);
+                return add_row(app, rows, service, record, &places, &notes);
         }
         for (size_t i = 0; i < min_of(count, (size_t)PHRASES_MAX); i++)
                 (void)buffer_printf(&notes, "%s%s", i == 0 ? "changed: " : ", ", app_item(phrases, i));
@@ -245,10 +176,14 @@ static int add_service(App *app, Rows *rows, const json_t *version, const char *
                 begin_note(&notes);
                 (void)buffer_printf(&notes, "from %u to %u instances", before, replicas);
         }
+        if (moves) {
+                begin_note(&notes);
+                (void)buffer_append_string(&notes, "moves");
+        }
         if (buffer_length(&notes) == 0)
                 (void)buffer_append_string(&notes, "unchanged");
         warn_of_other_data(app, service, old, record);
-        return add_row(app, rows, service, record, &notes);
+        return add_row(app, rows, service, record, &places, &notes);
 }
 
 /* fleet asks the machines for a path or an external volume only when a unit wants it. */
@@ -258,7 +193,8 @@ static bool may_find_data(const App *app, const json_t *version) {
 
         json_object_foreach (json_object_get(version, "services"), name, record)
                 for (size_t i = 0; i < json_array_size(json_object_get(record, "volumes")); i++)
-                        if (!str_starts_with(app_item(json_object_get(record, "volumes"), i), app->name))
+                        if (!str_starts_with(app_item(json_object_get(record, "volumes"), i), app->name) &&
+                            !*app_machine_of(app, name, 1))
                                 return true;
         return false;
 }
@@ -283,7 +219,7 @@ static int add_rows(App *app, Rows *rows, const json_t *version, const json_t *b
                 code = add_service(app, rows, version, app_item(order, i),
                                    json_object_get(bundles, app_item(order, i)));
         json_object_foreach (json_object_get(app->current, "services"), service, record) {
-                _cleanup_buffer_ Buffer notes = BUFFER_INIT;
+                _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
 
                 if (code != 0 || app_service(version, service))
                         continue;
@@ -291,7 +227,8 @@ static int add_rows(App *app, Rows *rows, const json_t *version, const json_t *b
                 (void)buffer_printf(&notes, "removed%s",
                                     json_array_size(json_object_get(record, "volumes")) > 0 ? "; its data is kept"
                                                                                             : "");
-                code = add_row(app, rows, service, record, &notes);
+                (void)name_places(app, service, count_instances(app, service), &places);
+                code = add_row(app, rows, service, record, &places, &notes);
         }
         return code;
 }
@@ -320,19 +257,48 @@ static int check_needs(App *app, const json_t *version) {
         return 0;
 }
 
+static bool changes_kind(const json_t *from, const json_t *to, bool spread) {
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(to, "services"), service, record)
+                if (app_service(from, service) && app_is_spread(record) == spread &&
+                    app_is_spread(app_service(from, service)) != spread)
+                        return true;
+        return false;
+}
+
+/* The lines below the table. */
+static void print_remarks(App *app, const json_t *version) {
+        if (changes_kind(app->current, version, true))
+                printf("The services stop, and start again in the cluster network. Jobs count as changed.\n");
+        if (changes_kind(app->current, version, false))
+                printf("The services stop, and start again on one machine.\n");
+        neighbours_describe(app, version);
+        if (may_find_data(app, version))
+                printf("If another machine has this data already, its services go there.\n");
+        app_describe_published(app, version);
+        app_describe_copies(app, version);
+}
+
+/* A deploy has read them for its draft. */
+static int read_neighbours(App *app) {
+        json_auto_t *heads = NULL;
+
+        return app->on_bridge ? 0 : app_read_heads(app->group, &heads) ?: neighbours_read(app, heads);
+}
+
 int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *ret_changes) {
         const size_t count = json_array_size(json_object_get(version, "order"));
-        _cleanup_free_ char *machine = NULL;
-        MachineLabel label;
-        Rows rows = {.machine = label.text};
+        Rows rows = {0};
         bool differs = false;
-        int code = app_check_present(app, version) ?: check_needs(app, version) ?: forecast(app, version, &machine, &differs);
+        int code = app_check_present(app, version, NULL) ?: check_needs(app, version) ?: read_neighbours(app);
 
         if (code != 0)
                 return code;
-        label = machine || app_machine(app) ? fleet_machine_label(machine ?: app_machine(app)) : (MachineLabel){"-"};
-        free(app->planned);
-        app->planned = machine || app_machine(app) ? strdup(machine ?: app_machine(app)) : NULL;
+        code = app_check_published(app, version) ?: app_forecast(app, version, &differs);
+        if (code != 0)
+                return code;
         table_init(&rows.table, COLUMNS);
         code = add_rows(app, &rows, version, bundles);
         *ret_changes = differs || rows.changed > 0;
@@ -344,17 +310,15 @@ int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *
         if (code == 0 && rows.changed > 0)
                 table_print(&rows.table, TABLE_SPACES, true);
         table_deinit(&rows.table);
-        if (code == 0 && machine && app_machine(app) && !str_equals(machine, app_machine(app)))
-                printf("All services stop, and move to %s.\n", label.text);
-        if (code == 0 && !app_machine(app) && may_find_data(app, version))
-                printf("If another machine has this data already, the application goes there.\n");
-        if (code == 0 && rows.changed > 0)
-                app_describe_copies(app, version);
-        if (code == 0 && app->current && app->pending)
+        if (code != 0)
+                return code;
+        if (rows.changed > 0)
+                print_remarks(app, version);
+        if (app->current && app->pending)
                 printf("This continues a change that was interrupted.\n");
-        if (code == 0 && app->current && rows.changed > 0 && has_data(version))
+        if (app->current && rows.changed > 0 && has_data(version))
                 printf("If a service fails, version %lld comes back. Going back undoes no migration: data stays as it "
                        "is.\n",
                        (long long)app_number(app->current, "number"));
-        return code;
+        return 0;
 }

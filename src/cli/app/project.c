@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "app/copying.h"
+#include "app/publish.h"
 #include "cli/app/app.h"
 
 /* The file may be a pipe, as with "-f -" or "--env-file <(…)", so this waits for its writer. */
@@ -71,13 +72,9 @@ static int complain(const FleetGroup *group, int r, const Error *error) {
         return CLI_FAILED;
 }
 
-int project_redraft(FleetGroup *group, Project *project, const json_t *renamed, const json_t *shared) {
-        const AppInput input = {.project = &project->compose,
-                                .disk = &disk,
-                                .look = look,
-                                .home = getenv("HOME"),
-                                .renamed = renamed,
-                                .shared = shared};
+int project_redraft(FleetGroup *group, Project *project, const AppKnown *known) {
+        const AppInput input = {
+                .project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME"), .known = *known};
         Error error = ERROR_NONE;
         int r;
 
@@ -97,7 +94,14 @@ int project_read(FleetGroup *group, ComposeRequest *request, Project *project) {
         request->environment = environ;
         r = compose_load(request, &disk, &project->compose, &error);
         request->directory = NULL;
-        return r < 0 ? complain(group, r, &error) : project_redraft(group, project, NULL, NULL);
+        return r < 0 ? complain(group, r, &error) : project_redraft(group, project, &(AppKnown){0});
+}
+
+int project_remember_published(FleetGroup *group, Project *project, const json_t *given, json_t *head) {
+        Error error = ERROR_NONE;
+        const int r = app_publish_remember(&project->compose, given, head, &error);
+
+        return r < 0 ? complain(group, r, &error) : 0;
 }
 
 bool project_is_empty(const FleetGroup *group, const Project *project) {
@@ -163,12 +167,21 @@ static int print_service(const App *app, Project *project, const char *service) 
         return 0;
 }
 
-int project_print(FleetGroup *group, Project *project, const StringList *scale, const json_t *copies) {
+int project_print(FleetGroup *group, Project *project, const StringList *scale, const json_t *copies,
+                  const json_t *publish) {
         _cleanup_app_ App app = {.group = group, .name = project->compose.name, .head = json_pack("{s:{}}", "scale")};
-        const json_t *version = project->draft.version, *order = json_object_get(version, "order");
+        const json_t *version, *order;
         Error error = ERROR_NONE;
-        int code;
+        int code = project_remember_published(group, project, publish, app.head);
 
+        if (code != 0)
+                return code;
+        code = project_redraft(group, project, &(AppKnown){.publish = json_object_get(app.head, "publish")});
+        if (code != 0)
+                return code;
+        project_print_warnings(group, project);
+        version = project->draft.version;
+        order = json_object_get(version, "order");
         for (size_t i = 0; i < scale->length; i++) {
                 code = app_set_scale(&app, version, scale->items[i]);
                 if (code != 0)

@@ -1,7 +1,6 @@
 /* Reads and writes an application's head and versions through fleet's API. */
 #include <errno.h>
 
-#include "app/draft.h"
 #include "base/suggest.h"
 #include "cli/app/app.h"
 
@@ -10,12 +9,16 @@ void app_deinit(App *app) {
         json_decref(app->head);
         json_decref(app->scale_before);
         json_decref(app->copies_before);
+        json_decref(app->publish_before);
         json_decref(app->current);
         json_decref(app->pending);
         json_decref(app->units);
         json_decref(app->foreign);
         json_decref(app->homes);
-        free(app->planned);
+        json_decref(app->planned);
+        json_decref(app->routes);
+        json_decref(app->on_bridge);
+        json_decref(app->off_bridge);
 }
 
 int app_out_of_memory(const App *app) {
@@ -74,7 +77,7 @@ int app_read_heads(FleetGroup *group, json_t **ret) {
         return read_records(group, "applications", "", ret);
 }
 
-int app_read_version(App *app, json_int_t number, json_t **ret) {
+int app_find_version(App *app, json_int_t number, json_t **ret) {
         _cleanup_free_ char *name = str_printf("%s@%lld", app->name, (long long)number);
         json_auto_t *found = NULL;
         int code = name ? read_records(app->group, "application-versions", name, &found) : app_out_of_memory(app);
@@ -82,8 +85,15 @@ int app_read_version(App *app, json_int_t number, json_t **ret) {
         if (code != 0)
                 return code;
         *ret = json_incref(json_object_get(found, name));
-        if (*ret)
-                return json_object_del(*ret, "index");
+        (void)json_object_del(*ret, "index");
+        return 0;
+}
+
+int app_read_version(App *app, json_int_t number, json_t **ret) {
+        const int code = app_find_version(app, number, ret);
+
+        if (code != 0 || *ret)
+                return code;
         fleet_complain(app->group, "%s has no version %lld; \"faering app versions %s\" lists those that are kept",
                        app->name, (long long)number, app->name);
         return CLI_FAILED;
@@ -122,7 +132,9 @@ int app_read(App *app, bool must_exist) {
                                       "abandoned", "scale", "renamed", "volumes", "networks");
         app->scale_before = json_deep_copy(json_object_get(app->head, "scale"));
         app->copies_before = json_deep_copy(json_object_get(app->head, "copies"));
-        if (!app->scale_before || (json_object_get(app->head, "copies") && !app->copies_before))
+        app->publish_before = json_deep_copy(json_object_get(app->head, "publish"));
+        if (!app->scale_before || (json_object_get(app->head, "copies") && !app->copies_before) ||
+            (json_object_get(app->head, "publish") && !app->publish_before))
                 return app_out_of_memory(app);
         if (app_number(app->head, "current") > 0)
                 code = app_read_version(app, app_number(app->head, "current"), &app->current);

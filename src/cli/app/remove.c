@@ -47,6 +47,7 @@ static int forget_versions(App *app) {
             json_array_clear(versions) < 0 || json_object_update(app->head, reset) < 0)
                 return app_out_of_memory(app);
         (void)json_object_del(app->head, "copies");
+        (void)json_object_del(app->head, "publish");
         json_decref(take_ptr(app->current));
         json_decref(take_ptr(app->pending));
         return app_write_head(app) ?: app_collect(app);

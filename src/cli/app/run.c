@@ -1,6 +1,6 @@
 /*
  * "faering app run": a one-off container of a service. A unit of its own provides the service's files, data and networks on
- * the application's machine, and creates the container. This command then changes that as the user asks, starts it and stays
+ * a machine that suits it, and creates the container. This command then changes that as the user asks, starts it and stays
  * attached. So the command, which may hold a password, is never stored.
  */
 #include <errno.h>
@@ -31,9 +31,20 @@ static void one_off_deinit(OneOff *run) {
         free(run->entrypoint);
 }
 
-/* It keeps the service's place, files and shared data, but takes no port and waits for nobody. */
+/* The length of what a one-off unit keeps of a line of the service's. It joins the networks without names, so it gets no traffic. */
+static size_t kept_of(Slice line) {
+        static const char *const whole[] = {"Together=", "Files=", "Volume=", "MachineName=", "MachineMetadata="};
+
+        if (str_starts_with(line.data, "Network=") || str_starts_with(line.data, "InternalNetwork="))
+                return strcspn(line.data, " \n");
+        for (size_t i = 0; i < ARRAY_SIZE(whole); i++)
+                if (str_starts_with(line.data, whole[i]) && !memchr(line.data, '%', line.length))
+                        return line.length;
+        return 0;
+}
+
+/* It keeps the service's group, files and shared data, but takes no port and waits for nobody. */
 static char *write_unit(const OneOff *run) {
-        static const char *const kept[] = {"Together=", "Files=", "Volume=", "MachineName=", "MachineMetadata="};
         Slice rest = slice_from(app_text(run->record, "unit")), line;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
@@ -44,9 +55,8 @@ static char *write_unit(const OneOff *run) {
                 "ExecStop=-/bin/sh -c \"faering containers rm --force %s >/dev/null 2>&1\"\n\n[X-Fleet]\n",
                 run->service, run->container.text, run->container.text);
         while (slice_split(&rest, '\n', &line))
-                for (size_t i = 0; i < ARRAY_SIZE(kept); i++)
-                        if (strncmp(line.data, kept[i], strlen(kept[i])) == 0 && !memchr(line.data, '%', line.length))
-                                (void)buffer_printf(&text, "%.*s\n", (int)line.length, line.data);
+                if (kept_of(line) > 0)
+                        (void)buffer_printf(&text, "%.*s\n", (int)kept_of(line), line.data);
         (void)buffer_printf(&text, "\n[X-Faering]\nApplication=%s\n", run->command.app.name);
         return buffer_steal_string(&text, NULL);
 }
@@ -75,11 +85,11 @@ static int remove_one_off(App *app, ContainersGroup *engine, const char *unit) {
 }
 
 int app_sweep_one_offs(App *app) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
         const json_t *entry;
         const char *unit;
 
         json_object_foreach (app->units, unit, entry) {
+                _cleanup_app_engine_ ContainersGroup *engine = NULL;
                 _cleanup_cli_answer_ CliAnswer answer = {0};
                 unsigned number;
                 const AppName service = app_service_of(app, unit, &number);
@@ -88,7 +98,7 @@ int app_sweep_one_offs(App *app) {
                 if (app_is_instance(app, unit) ||
                     (json_int_t)(clock_wall() / USEC_PER_SEC) - app_number(entry, "since") < LEFT_SEC)
                         continue;
-                engine = engine ?: app_engine_try(app->group, app_machine(app));
+                engine = app_engine_try(app->group, *cli_text(entry, "machine") ? cli_text(entry, "machine") : NULL);
                 if (!engine ||
                     containers_ask_about(engine, "GET", "containers",
                                          app_container_name(app->name, service.text, number).text, "/json", NULL,
@@ -112,13 +122,15 @@ static int start_dependencies(OneOff *run) {
         const char *other;
         int code;
 
-        if (run->no_dependencies || (app->pending && app->current))
-                return 0;
+        code = app_check_present(app, run->version,
+                                 &(StringList){.items = run->command.arguments.items + 1, .length = 1});
+        if (code != 0 || run->no_dependencies || (app->pending && app->current))
+                return code;
         json_object_foreach (json_object_get(run->record, "needs"), other, value)
                 if (string_list_add(&services, other) < 0)
                         return app_out_of_memory(app);
         (void)dup2(STDERR_FILENO, STDOUT_FILENO);
-        code = app_add_dependencies(app, run->version, &services) ?: app_apply(app, &change);
+        code = app_add_dependencies(app, run->version, &services) ?: app_check_present(app, run->version, &services) ?: app_apply(app, &change);
         cli_flush();
         (void)dup2(output, STDOUT_FILENO);
         return code;
@@ -253,5 +265,5 @@ int app_verb_run(void *group, int argc, char **argv) {
         run.number = APP_REPLICAS_MAX + 1 + run.number % (NUMBER_MAX - APP_REPLICAS_MAX - 1);
         run.unit = app_unit_name(app->name, run.service, run.number, "service");
         run.container = app_container_name(app->name, run.service, run.number);
-        return app_check_present(app, run.version) ?: run_one_off(&run);
+        return run_one_off(&run);
 }

@@ -1,7 +1,7 @@
 /* Moves an application from its current version to another. The head says at each moment which two versions may have units. */
+#include "app/publish.h"
 #include "cli/app/app.h"
 #include "cli/app/engine.h"
-#include "cli/fleet/names.h"
 
 enum { LINKS_MAX = 3 };
 
@@ -84,18 +84,19 @@ static int make_current(App *app, json_t *version) {
 
 /* The container of a service that has merged files says which of them had changed on both sides. */
 static void name_conflicts(App *app, const json_t *version, const json_t *before) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_app_engine_ ContainersGroup *engine = NULL; /* all users of that volume are on one machine */
         const json_t *record;
         const char *service;
 
         json_object_foreach (json_object_get(version, "services"), service, record) {
                 _cleanup_cli_answer_ CliAnswer answer = {0};
+                const char *machine = app_machine_of(app, service, 1);
                 Slice rest, path;
 
-                if (!app_list_has(json_object_get(record, "volumes"), app_folder_volume(app->name).text) ||
+                if (!*machine || !app_list_has(json_object_get(record, "volumes"), app_folder_volume(app->name).text) ||
                     str_equals(app_text(record, "bundle"), app_text(app_service(before, service), "bundle")))
                         continue;
-                engine = engine ?: app_engine_try(app->group, app_machine(app));
+                engine = engine ?: app_engine_try(app->group, machine);
                 if (!engine ||
                     containers_ask_about(engine, "GET", "containers", app_container_name(app->name, service, 1).text,
                                          "/json", NULL, &answer) != 0)
@@ -106,16 +107,23 @@ static void name_conflicts(App *app, const json_t *version, const json_t *before
 
                         fleet_complain(app->group,
                                        "warning: %.*s has changed both here and on %s, where it stays as it is",
-                                       (int)(path.length - skip), path.data + skip, app_machine(app));
+                                       (int)(path.length - skip), path.data + skip, machine);
                 }
         }
 }
 
 static void print_running(const App *app, const json_t *version) {
         const json_t *order = json_object_get(version, "order");
+        json_auto_t *names = json_object(), *machines = json_array();
+        _cleanup_buffer_ Buffer places = BUFFER_INIT;
+        const json_t *service;
+        const char *name;
         size_t count = 0;
 
         printf("%s is running", app->name);
+        (void)app_publish_list(version, names);
+        json_object_foreach (names, name, service)
+                printf("%shttps://%s", count++ > 0 ? ", " : ": ", name);
         for (size_t i = json_array_size(order); i-- > 0 && count < LINKS_MAX;) {
                 const json_t *link =
                         json_array_get(json_object_get(app_service(version, app_item(order, i)), "links"), 0);
@@ -128,8 +136,10 @@ static void print_running(const App *app, const json_t *version) {
                         printf("%s%s://%s%s%s:%lld", count++ > 0 ? ", " : ": ", app_text(link, "scheme"),
                                is_ipv6 ? "[" : "", address, is_ipv6 ? "]" : "", (long long)app_number(link, "port"));
         }
-        if (count == 0 && app_machine(app))
-                printf(" on %s", fleet_machine_label(app_machine(app)).text);
+        (void)app_machines(app, machines);
+        app_name_machines(machines, &places);
+        if (count == 0 && buffer_length(&places) > 0)
+                printf(" on %s", buffer_string(&places) ?: "");
         printf("\n");
 }
 
@@ -140,7 +150,9 @@ static int go_back(App *app, json_t *scale) {
 
         printf("Going back to version %lld\n", number);
         (void)json_object_del(app->head, "copies");
+        (void)json_object_del(app->head, "publish");
         if (json_object_set(app->head, "scale", scale) < 0 ||
+            (app->publish_before && json_object_set(app->head, "publish", app->publish_before) < 0) ||
             (app->copies_before && json_object_set(app->head, "copies", app->copies_before) < 0))
                 return app_out_of_memory(app);
         code = app_apply(app, &undo);
@@ -161,7 +173,9 @@ int app_switch(App *app, json_t *version, AppChange *change) {
         json_auto_t *before = json_incref(app->current), *scale = json_incref(app->scale_before);
         const bool is_new = version != app->current || app->pending;
         const json_t *copies = json_object_get(app->head, "copies");
+        const json_t *publish = json_object_get(app->head, "publish");
         const bool has_options = !json_equal(scale, json_object_get(app->head, "scale")) ||
+                                 ((publish || app->publish_before) && !json_equal(publish, app->publish_before)) ||
                                  (copies && !json_equal(copies, app->copies_before));
         const bool copies_begin = app_copies_begin(app, version);
         json_auto_t *interrupted = json_incref(app->pending);

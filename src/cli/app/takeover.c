@@ -31,6 +31,11 @@ static const char *place_of(const json_t *site) {
         return str_equals(cli_text(site, "name"), FORMER_DOCKER) ? "Docker" : cli_text(site, "name");
 }
 
+/* The ID of the machine that gets the volume. */
+static const char *home_of(const Takeover *takeover, const char *name) {
+        return app_planned_home(takeover->app, takeover->project->draft.version, name);
+}
+
 static bool is_filling(const Takeover *takeover, const char *name) {
         return str_equals(cli_text(fleet_find_volume(takeover->volumes, name), "state"), "filling");
 }
@@ -391,7 +396,7 @@ static int refuse_running(const Takeover *takeover, const json_t *site, const js
 
 /* ---- the plan ---- */
 
-/* The copies must go to the machine whose data stays in place, and fleet has not looked for that yet. */
+/* A group's copies must go to the machine where its other data stays in place, and fleet has not looked for that yet. */
 static int find_homes(Takeover *takeover, const json_t *names) {
         json_t *homes = takeover->app->homes = json_object();
         const json_t *site, *value;
@@ -510,7 +515,7 @@ int takeover_plan(Takeover *takeover) {
 }
 
 /* The engine measures only volumes, so binds are shown by their paths. */
-static void print_copy(const char *name, const json_t *copy, const json_t *measured) {
+static void print_copy(const char *name, const char *machine, const json_t *copy, const json_t *measured) {
         const json_t *mounts = json_object_get(copy, "mounts"), *mount;
         const json_t *usage =
                 json_object_get(former_volume(measured, cli_text(json_array_get(mounts, 0), "Source")), "UsageData");
@@ -524,8 +529,9 @@ static void print_copy(const char *name, const json_t *copy, const json_t *measu
                         continue;
                 (void)buffer_printf(&note, "%s%s", i > 0 ? ", " : "", cli_text(mount, "Source"));
         }
-        printf("  %s (%s) becomes %s\n", cli_text(copy, "what"),
-               buffer_length(&note) > 0 ? buffer_string(&note) : "size unknown", name);
+        printf("  %s (%s) becomes %s on %s\n", cli_text(copy, "what"),
+               buffer_length(&note) > 0 ? buffer_string(&note) : "size unknown", name,
+               fleet_machine_label(machine).text);
 }
 
 static int print_offer(const Takeover *takeover) {
@@ -538,15 +544,14 @@ static int print_offer(const Takeover *takeover) {
 
         if (code != 0)
                 return code;
-        printf("The Compose project %s has data on %s. It is copied to %s, and the original stays as it is:\n",
-               cli_text(takeover->site, "project"), place_of(takeover->site),
-               fleet_machine_label(takeover->app->planned).text);
+        printf("The Compose project %s has data on %s. It is copied, and the original stays as it is:\n",
+               cli_text(takeover->site, "project"), place_of(takeover->site));
         cli_flush();
         (void)containers_request(engine, "GET", "/system/df?type=volume", NULL,
                                  &usage); /* the offer holds without sizes */
         measured = json_pack("{s:O?}", "volumes", json_object_get(usage.json, "Volumes"));
         json_object_foreach (takeover->copies, name, copy)
-                print_copy(name, copy, measured);
+                print_copy(name, home_of(takeover, name), copy, measured);
         return 0;
 }
 
@@ -555,7 +560,7 @@ int takeover_confirm(Takeover *takeover, bool changes, bool yes) {
         const char *question = "Deploy?";
         Error error = ERROR_NONE;
 
-        if (takeover->site && !takeover->app->planned) {
+        if (takeover->site && json_object_size(takeover->app->planned) == 0) {
                 fleet_complain(takeover->app->group, "no machine is chosen for the data of docker compose, since no "
                                                      "service would run. Nothing was changed");
                 return CLI_FAILED;
@@ -589,7 +594,7 @@ static int order_all(const Takeover *takeover, const char *order) {
         json_object_foreach (takeover->copies, name, copy) {
                 json_auto_t *volume = json_pack("{s:s}", "name", name);
 
-                code = code ?: fleet_order_volume(app->group, order, volume, app->planned);
+                code = code ?: fleet_order_volume(app->group, order, volume, home_of(takeover, name));
         }
         return code;
 }
@@ -611,8 +616,8 @@ int takeover_copy(Takeover *takeover) {
         json_object_foreach (takeover->copies, name, copy) {
                 if (code != 0)
                         break;
-                printf("Copying %s to %s\n", cli_text(copy, "what"), fleet_machine_label(app->planned).text);
-                code = app_check_lock(app) ?: transfer_volume(app, takeover->site, copy, app->planned);
+                printf("Copying %s to %s\n", cli_text(copy, "what"), fleet_machine_label(home_of(takeover, name)).text);
+                code = app_check_lock(app) ?: transfer_volume(app, takeover->site, copy, home_of(takeover, name));
         }
         code = code ?: former_look_again(app, takeover->site) ?: refuse_running(takeover, takeover->site, names);
         /* The second "fill" makes the machine look again, since "adopt" goes by what it has reported. */

@@ -3,7 +3,9 @@
 #include <poll.h>
 
 #include "app/copying.h"
+#include "app/placement.h"
 #include "cli/app/app.h"
+#include "cli/fleet/names.h"
 
 enum { WAIT_SEC = 10, SHORT_WAIT_MSEC = 50 };
 
@@ -113,27 +115,51 @@ bool app_is_tied(const json_t *version) {
         return false;
 }
 
-int app_check_present(const App *app, const json_t *version) {
+int app_check_present(const App *app, const json_t *version, const StringList *only) {
         const json_t *entry;
         const char *name;
 
-        json_object_foreach (app->units, name, entry)
+        json_object_foreach (app->units, name, entry) {
+                const AppName service = app_service_of(app, name, NULL);
+
                 if (*cli_text(entry, "machine") && !cli_flag(entry, "present") && *cli_text(entry, "waiting") &&
-                    app_is_tied(version)) {
+                    (!only || string_list_contains(only, service.text)) && app_stays_with_data(version, service.text)) {
                         fleet_complain(app->group, "nothing was changed: %s", cli_text(entry, "waiting"));
                         return CLI_FAILED;
                 }
+        }
         return 0;
 }
 
-const char *app_machine(const App *app) {
+const char *app_machine_of(const App *app, const char *service, unsigned number) {
+        return cli_text(json_object_get(app->units, app_unit_name(app->name, service, number, "service").text),
+                        "machine");
+}
+
+/* A job that has finished keeps its place, but nothing of it is there. */
+int app_machines(const App *app, json_t *ids) {
         const json_t *entry;
         const char *name;
 
-        json_object_foreach (app->units, name, entry)
-                if (*cli_text(entry, "machine"))
-                        return cli_text(entry, "machine");
-        return NULL;
+        for (int with_jobs = 0; with_jobs <= 1 && json_array_size(ids) == 0; with_jobs++)
+                json_object_foreach (app->units, name, entry)
+                        if (*cli_text(entry, "machine") && (with_jobs || !cli_flag(entry, "done")) &&
+                            app_is_instance(app, name) && app_list_add(ids, cli_text(entry, "machine")) < 0)
+                                return -ENOMEM;
+        return 0;
+}
+
+void app_name_machines(const json_t *ids, Buffer *to) {
+        enum { NAMED_MAX = 4 };
+        _cleanup_string_list_ StringList names = {0};
+
+        for (size_t i = 0; i < json_array_size(ids); i++)
+                (void)string_list_add(&names, fleet_machine_label(app_item(ids, i)).text);
+        string_list_sort(&names);
+        if (names.length > NAMED_MAX)
+                (void)buffer_printf(to, "%zu machines", names.length);
+        for (size_t i = 0; names.length <= NAMED_MAX && i < names.length; i++)
+                (void)buffer_printf(to, "%s%s", i > 0 ? "," : "", names.items[i]);
 }
 
 int app_text_of(const App *app, const json_t *version, const char *service, bool is_timer, char **ret) {

@@ -126,14 +126,13 @@ static int send_one(App *app, ContainersGroup *engine, const json_t *image, cons
         _cleanup_free_ char *mark = str_printf("/proc/self/fd/%d", empty);
         const char *volume = app_text(upload, "incoming");
 
-        printf("  sending %s to %s\n", app_text(upload, "source"), fleet_machine_label(app_machine(app)).text);
         if (empty < 0 || !mark)
                 return app_out_of_memory(app);
         return app_copy_to_volume(app, engine, image, volume, app_text(upload, "source"), "files")
                        ?: app_copy_to_volume(app, engine, image, volume, mark, "complete");
 }
 
-int app_upload(App *app, const json_t *record, const json_t *work, json_t *sent) {
+int app_upload(App *app, const char *machine, const json_t *record, const json_t *work, json_t *sent) {
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
         json_t *upload;
         size_t i;
@@ -143,8 +142,11 @@ int app_upload(App *app, const json_t *record, const json_t *work, json_t *sent)
 
                 if (app_list_has(sent, app_text(upload, "incoming")))
                         continue;
-                code = engine ? 0 : app_engine_open(app->group, app_machine(app), &engine);
-                code = code ?: send_one(app, engine, json_object_get(record, "image"), upload);
+                code = engine ? 0 : app_engine_open(app->group, machine, &engine);
+                if (code != 0)
+                        return code;
+                printf("  sending %s to %s\n", app_text(upload, "source"), fleet_machine_label(machine).text);
+                code = send_one(app, engine, json_object_get(record, "image"), upload);
                 if (code != 0 || app_list_add(sent, app_text(upload, "incoming")) < 0)
                         return code ?: app_out_of_memory(app);
         }

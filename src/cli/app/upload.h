@@ -1,5 +1,5 @@
 #pragma once
-/* Sends files that are too large for a bundle to the application's machine, into a volume from which seed.c takes them. */
+/* Sends files that are too large for a bundle to a service's machine, into a volume from which seed.c takes them. */
 #include "cli/app/app.h"
 #include "cli/containers/containers.h"
 
@@ -7,7 +7,7 @@
 int app_name_upload(const char *app, json_t *upload, Error *error);
 
 /* Sends those uploads of a service whose volumes are not in the array `sent`, and adds them. 0 or the exit code. */
-int app_upload(App *app, const json_t *record, const json_t *work, json_t *sent);
+int app_upload(App *app, const char *machine, const json_t *record, const json_t *work, json_t *sent);
 
 /*
  * Copies `source` into a volume of that engine, as `name`; NULL: what is in the folder goes to the top of the volume.

@@ -203,9 +203,28 @@ static int provide_network(Making *making, const json_t *entry) {
 
 /* ---- the container ---- */
 
+/* The name of the cluster network has the instance's number in it. */
+static int take_place(const Making *making, json_t *host, json_t *endpoints) {
+        const AppName unit = app_unit_pattern(making->app, app_text(making->plan, "service"));
+        _cleanup_free_ char *pattern = str_printf(APP_CLUSTER_NETWORK "%s", unit.text);
+        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+        if (!pattern)
+                return -ENOMEM;
+        if (json_object_del(endpoints, pattern) < 0)
+                return 0;
+        app_put_instance(pattern, making->number, &name);
+        if (json_object_set_new(endpoints, buffer_string(&name), json_object()) < 0)
+                return -ENOMEM;
+        if (str_equals(app_text(host, "NetworkMode"), pattern))
+                return json_object_set_new(host, "NetworkMode", json_string(buffer_string(&name))) < 0 ? -ENOMEM : 0;
+        return 0;
+}
+
 /* Other containers may use the name that Compose would have given to this one. */
 static int complete_body(Making *making) {
         json_t *host = json_object_get(making->body, "HostConfig"), *value;
+        json_t *endpoints = json_object_get(json_object_get(making->body, "NetworkingConfig"), "EndpointsConfig");
         json_auto_t *alias = json_sprintf("%s-%s-%u", making->app, app_text(making->plan, "service"), making->number);
         const char *key;
         size_t i;
@@ -216,8 +235,9 @@ static int complete_body(Making *making) {
         json_array_foreach (json_object_get(host, "Mounts"), i, value)
                 if (fill_in(making, json_object_get(value, "Source")) < 0)
                         return -ENOMEM;
-        json_object_foreach (json_object_get(json_object_get(making->body, "NetworkingConfig"), "EndpointsConfig"), key,
-                             value)
+        if (take_place(making, host, endpoints) < 0)
+                return -ENOMEM;
+        json_object_foreach (endpoints, key, value)
                 if (json_is_array(json_object_get(value, "Aliases")) &&
                     json_array_insert(json_object_get(value, "Aliases"), 0, alias) < 0)
                         return -ENOMEM;
@@ -255,7 +275,7 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         if (code != 0 || !str_equals(containers_label(found.json, APP_SETTINGS_LABEL), digest) ||
             joins_another(making->body))
                 return code
-                               ?: containers_ask_about(making->group, "DELETE", "containers", id, "?force=1", NULL,
+                               ?: containers_ask_about(making->group, "DELETE", "containers", id, "?force=1&v=1", NULL,
                                                        &answer);
         *ret_id = strdup(id);
         return *ret_id ? 0 : out_of_memory(making);
