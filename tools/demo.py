@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Shows an application with a database on three local machines: it is deployed, changed and rolled back, and then loses its machine.
+"""Shows an application with a database on three local machines: it is published, changed and rolled back, and then loses machines.
 
 Machines are made of namespaces: nothing of this host changes, and all is removed at the end, also after Ctrl-C. With
 --keep they stay, and how to use them is printed.
@@ -11,10 +11,13 @@ import json
 import os
 import shlex
 import signal
+import socket
+import ssl
 import subprocess
 import sys
+import threading
 import time
-import urllib.request
+from collections.abc import Iterator
 from pathlib import Path
 
 import demo_images
@@ -25,8 +28,9 @@ BUILD = Path(os.environ.get("FAERING_BUILD") or ROOT / "build")
 FILES = ROOT / "data/examples/demo"
 FAERING = BUILD / "src/cli/faering"
 LOCAL = Path("/var/lib/faering/local")
-PORT = 8080
-URL = f"http://127.0.0.1:{PORT}/"
+HOST = "guestbook.localhost"  # browsers find such a name on their own computer, and no public CA signs it
+PORT = 8443
+URL = f"https://{HOST}:{PORT}/"
 BOLD, DIM, PLAIN = ("\033[1m", "\033[2m", "\033[0m") if sys.stdout.isatty() and not os.environ.get("NO_COLOR") else ("", "", "")
 MACHINES = ("m1", "m2", "m3")
 GUESTS = ("Ada", "Grace", "Edsger")
@@ -53,9 +57,9 @@ def run(*command: str, show: str | None = None, quiet: bool = False, data: bytes
     return text
 
 
-def on(machine: str, script: str, folder: str = "guestbook", **options) -> str:
-    """Runs a shell command on a machine, as a person who is logged in there, in the folder of an application."""
-    return run(str(FAERING), "local", "exec", machine, "--", "sh", "-ec", f"cd /root/{folder}; {script}", show=f"[{machine}] {script}", **options)
+def on(machine: str, script: str, **options) -> str:
+    """Runs a shell command on a machine, as a person who is logged in there, in the application's folder."""
+    return run(str(FAERING), "local", "exec", machine, "--", "sh", "-ec", f"cd /root/guestbook; {script}", show=f"[{machine}] {script}", **options)
 
 
 def wait_for(what: str, seconds: float, look) -> None:
@@ -93,19 +97,56 @@ def make_images() -> None:
 
 # ---- what the steps look at ----
 
-def running_on(application: str, asked: str) -> str | None:
-    """The machine on which all services of the application run, as the machine `asked` sees it."""
-    rows = json.loads(on(asked, f"faering app ps {application} -o json", quiet=True))
-    return rows[0]["machine"] if {row["state"] for row in rows} == {"running"} else None
+def places(service: str, asked: str) -> list[str]:
+    """The machines on which the instances of the service run, as the machine `asked` sees it."""
+    rows = json.loads(on(asked, "faering app ps guestbook -o json", quiet=True))
+    return [row["machine"] for row in rows if (row["service"], row["state"]) == (service, "running")]
 
 
 def fetch(guest: str | None = None) -> str:
-    """The guestbook's page, as a browser on this host gets it. `guest` signs it."""
+    """The guestbook's page, as a browser on this host gets it once it has accepted the local CA's certificate. `guest` signs it."""
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
     try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(URL, guest.encode() if guest else None, timeout=10) as answer:
-            return answer.read().decode().strip()
+        with contextlib.closing(http.client.HTTPConnection(HOST, PORT)) as connection:
+            connection.sock = tls.wrap_socket(socket.create_connection(("127.0.0.1", PORT), 10), server_hostname=HOST)
+            connection.request("POST" if guest else "GET", "/", guest)
+            answer = connection.getresponse()
+            page = answer.read().decode().strip()
     except (OSError, http.client.HTTPException) as error:
         raise Failure(f"the guestbook does not answer: {error}") from error
+    if answer.status != 200:
+        raise Failure(f"the guestbook answers with status {answer.status}")
+    return page
+
+
+@contextlib.contextmanager
+def visitor(may_lose: int = 0) -> Iterator[None]:
+    """Loads the page again and again meanwhile. All requests but `may_lose` must be answered."""
+    enough = threading.Event()
+    seconds: list[float] = []
+    failures: list[Failure] = []
+
+    def visit() -> None:
+        while not enough.wait(0.05):
+            begun = time.monotonic()
+            try:
+                fetch()
+            except Failure as failure:
+                failures.append(failure)
+            seconds.append(time.monotonic() - begun)
+
+    thread = threading.Thread(target=visit, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        enough.set()
+    thread.join()
+    if len(failures) > may_lose:
+        raise Failure(f"{len(failures)} of {len(seconds)} requests have failed: {failures[0]}")
+    but = " but one, which was on its way to that machine" if failures else ""
+    note(f"A visitor has asked for the page {len(seconds)} times meanwhile. All were answered{but}. The longest wait was {max(seconds):.1f} s.")
 
 
 def show_page(title: str, count: int, signs: bool = False) -> None:
@@ -113,7 +154,7 @@ def show_page(title: str, count: int, signs: bool = False) -> None:
     wait_for("the guestbook answers", 30, fetch)
     guest = GUESTS[count - 1] if signs else None
     page = fetch(guest)
-    print(f"{DIM}$ curl {f'-d {guest} ' if signs else ''}{URL}{PLAIN}\n  {page}", flush=True)
+    print(f"{DIM}$ curl -k {f'-d {guest} ' if signs else ''}{URL}{PLAIN}\n  {page}", flush=True)
     if page != f"{title}: {', '.join(GUESTS[:count])}":
         raise Failure("the page has the wrong title or the wrong rows")
 
@@ -125,7 +166,7 @@ def make_machines() -> None:
     run(str(FAERING), "local", "up", "3", "--cloud-config", str(FILES / "cluster.yml"), show="faering local up 3 --cloud-config cluster.yml")
     for machine in MACHINES:
         run(str(FAERING), "local", "exec", machine, "--", "tar", "-xC", "/root", quiet=True,
-            data=subprocess.run(["tar", "-cC", FILES, "guestbook", "clock"], stdout=subprocess.PIPE, check=False).stdout)
+            data=subprocess.run(["tar", "-cC", FILES, "guestbook"], stdout=subprocess.PIPE, check=False).stdout)
     wait_for("three machines in fleet", 20, lambda: len(on("m1", "fleetctl list-machines --no-legend", quiet=True).splitlines()) == 3)
     for image in demo_images.DEMO:
         on("m1", shlex.join(image.import_command()), data=demo_images.archive_of(image, BUILD).read_bytes(), quiet=True)
@@ -133,65 +174,50 @@ def make_machines() -> None:
 
 
 def deploy() -> str:
-    """Returns the guestbook's machine."""
-    say("Deploy an ordinary Compose file: PostgreSQL and a web page")
+    """Returns the database's machine."""
+    say("Deploy an ordinary Compose file, PostgreSQL and a web page, and publish it")
     on("m1", "cat compose.yaml")
-    on("m1", "faering deploy --yes")
-    home = running_on("guestbook", "m1")
-    if not home:
-        raise Failure("the guestbook does not run")
-    run(str(FAERING), "local", "up", home, "--forward", f"{PORT}:{home}:8080", quiet=True)
-    note(f"Port {PORT} of this computer is forwarded to {home}. Each POST adds a row to the database.")
+    on("m1", f"faering deploy --yes --scale web=3 --publish web:80={HOST}")
+    (home,) = places("db", "m1")
+    run(str(FAERING), "local", "up", home, "--forward", f"{PORT}:{home}:443", quiet=True)
+    note(f"Every machine answers for that name. Port {PORT} of this computer is forwarded to {home}. Each POST adds a row.")
     show_page("Guestbook", 1, signs=True)
     return home
 
 
 def change_and_roll_back() -> None:
-    say("Change it. Only what has changed is replaced")
-    on("m1", "sed -i 's/TITLE: Guestbook/TITLE: Visitors/' compose.yaml && faering deploy --yes")
+    say("Change it. Only what has changed is replaced, one instance at a time")
+    with visitor():
+        on("m1", "sed -i 's/TITLE: Guestbook/TITLE: Visitors/' compose.yaml && faering deploy --yes")
     show_page("Visitors", 2, signs=True)
     say("Roll back, from any machine. The old title returns, and the new row stays")
-    on("m3", "faering app rollback guestbook --yes")
+    on("m3", "faering app rollback guestbook --yes | tail -n 1")
     show_page("Guestbook", 2)
 
 
-def deploy_clock(home: str, others: list[str]) -> None:
-    """fleet would choose an idle machine, so these take no new units for a moment."""
-    for machine in others:
-        on(home, f"faering machine cordon {machine}", quiet=True)
-    on(home, "faering deploy --yes", folder="clock", quiet=True)
-    for machine in others:
-        on(home, f"faering machine uncordon {machine}", quiet=True)
-    if running_on("clock", home) != home:
-        raise Failure(f"the clock does not run on {home}")
-    note(f'For comparison, the demo has put a second application on {home}: "clock", which has no data.')
+def lose_a_machine(victim: str, asked: str) -> None:
+    say(f"Pull the plug of {victim}. The guestbook keeps answering")
+    with visitor(may_lose=1):
+        begun = time.monotonic()
+        run(str(FAERING), "local", "down", victim, "--plug", show=f"faering local down {victim} --plug")
+        wait_for("the instance runs elsewhere", 60, lambda: len([one for one in places("web", asked) if one != victim]) == 3)
+        note(f"Its instance of web has moved by itself, {time.monotonic() - begun:.1f} s after the plug was pulled.")
+    on(asked, "faering app ps guestbook")
+    run(str(FAERING), "local", "up", victim, show=f"faering local up {victim}")
+    wait_for("it is back in fleet", 30, lambda: len(on(victim, "fleetctl list-machines --no-legend", quiet=True).splitlines()) == 3)
 
 
-def pull_the_plug(home: str, others: list[str]) -> None:
-    say(f"Lose {home}, right after a write")
-    deploy_clock(home, others)
+def lose_the_data(home: str, asked: str) -> None:
+    say(f"Lose {home}, which has the database, right after a write")
     show_page("Guestbook", 3, signs=True)
-    begun = time.monotonic()
     run(str(FAERING), "local", "down", home, "--plug", show=f"faering local down {home} --plug")
-    wait_for("the store goes on writing", 10, lambda: on(others[0], "etcdctl --total-timeout 1s set /lost nothing", quiet=True))
-    note(f"The other two are a majority: the cluster's store takes writes after {time.monotonic() - begun:.1f} s.")
-    on(others[0], f"faering store set /motd '{home} is being repaired'")
-    wait_for("the clock runs elsewhere", 30, lambda: running_on("clock", others[0]) in others)
-    note(f"The clock has moved by itself, {time.monotonic() - begun:.1f} s after the plug was pulled.")
-    on(others[0], "faering app list")
-    note("The guestbook is down, because it does not start on an empty database:")
-    if "which is away" not in on(others[0], "faering app ps guestbook"):
-        raise Failure("the guestbook does not wait")
-
-
-def power_on(home: str) -> None:
-    say(f"Power {home} on again")
+    wait_for("the database waits", 60, lambda: "which is away" in on(asked, "faering app ps guestbook", quiet=True))
+    note("The database waits for its machine, because it must not start on an empty volume:")
+    on(asked, "faering app ps guestbook | grep ^db")
     begun = time.monotonic()
     run(str(FAERING), "local", "up", home, show=f"faering local up {home}")
     show_page("Guestbook", 3)
-    note(f"The guestbook is back with every row, {time.monotonic() - begun:.1f} s after the power returned. {home} has caught up with the store:")
-    if "repaired" not in on(home, "faering store get /motd"):
-        raise Failure("the store has lost a key")
+    note(f"The guestbook is back with every row, {time.monotonic() - begun:.1f} s after the power returned.")
 
 
 def groups_of_machines() -> list[str]:
@@ -231,15 +257,16 @@ def print_use() -> None:
   {FAERING} local exec m1 -- faering app logs guestbook
   {FAERING} local down m2 --plug        pulls a plug; "up m2" powers it on again
   {FAERING} local down                  removes all of it
-  curl -d NAME {URL}""")
+  curl -k -d NAME {URL}""")
 
 
 def show_all() -> None:
     make_machines()
     home = deploy()
     change_and_roll_back()
-    pull_the_plug(home, [machine for machine in MACHINES if machine != home])
-    power_on(home)
+    victim, third = (machine for machine in MACHINES if machine != home)
+    lose_a_machine(victim, home)
+    lose_the_data(home, third)
 
 
 def main() -> int:

@@ -68,16 +68,17 @@ def anywhere(line: str) -> str:
 
 
 def test_demo_shows_all_it_promises(host: int):
-    done = subprocess.run(demo(host), env=ENVIRONMENT, capture_output=True, text=True, timeout=170)
+    done = subprocess.run(demo(host), env=ENVIRONMENT, capture_output=True, text=True, timeout=280)
     assert done.returncode == 0, done.stdout[-6000:] + done.stderr
     assert re.findall(r"^\$ curl .*\n  (.*)", done.stdout, re.M) == [
         "Guestbook: Ada", "Visitors: Ada, Grace", "Guestbook: Ada, Grace", "Guestbook: Ada, Grace, Edsger", "Guestbook: Ada, Grace, Edsger"]
-    home, = re.findall(r"local down (m\d) --plug", done.stdout)
-    assert len(re.findall(r"^ +db +debian-postgres +m\d +unchanged$", done.stdout, re.M)) == 2, done.stdout
-    assert re.search(rf"^ +clock +1 +running +1/1 +(?!{home})m\d", done.stdout, re.M), done.stdout
+    victim, home = re.findall(r"local down (m\d) --plug", done.stdout)
+    assert len(re.findall(r"^ +db +debian-postgres +m\d +unchanged$", done.stdout, re.M)) == 1, done.stdout
+    assert len(re.findall(rf"^ +web +\d +(?!{victim})m\d .* running ", done.stdout, re.M)) == 3, done.stdout
+    assert done.stdout.count("All were answered") == 2 and re.search(r"^ +https://guestbook.localhost .* local CA", done.stdout, re.M), done.stdout
     assert re.search(rf"^ +db +1 +{home} .* waiting .*pgdata is on {home}, which is away", done.stdout, re.M), done.stdout
     assert "only-for-the-demo" not in done.stdout  # the password
-    assert len(done.stdout.splitlines()) <= 110
+    assert len(done.stdout.splitlines()) <= 120
     shown = next(all_blocks("README")).lines[1:]
     assert {anywhere(line) for line in shown} <= {anywhere(line) for line in done.stdout.splitlines()}, done.stdout
     assert "Fetched" not in done.stderr

@@ -9,7 +9,6 @@ services:
     image: debian-httpd
     environment: {TITLE: Guestbook, PGHOST: db, PGPASSWORD: $PASSWORD}
     volumes: [./www:/www:ro]
-    ports: ["8080:80"]
     depends_on: {db: {condition: service_healthy}}
     init: true
     restart: always
