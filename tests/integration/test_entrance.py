@@ -205,11 +205,12 @@ def test_a_failed_order_says_why(entrance: Entrance, pebble: Pebble) -> None:
 
 
 def test_a_refused_configuration_leaves_the_earlier_one(entrance: Entrance) -> None:
-    entrance.machines.sh("m2", "mount --bind /bin/false /usr/sbin/haproxy")
+    entrance.machines.write("m2", "/root/strict", '#!/bin/sh\n[ "$1" != -c ] && exec /root/haproxy "$@"\n')
+    entrance.machines.sh("m2", "cp /usr/sbin/haproxy /root; chmod +x /root/strict; mount --bind /root/strict /usr/sbin/haproxy")
     entrance.sh("faering entrance limit shop.test 192.0.2.1")
     wait_for("m2 says so", lambda: "on m2: the new configuration is refused" in problems(entrance))
     assert entrance.curl(SHOP, through="m2")[0] == 200
-    entrance.machines.sh("m2", "umount /usr/sbin/haproxy")
+    entrance.machines.sh("m2", "umount --lazy /usr/sbin/haproxy")
     entrance.sh("faering entrance limit shop.test none")
     entrance.wait(SHOP, through=ALL)
     wait_for("all is well", lambda: problems(entrance) == "")
@@ -246,6 +247,17 @@ def test_the_entrance_goes_with_the_last_name_and_certificates_stay(entrance: En
     entrance.sh("faering fleet start /root/shop.service")
     entrance.wait(SHOP)
     assert entrance.serial("shop.test") == serial
+
+
+@pytest.mark.full
+def test_a_thousand_names(entrance: Entrance) -> None:
+    entrance.sh("faering entrance acme none")
+    entrance.start("many", site_unit("many", 8006, *(f"n{number}.test" for number in range(1000)), fleet="MachineName=m1"))
+    wait_for("all are signed", lambda: entrance.sh("faering entrance list").count("local CA") == 1000, seconds=120)
+    for host in ("n0", "n500", "n999"):
+        entrance.wait(f"https://{host}.test/", "--cacert", "/root/local.pem", through=ALL)
+    entrance.sh("faering fleet destroy many")
+    wait_for("their records go", lambda: entrance.sh(f"{STORE} ls /_faering/files/entrance/names").count("\n") < 10, seconds=120)
 
 
 def test_traffic_goes_on_without_a_majority(entrance: Entrance) -> None:

@@ -1,0 +1,76 @@
+"""The entrance under systemd: its page in the manual, a worker, a restart of fleet, and a restore."""
+from collections.abc import Iterator
+
+import pytest
+from entrances import UNIT
+from hosts import Host, Hosts, needs_hosts, wait_until
+from pages import HostsReader
+from pebble import Pebble, needs_pebble
+from test_hosts_sealed import PASSPHRASE, ask, join
+
+pytestmark = [needs_hosts, needs_pebble, pytest.mark.in_order]
+
+
+@pytest.fixture(scope="module", name="reader")
+def reader_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostsReader]:
+    """A voter and a worker."""
+    with Hosts(tmp_path_factory.mktemp("entrance"), 2) as hosts:
+        reader = HostsReader(hosts)
+        hosts.power_on()
+        hosts[0].ok("faering", "cluster", "init")
+        join(hosts[1], hosts[0], "--worker")
+        yield reader
+
+
+def answers(visitor: Host, address: str, root: str = "/root/local-ca.crt") -> bool:
+    return visitor.run("curl", "-fsI", "--cacert", root, "--resolve", f"shop.test:443:{address}", "https://shop.test/").returncode == 0
+
+
+def test_the_page(reader: HostsReader) -> None:
+    voter = reader.hosts[0]
+    voter.sh("ip link property add dev host0 altname eth0; faering machine cordon m2")
+    reader.follow("entrance")
+    voter.sh("faering machine uncordon m2")
+    wait_until("the floating address answers", lambda: answers(voter, "192.0.2.50"))
+
+
+def test_a_worker_answers_only_while_it_may_have_secrets(reader: HostsReader) -> None:
+    voter, worker = reader.hosts
+    assert not worker.is_active(UNIT) and ask(worker, voter, "sealed/entrance") == "403"
+    voter.ok("faering", "machine", "allow-secrets", "m2")
+    wait_until("it answers", lambda: answers(voter, worker.address))
+    assert "shop.test" in worker.ok("faering", "entrance", "list")
+    assert "this machine is a worker" in worker.run("faering", "entrance", "limit", "shop.test", "::1").stderr
+    shared = worker.sh(f"cd /etc/faering/cluster; curl -fs --cacert ca.pem --cert machine.pem --key machine-key.pem "
+                       f"https://{voter.address}:49154/faering/v1/sealed/entrance")
+    assert shared.count("BEGIN PRIVATE KEY") == 2  # of shop.test and for unknown names, but not of the CA or the account
+    voter.ok("faering", "machine", "disallow-secrets", "m2")
+    wait_until("its keys are gone", lambda: worker.run("test", "-e", "/run/faering/entrance").returncode == 1)
+    assert not worker.is_active(UNIT) and worker.failed_units() == ""
+
+
+def test_haproxy_outlives_fleet_and_comes_back_without_it(reader: HostsReader) -> None:
+    voter = reader.hosts[0]
+    before = voter.show(UNIT, "MainPID")
+    voter.ok("systemctl", "restart", "faering-fleet")
+    wait_until("fleet is back", lambda: "serving" in voter.run("faering", "entrance", "show").stdout)
+    assert voter.show(UNIT, "MainPID") == before and answers(voter, voter.address)
+    voter.sh(f"systemctl kill --kill-who=main -s STOP faering-fleet; systemctl kill -s KILL {UNIT}")
+    try:
+        wait_until("it is back", lambda: voter.show(UNIT, "MainPID") != before and answers(voter, voter.address))
+    finally:
+        voter.sh("systemctl kill --kill-who=main -s CONT faering-fleet")
+
+
+@pytest.mark.full
+def test_refused_nonces_do_not_fail_an_order_and_a_restore_needs_none(reader: HostsReader) -> None:
+    voter, other = reader.hosts
+    Pebble(voter.sh, voter.address, bad_nonces=4).choose()
+    wait_until("it is ordered", lambda: answers(voter, voter.address, Pebble.ROOT), seconds=180)
+    other.sh("faering cluster leave --yes")
+    for host in (voter, other):
+        host.write("/root/passphrase", "a long passphrase\n", 0o600)
+    voter.sh(f"faering files replace-key; faering entrance acme none; faering backup {' '.join(PASSPHRASE)} /root/backup")
+    other.path("/root/backup").write_bytes(voter.path("/root/backup").read_bytes())
+    other.ok("faering", "restore", *PASSPHRASE, "/root/backup")
+    wait_until("the new cluster has the certificate", lambda: answers(voter, other.address, Pebble.ROOT))
