@@ -43,7 +43,7 @@ static bool consists_of(const char *text, const char *characters) {
         return !text[strspn(text, characters)];
 }
 
-static int check_route(const json_t *route, Error *error) {
+int haproxy_check_route(const json_t *route, Error *error) {
         const char *host = json_text(route, "host"), *path = json_text(route, "path");
         const json_t *backend;
         size_t i;
@@ -112,21 +112,21 @@ static void write_limit(Writer *writer, const char *host) {
                                     host, host);
 }
 
-static void write_backend(Writer *writer, const json_t *route, size_t number) {
-        const json_t *backends = json_object_get(route, "backends"), *backend;
-        const char *host = json_text(route, "host");
+static int write_backend(Writer *writer, const json_t *route, const char *name) {
+        _cleanup_string_list_ StringList servers = {0};
         Buffer *to = &writer->backends;
-        size_t i;
 
-        (void)buffer_printf(to, "\nbackend %s:%zu\n", host, number);
-        write_limit(writer, host);
+        if (haproxy_list_servers(route, &servers) < 0)
+                return -ENOMEM;
+        (void)buffer_printf(to, "\nbackend %s\n", name);
+        write_limit(writer, json_text(route, "host"));
         /* A check of the only instance could not help any request. Two checks fail within 2.2 s of a machine's death. */
-        if (json_array_size(backends) > 1)
+        if (servers.length > 1)
                 (void)buffer_append_string(to, "  default-server check inter 700ms fastinter 100ms downinter 700ms "
                                                "fall 2 rise 1 on-marked-down shutdown-sessions\n");
-        json_array_foreach (backends, i, backend)
-                (void)buffer_printf(to, "  server s%zu %s:%u\n", i, json_text(backend, "address"),
-                                    json_count(backend, "port"));
+        for (size_t i = 0; i < servers.length; i++)
+                (void)buffer_printf(to, "  server %s %s\n", servers.items[i], servers.items[i]);
+        return 0;
 }
 
 static int add_hosts(Writer *writer, Error *error) {
@@ -139,7 +139,7 @@ static int add_hosts(Writer *writer, Error *error) {
                 const json_t *certificate = entrance_choose(site->state, host, site->now).certificate;
                 const bool is_known = json_object_get(writer->hosts, host);
 
-                if (check_route(route, error) < 0)
+                if (haproxy_check_route(route, error) < 0)
                         return -EINVAL;
                 if (!certificate)
                         continue;
@@ -156,28 +156,30 @@ static int add_hosts(Writer *writer, Error *error) {
 }
 
 /* The routes are sorted, so that backwards a path comes before those that it begins with. */
-static void add_routes(Writer *writer) {
+static int add_routes(Writer *writer) {
         const json_t *by_path;
         const char *host;
 
         for (size_t i = json_array_size(writer->site->routes); i-- > 0;) {
                 const json_t *route = json_array_get(writer->site->routes, i);
                 const char *path = json_text(route, "path");
+                _cleanup_free_ char *name = haproxy_backend_name(route);
 
                 host = json_text(route, "host");
                 by_path = json_object_get(writer->hosts, host);
                 if (!by_path)
                         continue;
-                write_backend(writer, route, i);
+                if (!name || write_backend(writer, route, name) < 0)
+                        return -ENOMEM;
                 if (json_is_true(by_path))
-                        (void)buffer_printf(&writer->path_map, "%s%s%s %s:%zu\n", host, path, path[1] ? "/" : "", host,
-                                            i);
+                        (void)buffer_printf(&writer->path_map, "%s%s%s %s\n", host, path, path[1] ? "/" : "", name);
                 else
-                        (void)buffer_printf(&writer->host_map, "%s %s:%zu\n", host, host, i);
+                        (void)buffer_printf(&writer->host_map, "%s %s\n", host, name);
         }
         json_object_foreach (writer->hosts, host, by_path)
                 if (json_is_true(by_path))
                         (void)buffer_printf(&writer->host_map, "%s by-path\n", host);
+        return 0;
 }
 
 /* ---- the frontend ---- */
@@ -185,46 +187,45 @@ static void add_routes(Writer *writer) {
 static void write_general(Writer *writer) {
         const HaproxySite *site = writer->site;
 
-        (void)
-                buffer_printf(&writer->main,
-                              "# Written by faering-fleet, which replaces it at each change.\n"
-                              "global\n"
-                              "  description %s\n"
-                              "  quiet\n"
-                              "  chroot %s/" HAPROXY_JAIL "\n"
-                              "  uid %u\n"
-                              "  gid %u\n"
-                              "  stats socket %s/" HAPROXY_STATS_SOCKET " mode 600 level operator\n"
-                              "  noreuseport\n"
-                              "  fd-hard-limit 131072\n"
-                              "  hard-stop-after 1h\n"
-                              "  mworker-max-reloads 100\n"
-                              "  ssl-load-extra-files none\n"
-                              "  ssl-default-bind-options ssl-min-ver TLSv1.2\n"
-                              "\ndefaults\n"
-                              "  mode http\n"
-                              "  balance roundrobin\n"
-                              "  retries 3\n"
-                              "  option redispatch 1\n"
-                              "  option idle-close-on-response\n"
-                              "  timeout connect 1s\n"
-                              "  timeout check 1s\n"
-                              "  timeout http-request 30s\n"
-                              "  timeout http-keep-alive 75s\n"
-                              "  timeout client 10m\n"
-                              "  timeout client-fin 30s\n"
-                              "  timeout server 10m\n"
-                              "  timeout tunnel 24h\n"
-                              "  http-error " PAGE(503, "This site is published, but no instance of its service "
-                                                        "answers.") "\n"
-                                                                    "\nbackend successor\n"
-                                                                    "  option http-server-close\n"
-                                                                    "  server next unix@/successor.sock send-proxy-v2\n"
-                                                                    "\nbackend no-path\n"
-                                                                    "  http-request return " PAGE(
-                                                                            404,
-                                                                            "Nothing is published at this path.") "\n",
-                              site->mark, site->home, site->uid, site->gid, site->home);
+        (void)buffer_printf(&writer->main,
+                            "# Written by faering-fleet, which replaces it at each change.\n"
+                            "global\n"
+                            "  description %s\n"
+                            "  quiet\n"
+                            "  chroot %s/" HAPROXY_JAIL "\n"
+                            "  uid %u\n"
+                            "  gid %u\n"
+                            "  stats socket %s/" HAPROXY_STATS_SOCKET " mode 600 level admin\n"
+                            "  noreuseport\n"
+                            "  fd-hard-limit 131072\n"
+                            "  hard-stop-after 1h\n"
+                            "  mworker-max-reloads 100\n"
+                            "  ssl-load-extra-files none\n"
+                            "  ssl-default-bind-options ssl-min-ver TLSv1.2\n"
+                            "\ndefaults\n"
+                            "  mode http\n"
+                            "  balance roundrobin\n"
+                            "  retries 3\n"
+                            "  option redispatch 1\n"
+                            "  option idle-close-on-response\n"
+                            "  timeout connect 1s\n"
+                            "  timeout check 1s\n"
+                            "  timeout http-request 30s\n"
+                            "  timeout http-keep-alive 75s\n"
+                            "  timeout client 10m\n"
+                            "  timeout client-fin 30s\n"
+                            "  timeout server 10m\n"
+                            "  timeout tunnel 24h\n"
+                            "  http-error " PAGE(503,
+                                                 "This site is published, but no instance of its service "
+                                                 "answers.") "\n"
+                                                             "\nbackend successor\n"
+                                                             "  option http-server-close\n"
+                                                             "  server next unix@/successor.sock send-proxy-v2\n"
+                                                             "\nbackend no-path\n"
+                                                             "  http-request return " PAGE(
+                                                                     404, "Nothing is published at this path.") "\n",
+                            site->mark, site->home, site->uid, site->gid, site->home);
 }
 
 static void write_listeners(Writer *writer) {
@@ -355,10 +356,9 @@ int haproxy_configure(const HaproxySite *site, json_t **ret, Error *error) {
         /* The first certificate is the one for unknown names. */
         r = entrance_settings_check(writer.settings, error)
                     ?: add_certificate(&writer, json_object_get(authority, "fallback"), "entrance.invalid")
-                    ?: add_hosts(&writer, error);
+                    ?: add_hosts(&writer, error) ?: add_routes(&writer);
         if (r < 0)
                 return r;
-        add_routes(&writer);
         json_array_foreach (json_object_get(writer.settings, "proxies"), i, range)
                 (void)buffer_printf(&writer.proxies, "%s\n", json_string_value(range));
         write_general(&writer);

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "base/error.h"
+#include "base/str.h"
 
 #define HAPROXY_MAIN_FILE "haproxy.cfg"
 
@@ -24,3 +25,18 @@ typedef struct HaproxySite {
 /* *ret is an object with the content of each file, by its name. A host is left out until it has a certificate, so the
  * state that it is served with is never older than its route. -EINVAL: a text is not safe to write; -ENOMEM. */
 int haproxy_configure(const HaproxySite *site, json_t **ret, Error *error);
+
+/* Whether each text of the route is one word without quotes. -EINVAL. */
+int haproxy_check_route(const json_t *route, Error *error);
+
+/* ---- steer.c ---- */
+
+/* It stays the same when other routes change. The caller frees it; NULL without memory. */
+char *haproxy_backend_name(const json_t *route);
+
+/* Adds each instance once, as ADDRESS:PORT, which is also its server's name. -ENOMEM. */
+int haproxy_list_servers(const json_t *route, StringList *to);
+
+/* Adds the lines that make a running HAProxy use the instances of `routes`. `servers` is its answer to "show servers
+ * state". HAProxy refuses the lines about a route that it does not have yet. -EINVAL, -ENOMEM. */
+int haproxy_steer(const json_t *routes, const char *servers, StringList *commands, Error *error);

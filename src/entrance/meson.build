@@ -4,6 +4,7 @@ entrance_sources = files(
   'host.c',
   'plan.c',
   'settings.c',
+  'steer.c',
 )
 entrance_dependencies = [base_dep, jansson]
 libentrance = static_library('entrance', entrance_sources, include_directories: source_root,

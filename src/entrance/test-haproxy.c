@@ -46,8 +46,8 @@ static void test_longer_paths_come_first_and_each_has_the_limit(void **state) {
                                    &files),
                          0);
         assert_string_equal(json_text(files, "paths.map"),
-                            "a.test/x/y/ a.test:2\na.test/x/ a.test:1\na.test/ a.test:0\n");
-        assert_string_equal(json_text(files, "hosts.map"), "b.test b.test:3\na.test by-path\n");
+                            "a.test/x/y/ a.test:x:y\na.test/x/ a.test:x\na.test/ a.test:\n");
+        assert_string_equal(json_text(files, "hosts.map"), "b.test b.test:\na.test by-path\n");
         assert_string_equal(json_text(files, "certificates.list"),
                             "/f/0.pem entrance.invalid\n/f/1.pem a.test\n/f/1.pem b.test\n");
         assert_string_equal(json_text(files, "1.pem"), "CK");
@@ -94,11 +94,36 @@ static void test_a_thousand_names_add_no_rule(void **state) {
                          count(json_text(one, HAPROXY_MAIN_FILE), "http-request"));
 }
 
+static void test_steering_adds_before_it_drains(void **state) {
+        static const char servers[] = "1\n# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state\n"
+                                      "2 successor 1 next - 2 0\n"
+                                      "3 a.test:x_2by 1 10.0.0.1:80 10.0.0.1 2 0 1\n"
+                                      "3 a.test:x_2by 2 10.0.0.2:80 10.0.0.2 2 8 1\n"
+                                      "4 b.test: 1 10.0.0.1:80 10.0.0.1 2 8 1\n"
+                                      "5 c.test: 1 10.0.0.1:80 10.0.0.1 0 0 1\n";
+        json_auto_t *routes = json_pack("[ooo]", route("a.test", "/x+y", "::1"), route("b.test", "/", "10.0.0.1"),
+                                        route("c.test", "/", "10.0.0.1"));
+        _cleanup_string_list_ StringList commands = {0};
+        _cleanup_buffer_ Buffer all = BUFFER_INIT;
+
+        (void)state;
+        assert_int_equal(haproxy_steer(routes, servers, &commands, NULL), 0);
+        for (size_t i = 0; i < commands.length; i++)
+                (void)buffer_append_string(&all, commands.items[i]);
+        assert_string_equal(text_of(&all), "add server a.test:x_2by/::1:80 ::1:80\n"
+                                           "set server a.test:x_2by/::1:80 state ready\n"
+                                           "set server a.test:x_2by/10.0.0.1:80 state drain\n"
+                                           "disable health a.test:x_2by/10.0.0.1:80\n"
+                                           "enable health b.test:/10.0.0.1:80\n"
+                                           "set server b.test:/10.0.0.1:80 state ready\n");
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_longer_paths_come_first_and_each_has_the_limit),
                 cmocka_unit_test(test_a_route_that_is_not_one_word_is_refused),
                 cmocka_unit_test(test_a_thousand_names_add_no_rule),
+                cmocka_unit_test(test_steering_adds_before_it_drains),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,5 @@
-/* The input is read as the output of dehydrated, and as an object with a "state", "routes" and a "patch" of the settings. */
+/* The input is read as the output of dehydrated, and as an object with a "state", "routes", a "patch" of the
+ * settings, and HAProxy's "servers". */
 #include <assert.h>
 
 #include "cluster/rules/text.h"
@@ -58,8 +59,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         const HaproxySite site = {
                 .state = state, .routes = routes, .now = NOW, .home = "/h", .folder = "/f", .mark = "m"};
         _cleanup_(entrance_plan_deinit) EntrancePlan plan = {0};
+        _cleanup_string_list_ StringList commands = {0};
 
         check_failure(text);
+        (void)haproxy_steer(routes, json_text(input, "servers"), &commands, NULL);
         (void)entrance_settings_patch(json_object_get(state, "settings"), json_object_get(input, "patch"), NULL);
         assert(entrance_plan(state, routes, NOW, &plan) == 0 && plan.next > NOW);
         json_decref(entrance_summarize(state, routes, NOW));

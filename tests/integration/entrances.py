@@ -18,7 +18,7 @@ def address_of(machine: str) -> str:
     return f"10.66.0.{10 + int(machine[1:])}"
 
 
-def site_unit(name: str, port: int, *published: str, fleet: str = "") -> str:
+def site_unit(name: str, port: int | str, *published: str, fleet: str = "") -> str:
     return (f"[Service]\nExecStart=/usr/bin/python3 {SITE} serve {name} {port}\n[X-Fleet]\n{fleet}\n"
             + "".join(f"Publish={one} {port}\n" for one in published))
 

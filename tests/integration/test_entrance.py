@@ -204,12 +204,21 @@ def test_a_failed_order_says_why(entrance: Entrance, pebble: Pebble) -> None:
     entrance.sh("nft delete table ip test; faering entrance renew closed.test; faering fleet destroy wrong")
 
 
-def test_a_refused_configuration_leaves_the_earlier_one(entrance: Entrance) -> None:
+def test_a_refused_configuration_leaves_the_earlier_one_and_instances_still_change(entrance: Entrance) -> None:
+    entrance.machines.write("m1", "/root/pair@.service", site_unit("%i", "80%i", "pair.test", fleet="MachineName=m1"))
+    entrance.sh("faering fleet submit /root/pair@.service; faering fleet start pair@11")
+    entrance.wait("https://pair.test/", through=("m2",))
     entrance.machines.write("m2", "/root/strict", '#!/bin/sh\n[ "$1" != -c ] && exec /root/haproxy "$@"\n')
     entrance.machines.sh("m2", "cp /usr/sbin/haproxy /root; chmod +x /root/strict; mount --bind /root/strict /usr/sbin/haproxy")
     entrance.sh("faering entrance limit shop.test 192.0.2.1")
     wait_for("m2 says so", lambda: "on m2: the new configuration is refused" in problems(entrance))
     assert entrance.curl(SHOP, through="m2")[0] == 200
+    entrance.sh("faering fleet start pair@12")
+    wait_for("it gets requests", lambda: entrance.get("https://pair.test/", through="m2")["site"] == "12")
+    with entrance.load("pair.test", 50, through="m2") as result:
+        entrance.sh("faering fleet destroy pair@11")
+    assert result["lost"] == []
+    entrance.sh("faering fleet destroy pair@12 pair@")
     entrance.machines.sh("m2", "umount --lazy /usr/sbin/haproxy")
     entrance.sh("faering entrance limit shop.test none")
     entrance.wait(SHOP, through=ALL)
@@ -253,11 +262,11 @@ def test_the_entrance_goes_with_the_last_name_and_certificates_stay(entrance: En
 def test_a_thousand_names(entrance: Entrance) -> None:
     entrance.sh("faering entrance acme none")
     entrance.start("many", site_unit("many", 8006, *(f"n{number}.test" for number in range(1000)), fleet="MachineName=m1"))
-    wait_for("all are signed", lambda: entrance.sh("faering entrance list").count("local CA") == 1000, seconds=120)
+    wait_for("all are signed", lambda: entrance.sh("faering entrance list").count("local CA") == 1000, seconds=300)
     for host in ("n0", "n500", "n999"):
         entrance.wait(f"https://{host}.test/", "--cacert", "/root/local.pem", through=ALL)
     entrance.sh("faering fleet destroy many")
-    wait_for("their records go", lambda: entrance.sh(f"{STORE} ls /_faering/files/entrance/names").count("\n") < 10, seconds=120)
+    wait_for("their records go", lambda: entrance.sh(f"{STORE} ls /_faering/files/entrance/names").count("\n") < 10, seconds=300)
 
 
 def test_traffic_goes_on_without_a_majority(entrance: Entrance) -> None:

@@ -214,6 +214,7 @@ static void on_loaded(void *userdata, const json_t *result) {
         Entrance *entrance = userdata;
 
         entrance->loading = NULL;
+        entrance->needs_steering |= entrance->needs_load; /* the new worker has the routes of when the load began */
         note_load(entrance, json_string_value(json_object_get(result, "problem")));
 }
 
@@ -230,6 +231,25 @@ static void load(Entrance *entrance) {
         if (entrance_task_start(entrance->config.loop, "load", input, on_loaded, entrance, &entrance->loading, &error) <
             0)
                 note_load(entrance, error.text);
+}
+
+static void on_steered(void *userdata, const json_t *result) {
+        Entrance *entrance = userdata;
+
+        (void)result; /* a load meets the same problem, and reports it */
+        entrance->steering = NULL;
+        entrance->config.wake(entrance->config.userdata);
+}
+
+static void steer(Entrance *entrance) {
+        json_auto_t *input = NULL;
+
+        if (!entrance->needs_steering || entrance->steering)
+                return;
+        input = json_pack("{sO}", "routes", entrance_routes(entrance));
+        entrance->needs_steering = false;
+        (void)entrance_task_start(entrance->config.loop, "steer", input, on_steered, entrance, &entrance->steering,
+                                  NULL);
 }
 
 /* No key stays on a machine that no longer runs the entrance. */
@@ -268,6 +288,8 @@ static void run(Entrance *entrance, bool leads, bool is_needed) {
                         entrance_lead_unit(entrance, false);
                 return;
         }
+        if (entrance->pid > 0)
+                steer(entrance);
         follow(entrance);
         if (!entrance->state)
                 return;
@@ -294,7 +316,7 @@ void entrance_run(Entrance *entrance, bool leads, Usec now) {
 }
 
 void entrance_routes_changed(Entrance *entrance) {
-        entrance->needs_plan = true;
+        entrance->needs_plan = entrance->needs_steering = true;
         entrance->load.not_before = 0;
         entrance->config.wake(entrance->config.userdata);
 }
@@ -319,6 +341,7 @@ void entrance_close(Entrance *entrance) {
         unfollow(entrance);
         entrance->report_call = store_call_cancel(entrance->report_call);
         entrance->loading = entrance_task_cancel(entrance->loading);
+        entrance->steering = entrance_task_cancel(entrance->steering);
         entrance->ordering = entrance_task_cancel(entrance->ordering);
         uv_close((uv_handle_t *)&entrance->timer, NULL);
 }

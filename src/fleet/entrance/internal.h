@@ -28,9 +28,9 @@ struct Entrance {
         bool needs_plan;
 
         /* this machine's HAProxy */
-        bool needs_load, has_files;
+        bool needs_load, needs_steering, has_files;
         pid_t pid;
-        EntranceTask *loading;
+        EntranceTask *loading, *steering;
         Attempt load, reporting;
         char *report; /* what the store should have; NULL: nothing */
         bool needs_report;

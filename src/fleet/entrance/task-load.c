@@ -20,6 +20,7 @@
 #include "os/run-program.h"
 
 #define CURRENT ENTRANCE_HOME "/current"
+#define STATS_SOCKET ENTRANCE_HOME "/" HAPROXY_STATS_SOCKET
 #define JAIL ENTRANCE_HOME "/" HAPROXY_JAIL
 
 CLEANUP_DEFINE(DIR, closedir)
@@ -30,6 +31,7 @@ enum {
         NOBODY = 65534,
         ANSWER_SECONDS = 20, /* a worker that is starting answers only when it has read all certificates */
         LOAD_SECONDS = 20,
+        LOAD_MSEC_PER_ROUTE = 100,
         POLL_USEC = 20000,
 };
 
@@ -57,11 +59,25 @@ static int command(const char *path, const char *line, Buffer *answer) {
 static bool ask_mark(char mark[static MARK_SIZE]) {
         static const char label[] = "\ndescription: ";
         _cleanup_buffer_ Buffer answer = BUFFER_INIT;
-        const bool runs = command(ENTRANCE_HOME "/" HAPROXY_STATS_SOCKET, "show info\n", &answer) >= 0;
+        const bool runs = command(STATS_SOCKET, "show info\n", &answer) >= 0;
         const char *found = strstr(text_of(&answer), label);
 
         text_copy(mark, MARK_SIZE, found ? found + strlen(label) : "");
         return runs;
+}
+
+int entrance_task_steer(const json_t *input, json_t *result, Error *error) {
+        _cleanup_string_list_ StringList lines = {0};
+        _cleanup_buffer_ Buffer answer = BUFFER_INIT;
+        int r;
+
+        (void)result;
+        if (command(STATS_SOCKET, "show servers state\n", &answer) < 0 || buffer_length(&answer) == 0)
+                return 0;
+        r = haproxy_steer(json_object_get(input, "routes"), text_of(&answer), &lines, error);
+        for (size_t i = 0; r >= 0 && i < lines.length; i++)
+                (void)command(STATS_SOCKET, lines.items[i], &answer); /* the next load brings what fails here */
+        return r;
 }
 
 /* ---- this machine ---- */
@@ -180,8 +196,9 @@ static void remove_unused(void) {
 /* ---- loading ---- */
 
 /* A HAProxy that was starting may have read the earlier link, so the reload is asked for once it answers. */
-static int await_mark(const char *wanted, Error *error) {
-        const Usec deadline = clock_monotonic() + LOAD_SECONDS * USEC_PER_SEC;
+static int await_mark(const char *wanted, size_t routes, Error *error) {
+        const Usec deadline =
+                clock_monotonic() + LOAD_SECONDS * USEC_PER_SEC + routes * LOAD_MSEC_PER_ROUTE * USEC_PER_MSEC;
         bool has_asked = false, runs;
         char mark[MARK_SIZE];
 
@@ -216,7 +233,7 @@ static int load(HaproxySite site, Error *error) {
         (void)snprintf(folder, sizeof(folder), ENTRANCE_HOME "/%s", mark);
         site.folder = folder;
         site.mark = mark;
-        r = write_files(&site, error) ?: check_files(folder, error) ?: point_at(mark, error) ?: await_mark(mark, error);
+        r = write_files(&site, error) ?: check_files(folder, error) ?: point_at(mark, error) ?: await_mark(mark, json_array_size(site.routes), error);
         if (r < 0)
                 (void)point_at(r == -EADDRINUSE ? "" : before, NULL);
         return r;

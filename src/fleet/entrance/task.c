@@ -77,13 +77,19 @@ EntranceTask *entrance_task_cancel(EntranceTask *task) {
 int entrance_task_main(const char *name) {
         json_auto_t *input = json_loadf(stdin, 0, NULL), *result = json_object();
         Error error = {"out of memory"};
+        int r;
 
         (void)prctl(PR_SET_NAME, ENTRANCE_TASK_PROGRAM);
         (void)umask(0077);
         if (!input || !result)
                 return EXIT_FAILURE;
-        if ((str_equals(name, "load") ? entrance_task_load : entrance_task_order)(input, result, &error) < 0 &&
-            json_object_set_new(result, "problem", json_string(error.text)) < 0)
+        if (str_equals(name, "load"))
+                r = entrance_task_load(input, result, &error);
+        else if (str_equals(name, "steer"))
+                r = entrance_task_steer(input, result, &error);
+        else
+                r = entrance_task_order(input, result, &error);
+        if (r < 0 && json_object_set_new(result, "problem", json_string(error.text)) < 0)
                 return EXIT_FAILURE;
         return write_json(STDOUT_FILENO, result) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

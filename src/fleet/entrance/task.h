@@ -32,5 +32,9 @@ int entrance_task_main(const char *name);
 /* "load" gets "state" and "routes". It does nothing if HAProxy already runs what they lead to. */
 int entrance_task_load(const json_t *input, json_t *result, Error *error);
 
+/* "steer" gets "routes", and changes the instances of the running HAProxy at once. A load takes milliseconds for each
+ * certificate, and with many of them would come too late for an instance that is about to stop. */
+int entrance_task_steer(const json_t *input, json_t *result, Error *error);
+
 /* "order" gets "host", "acme", "account" and "addresses", and gives "certificate". */
 int entrance_task_order(const json_t *input, json_t *result, Error *error);
