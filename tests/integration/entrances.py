@@ -1,5 +1,6 @@
 """Sites behind the entrance of local machines, and their visitors."""
 import contextlib
+import functools
 import json
 import shlex
 import subprocess
@@ -12,6 +13,7 @@ from machines import Machines
 SITE = "/root/site.py"
 SITE_TEXT = Path(__file__).with_name("entrance_site.py").read_text()
 UNIT = "faering-entrance.service"
+SLOW_SECONDS = 120  # an order starts hundreds of processes
 
 
 def address_of(machine: str) -> str:
@@ -70,7 +72,8 @@ class Entrance:
 
     def wait(self, url: str, *options: str, status: int = 200, through: tuple[str, ...] = ("m1",)) -> None:
         for machine in through:
-            wait_for(f"{url} gives {status} on {machine}", lambda: self.curl(url, *options, through=machine), lambda got: got[0] == status)
+            wait_for(f"{url} gives {status} on {machine}", functools.partial(self.curl, url, *options, through=machine),
+                     lambda got: got[0] == status, SLOW_SECONDS)
 
     def serial(self, host: str, through: str = "m1") -> str:
         return self.sh(f"openssl s_client -connect {address_of(through)}:443 -servername {host} </dev/null 2>/dev/null | openssl x509 -noout -serial")

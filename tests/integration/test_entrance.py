@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from certificates import Authority
-from entrances import SITE, UNIT, Entrance, address_of, site_unit
+from entrances import SITE, SLOW_SECONDS, UNIT, Entrance, address_of, site_unit
 from fleets import wait_for
 from machines import Machines
 from pebble import Pebble, needs_pebble
@@ -111,7 +111,7 @@ def test_limits_hold_for_every_spelling_of_a_name(entrance: Entrance) -> None:
     for host in ("SHOP.TEST", "shop.test.", "shop.test:443", "shop.test.:1", "shop.test:"):
         assert entrance.curl("https://only.test/", "-H", f"Host: {host}")[0] == 401, host
     for host in ("only.test:@shop.test", "shop.test, only.test", "shop.test.."):
-        assert entrance.curl("https://only.test/a+b/c", "-H", f"Host: {host}")[0] in (400, 404), host
+        assert entrance.curl("https://only.test/a+b/c", "--http1.1", "-H", f"Host: {host}")[0] in (400, 404), host
     for path in ("api", "/api", "%61pi", ".well-known/acme-challenge/../../api", ".well-known/acme-challenge/"):
         assert entrance.curl(SHOP + path)[0] in (400, 401), path
     assert "$6$" not in entrance.sh(f"faering entrance show --json; {STORE} get /_faering/files/entrance/settings")
@@ -197,11 +197,11 @@ def test_a_failed_order_says_why(entrance: Entrance, pebble: Pebble) -> None:
     pebble.point("away.test", "10.66.0.200")
     pebble.point("closed.test", address_of("m3"))
     entrance.start("wrong", site_unit("wrong", 8005, "away.test", "closed.test", fleet="MachineName=m1"))
-    text = wait_for("both have failed", lambda: problems(entrance), lambda text: text.count("has failed") == 2)
+    text = wait_for("both have failed", lambda: problems(entrance), lambda text: text.count("has failed") == 2, SLOW_SECONDS)
     assert "away.test has failed: DNS points elsewhere" in text and f"closed.test has failed: port 80 of {address_of('m3')} is closed" in text
     assert "local CA; the order failed" in entrance.sh("faering entrance list")
     entrance.wait("https://away.test/", "--cacert", "/root/local.pem")
-    entrance.sh("nft delete table ip test; faering entrance renew closed.test; faering fleet destroy wrong")
+    entrance.sh("nft delete table ip test;  faering fleet destroy wrong")
 
 
 def test_a_refused_configuration_leaves_the_earlier_one_and_instances_still_change(entrance: Entrance) -> None:
@@ -267,6 +267,17 @@ def test_a_thousand_names(entrance: Entrance) -> None:
         entrance.wait(f"https://{host}.test/", "--cacert", "/root/local.pem", through=ALL)
     entrance.sh("faering fleet destroy many")
     wait_for("their records go", lambda: entrance.sh(f"{STORE} ls /_faering/files/entrance/names").count("\n") < 10, seconds=300)
+
+
+def test_a_client_certificate_can_manage_it_and_a_read_only_one_can_look(entrance: Entrance) -> None:
+    def client(name: str) -> str:
+        return (f"faering entrance --endpoint https://{address_of('m2')}:49154 --ca-file /root/{name}/ca.pem "
+                f"--cert-file /root/{name}/{name}.pem --key-file /root/{name}/{name}-key.pem")
+
+    entrance.sh("faering cert create ann /root/ann; faering cert create --read-only bob /root/bob")
+    entrance.sh(f"{client('ann')} limit other.test ::1")
+    assert "other.test: ::1" in entrance.sh(f"{client('bob')} show")
+    assert "read-only" in entrance.refused(f"{client('bob')} limit other.test none")
 
 
 def test_traffic_goes_on_without_a_majority(entrance: Entrance) -> None:

@@ -48,9 +48,8 @@ static int run_dehydrated(const char *verb, const char *argument, Buffer *output
         _cleanup_string_list_ StringList environment = {0};
         int r = make_environment(&environment);
         const RunProgram program = {.argv = (const char *const[]){"/bin/sh", "-c", "exec \"$0\" \"$@\" 2>log",
-                                                                  "dehydrated", "--config", FOLDER "/config",
-                                                                  "--privkey", FOLDER "/account.pem", "--no-lock", verb,
-                                                                  argument, NULL},
+                                                                  "dehydrated", "--config", "./config", "--privkey",
+                                                                  "account.pem", "--no-lock", verb, argument, NULL},
                                     .environment = (const char *const *)environment.items,
                                     .directory = FOLDER,
                                     .out = -1,
