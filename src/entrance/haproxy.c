@@ -13,6 +13,7 @@
 #include "entrance/settings.h"
 
 #define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+#define PLAIN_HOST "'req.fhdr(host),lower,regsub(\"[.]?(:[0-9]*)?$\",\"\")'"
 #define PAGE(status, text) "status " #status " content-type text/plain string \"" text "\\n\""
 
 /* Trusted proxies in a row whose X-Forwarded-For is followed. */
@@ -84,6 +85,10 @@ static const json_t *limit_of(const Writer *writer, const char *host) {
         return json_object_get(json_object_get(writer->settings, "limits"), host);
 }
 
+static const char *visitor_of(const Writer *writer) {
+        return json_array_size(json_object_get(writer->settings, "proxies")) > 0 ? "var(txn.visitor)" : "src";
+}
+
 static void write_users(Writer *writer, const char *host) {
         json_t *users = json_object_get(limit_of(writer, host), "users"), *hash;
         const char *user;
@@ -100,7 +105,7 @@ static void write_limit(Writer *writer, const char *host) {
         size_t i;
 
         json_array_foreach (ranges, i, range)
-                (void)buffer_printf(to, "  acl admitted var(txn.visitor) -m ip %s\n", json_string_value(range));
+                (void)buffer_printf(to, "  acl admitted %s -m ip %s\n", visitor_of(writer), json_string_value(range));
         if (json_array_size(ranges) > 0)
                 (void)buffer_append_string(to,
                                            "  http-request return " PAGE(
@@ -123,7 +128,7 @@ static int write_backend(Writer *writer, const json_t *route, const char *name) 
         /* A check of the only instance could not help any request. Two checks fail within 2.2 s of a machine's death. */
         if (servers.length > 1)
                 (void)buffer_append_string(to, "  default-server check inter 700ms fastinter 100ms downinter 700ms "
-                                               "fall 2 rise 1 on-marked-down shutdown-sessions\n");
+                                               "fall 2 rise 1\n");
         for (size_t i = 0; i < servers.length; i++)
                 (void)buffer_printf(to, "  server %s %s\n", servers.items[i], servers.items[i]);
         return 0;
@@ -208,6 +213,12 @@ static void write_general(Writer *writer) {
                             "  retries 3\n"
                             "  option redispatch 1\n"
                             "  option idle-close-on-response\n"
+                            /* The kernel ends connections to a dead machine. Cutting them when a check fails would also
+ * cut requests that are about to try another instance. */
+                            "  option srvtcpka\n"
+                            "  srvtcpka-idle 20s\n"
+                            "  srvtcpka-intvl 10s\n"
+                            "  default-server tcp-ut 60s\n"
                             "  timeout connect 1s\n"
                             "  timeout check 1s\n"
                             "  timeout http-request 30s\n"
@@ -265,9 +276,9 @@ static void write_proxies(Writer *writer) {
 }
 
 /* The visitor is the last address of X-Forwarded-For that is not a trusted proxy's. All before it may be forged. */
-static void write_visitor(Writer *writer, bool has_proxies) {
+static void write_visitor(Writer *writer) {
         (void)buffer_append_string(&writer->main, "  http-request set-var(txn.visitor) src\n");
-        for (unsigned hop = 1; has_proxies && hop <= PROXY_HOPS_MAX; hop++) {
+        for (unsigned hop = 1; hop <= PROXY_HOPS_MAX; hop++) {
                 (void)buffer_printf(&writer->main,
                                     "  http-request set-var(txn.visitor) req.hdr_ip(x-forwarded-for,-%u) if proxied",
                                     hop);
@@ -275,14 +286,22 @@ static void write_visitor(Writer *writer, bool has_proxies) {
                         (void)buffer_printf(&writer->main, " hop%u", before);
                 (void)buffer_append_byte(&writer->main, '\n');
         }
+}
+
+static void write_headers(Writer *writer) {
         /* Programs in the style of CGI read _ in a header's name as -. */
-        (void)buffer_append_string(&writer->main,
-                                   "  http-request del-header '^(x.forwarded|forwarded|x.real.ip$|proxy$|"
-                                   "(x.|true.|x.cluster.|fastly.)?client.ip$|cf.connecting.ip$)' -m reg\n"
-                                   "  http-request add-header x-forwarded-for %[var(txn.visitor)]\n"
-                                   "  http-request add-header x-real-ip %[var(txn.visitor)]\n"
-                                   "  http-request add-header x-forwarded-proto https\n"
-                                   "  http-request add-header x-forwarded-host %[req.fhdr(host)]\n");
+        static const char *const forged[] = {
+                "forwarded -m sub", "real-ip -m end",   "real_ip -m end", "client-ip -m end",
+                "client_ip -m end", "cf-connecting-ip", "proxy"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(forged); i++)
+                (void)buffer_printf(&writer->main, "  http-request del-header %s\n", forged[i]);
+        (void)buffer_printf(&writer->main,
+                            "  http-request add-header x-forwarded-for %%[%s]\n"
+                            "  http-request add-header x-real-ip %%[%s]\n"
+                            "  http-request add-header x-forwarded-proto https\n"
+                            "  http-request add-header x-forwarded-host %%[req.fhdr(host)]\n",
+                            visitor_of(writer), visitor_of(writer));
 }
 
 /* The instance gets the path as it came. One with dot segments could lead it out of what was published. */
@@ -292,6 +311,7 @@ static void write_path_rules(Writer *writer) {
                 "  acl by_path var(txn.route) -m str by-path\n"
                 "  acl has_path var(txn.path) -m found\n"
                 "  acl has_dots var(txn.path) -m reg '[/\\\\][.][.]?([/\\\\;?#]|$)'\n"
+                "  http-request set-var(txn.host) " PLAIN_HOST " if by_path\n"
                 "  http-request set-var(txn.path) path,url_dec,regsub(//+,/,g) if by_path\n"
                 "  http-request return " PAGE(
                         400,
@@ -305,30 +325,38 @@ static void write_path_rules(Writer *writer) {
 
 static void write_frontend(Writer *writer, const char *thumbprint) {
         const bool has_proxies = buffer_length(&writer->proxies) > 0;
+        const char *folder = writer->site->folder;
         Buffer *to = &writer->main;
 
         write_listeners(writer);
         if (has_proxies)
                 write_proxies(writer);
         /* After a reload, an old worker may get one more request on each connection. Its routes and limits are out of
-         * date by then, so it hands the request to the new worker. */
-        (void)buffer_append_string(to, "  http-request set-var(txn.route) str(successor) if { stopping } secure\n"
-                                       "  http-request allow if { var(txn.route) -m found }\n");
+         * date by then, so it hands the request to the new worker. No other request ends these rules without a route. */
+        (void)buffer_append_string(to, "  default_backend successor\n"
+                                       "  http-request allow if { stopping } secure\n");
+        /* RFC 8555, section 8.3: the answer is the token and the account's thumbprint, so any machine can give it, even
+         * before it has heard of the name. */
+        (void)buffer_printf(to,
+                            "  http-request return status 200 content-type text/plain lf-string %%[path,field(-1,/)].%s"
+                            " if { path_beg /.well-known/acme-challenge/ }"
+                            " { path_reg '^/[^/]+/[^/]+/[-_A-Za-z0-9]+$' }\n",
+                            thumbprint);
+        /* Nearly all requests spell the name as the map does, and need no regular expression. */
         (void)buffer_printf(
                 to,
-                /* RFC 8555, section 8.3: the answer is the token and the account's thumbprint, so any machine can
-                 * give it, even before it has heard of the name. */
-                "  http-request return status 200 content-type text/plain lf-string %%[path,field(-1,/)].%s"
-                " if { path_reg '^/[.]well-known/acme-challenge/[-_A-Za-z0-9]+$' }\n"
-                "  http-request set-var(txn.host) 'req.fhdr(host),lower,regsub(\"[.]?(:[0-9]*)?$\",\"\")'\n"
-                "  http-request set-var(txn.route) var(txn.host),map_str(%s/hosts.map)\n"
+                "  acl known var(txn.route) -m found\n"
+                "  http-request set-var(txn.route) req.fhdr(host),map_str(%s/hosts.map)\n"
+                "  http-request set-var(txn.host) " PLAIN_HOST " if !known || !secure\n"
+                "  http-request set-var(txn.route) var(txn.host),map_str(%s/hosts.map) if !known\n"
                 "  http-request return " PAGE(
-                        404,
-                        "No site is published under this name.") " unless { var(txn.route) -m found }\n"
-                                                                 "  http-request redirect prefix "
-                                                                 "https://%%[var(txn.host)] code 308 unless secure\n",
-                thumbprint, writer->site->folder);
-        write_visitor(writer, has_proxies);
+                        404, "No site is published under this name.") " if !known\n"
+                                                                      "  http-request redirect prefix "
+                                                                      "https://%%[var(txn.host)] code 308 if !secure\n",
+                folder, folder);
+        if (has_proxies)
+                write_visitor(writer);
+        write_headers(writer);
         if (buffer_length(&writer->path_map) > 0)
                 write_path_rules(writer);
         (void)buffer_append_string(to, "  use_backend %[var(txn.route)]\n");

@@ -59,7 +59,7 @@ static int read_servers(const char *text, json_t *backends) {
         return 0;
 }
 
-/* A server is drained and no longer checked, since maintenance or a failed check would cut the requests that it has. */
+/* A drained server finishes the requests that it has. */
 static int steer_route(const json_t *route, const json_t *backends, StringList *commands) {
         _cleanup_free_ char *backend = haproxy_backend_name(route);
         json_t *running = backend ? json_object_get(backends, backend) : NULL, *is_ready;
@@ -71,17 +71,16 @@ static int steer_route(const json_t *route, const json_t *backends, StringList *
         for (size_t i = 0; i < wanted.length; i++) {
                 server = wanted.items[i];
                 is_ready = json_object_get(running, server);
+                if (!is_ready &&
+                    string_list_take(commands, str_printf("add server %s/%s %s\n", backend, server, server)) < 0)
+                        return -ENOMEM;
                 if (!json_is_true(is_ready) &&
-                    (string_list_take(commands,
-                                      is_ready ? str_printf("enable health %s/%s\n", backend, server)
-                                               : str_printf("add server %s/%s %s\n", backend, server, server)) < 0 ||
-                     string_list_take(commands, str_printf("set server %s/%s state ready\n", backend, server)) < 0))
+                    string_list_take(commands, str_printf("set server %s/%s state ready\n", backend, server)) < 0)
                         return -ENOMEM;
         }
         json_object_foreach (running, server, is_ready)
                 if (json_is_true(is_ready) && !string_list_contains(&wanted, server) &&
-                    (string_list_take(commands, str_printf("set server %s/%s state drain\n", backend, server)) < 0 ||
-                     string_list_take(commands, str_printf("disable health %s/%s\n", backend, server)) < 0))
+                    string_list_take(commands, str_printf("set server %s/%s state drain\n", backend, server)) < 0)
                         return -ENOMEM;
         return 0;
 }

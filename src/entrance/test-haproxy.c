@@ -113,8 +113,6 @@ static void test_steering_adds_before_it_drains(void **state) {
         assert_string_equal(text_of(&all), "add server a.test:x_2by/::1:80 ::1:80\n"
                                            "set server a.test:x_2by/::1:80 state ready\n"
                                            "set server a.test:x_2by/10.0.0.1:80 state drain\n"
-                                           "disable health a.test:x_2by/10.0.0.1:80\n"
-                                           "enable health b.test:/10.0.0.1:80\n"
                                            "set server b.test:/10.0.0.1:80 state ready\n");
 }
 

@@ -35,7 +35,7 @@ static void check_backends(const char *text) {
                      {"  http-request auth ", 9},
                      {"  http-request del-header ", 4},
                      {"  http-request return ", 18},
-                     {"  default-server ", 15}};
+                     {"  default-server ", 13}};
         Slice rest = slice_from(strchr(strstr(text, "  use_backend "), '\n')), line;
 
         while (slice_split(&rest, '\n', &line)) {

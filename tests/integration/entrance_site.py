@@ -10,6 +10,8 @@ import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 KEY, ACCEPT = b"dGhlIHNhbXBsZSBub25jZQ==", b"s3pPLMBiTxaQ9kYGzzhZRbK+xOo="  # the pair of RFC 6455
+CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+CONTEXT.check_hostname, CONTEXT.verify_mode = False, ssl.CERT_NONE
 
 
 class Site(BaseHTTPRequestHandler):
@@ -39,10 +41,8 @@ class Site(BaseHTTPRequestHandler):
 
 
 def connect(address: str, host: str) -> http.client.HTTPConnection:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     connection = http.client.HTTPConnection(host, 80)
-    connection.sock = context.wrap_socket(socket.create_connection((address, 443), 20), server_hostname=host)
+    connection.sock = CONTEXT.wrap_socket(socket.create_connection((address, 443), 20), server_hostname=host)
     return connection
 
 
@@ -100,7 +100,10 @@ def avoid(address: str, host: str, seconds: str) -> None:
 
     def visitor() -> None:
         at = time.monotonic()
-        status = post(connect(address, host))
+        try:
+            status = post(connect(address, host))
+        except (OSError, http.client.HTTPException):
+            status = 0
         lost.extend([status] if status != 200 else [])
         late.extend([at - begun] if status != 200 or time.monotonic() - at > 0.9 else [])
 

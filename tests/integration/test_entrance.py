@@ -272,9 +272,9 @@ def test_a_thousand_names(entrance: Entrance) -> None:
 def test_a_client_certificate_can_manage_it_and_a_read_only_one_can_look(entrance: Entrance) -> None:
     def client(name: str) -> str:
         return (f"faering entrance --endpoint https://{address_of('m2')}:49154 --ca-file /root/{name}/ca.pem "
-                f"--cert-file /root/{name}/{name}.pem --key-file /root/{name}/{name}-key.pem")
+                f"--cert-file /root/{name}/cert.pem --key-file /root/{name}/key.pem")
 
-    entrance.sh("faering cert create ann /root/ann; faering cert create --read-only bob /root/bob")
+    entrance.sh("cd /root; faering cert create ann; faering cert create --read-only bob")
     entrance.sh(f"{client('ann')} limit other.test ::1")
     assert "other.test: ::1" in entrance.sh(f"{client('bob')} show")
     assert "read-only" in entrance.refused(f"{client('bob')} limit other.test none")
