@@ -269,17 +269,6 @@ def test_a_thousand_names(entrance: Entrance) -> None:
     wait_for("their records go", lambda: entrance.sh(f"{STORE} ls /_faering/files/entrance/names").count("\n") < 10, seconds=300)
 
 
-def test_a_client_certificate_can_manage_it_and_a_read_only_one_can_look(entrance: Entrance) -> None:
-    def client(name: str) -> str:
-        return (f"faering entrance --endpoint https://{address_of('m2')}:49154 --ca-file /root/{name}/ca.pem "
-                f"--cert-file /root/{name}/cert.pem --key-file /root/{name}/key.pem")
-
-    entrance.sh("cd /root; faering cert create ann; faering cert create --read-only bob")
-    entrance.sh(f"{client('ann')} limit other.test ::1")
-    assert "other.test: ::1" in entrance.sh(f"{client('bob')} show")
-    assert "read-only" in entrance.refused(f"{client('bob')} limit other.test none")
-
-
 def test_traffic_goes_on_without_a_majority(entrance: Entrance) -> None:
     wait_for("all instances are known", lambda: {entrance.get(SHOP)["machine"] for _ in range(6)} == set(ALL))
     for machine in ("m2", "m3"):

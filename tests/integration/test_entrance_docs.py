@@ -1,4 +1,6 @@
 """The entrance under systemd: its page in the manual, a worker, a restart of fleet, and a restore."""
+import json
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -47,6 +49,32 @@ def test_a_worker_answers_only_while_it_may_have_secrets(reader: HostsReader) ->
     voter.ok("faering", "machine", "disallow-secrets", "m2")
     wait_until("its keys are gone", lambda: worker.run("test", "-e", "/run/faering/entrance").returncode == 1)
     assert not worker.is_active(UNIT) and worker.failed_units() == ""
+
+
+def test_a_client_certificate_can_manage_it_and_a_read_only_one_can_look(reader: HostsReader) -> None:
+    def client(name: str) -> list[str]:
+        return ["faering", "entrance", "--endpoint", f"https://{voter.address}:49154", "--ca-file", f"/root/{name}/ca.pem",
+                "--cert-file", f"/root/{name}/cert.pem", "--key-file", f"/root/{name}/key.pem"]
+
+    voter = reader.hosts[0]
+    voter.sh("cd /root; faering cert create ann; faering cert create --read-only bob")
+    voter.ok(*client("ann"), "limit", "other.test", "::1")
+    assert "other.test: ::1" in voter.ok(*client("bob"), "show")
+    assert "read-only" in voter.run(*client("bob"), "limit", "other.test", "none").stderr
+
+
+def test_an_idle_entrance_reads_nothing(reader: HostsReader) -> None:
+    def reads() -> int:
+        counts = json.loads(voter.sh("curl -fsS --unix-socket /run/faering/store/client.sock http://localhost/v2/stats/store"))
+        return counts["getsSuccess"] + counts["getsFail"]
+
+    def is_quiet() -> bool:
+        before = reads()
+        time.sleep(2)
+        return reads() == before
+
+    voter = reader.hosts[0]
+    wait_until("two seconds pass without a read", is_quiet)
 
 
 def test_haproxy_outlives_fleet_and_comes_back_without_it(reader: HostsReader) -> None:
