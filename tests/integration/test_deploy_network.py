@@ -16,7 +16,7 @@ from machines import Machines
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.in_order]
 
-CHECK = {"test": ["CMD", "wget", "-qO", "/dev/null", "http://127.0.0.1/"], "interval": "200ms", "retries": 50}
+CHECK = {"test": ["CMD", "wget", "-qO", "/dev/null", "http://127.0.0.1/"], "start_period": "1m", "start_interval": "200ms"}
 ON_BRIDGES = {"mac_address": "02:42:ac:11:00:42"}
 
 
