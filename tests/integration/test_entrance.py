@@ -226,13 +226,15 @@ def test_a_refused_configuration_leaves_the_earlier_one_and_instances_still_chan
 
 
 def test_a_restart_of_fleet_a_new_key_and_a_drain_reload_nothing(entrance: Entrance) -> None:
-    worker = entrance.worker("m2")
+    for host in ("pair", "away"):  # the last changes have arrived
+        entrance.wait(f"https://{host}.test/", status=404, through=("m2",))
+    worker, before = entrance.worker("m2"), entrance.certificate("shop.test")
     with entrance.load("shop.test", 100, through="m2") as result:
         entrance.machines.sh("m2", "kill -HUP $(pidof faering-fleet)")
         entrance.sh("faering files replace-key")
         assert "entrance" not in entrance.sh("faering fleet whatif node-loss m2; faering machine drain m2; faering machine uncordon m2")
     assert result["lost"] == [] and entrance.worker("m2") == worker
-    assert entrance.certificate("shop.test")["source"] == "acme"
+    assert entrance.certificate("shop.test") == before
 
 
 def test_machines_can_be_chosen_and_the_others_forget_the_keys(entrance: Entrance) -> None:
