@@ -31,6 +31,7 @@ int haproxy_list_servers(const json_t *route, StringList *to) {
                 if (!name || (!string_list_contains(to, name) && string_list_add(to, name) < 0))
                         return -ENOMEM;
         }
+        string_list_sort(to); /* their order differs between runs of fleet, and must not cause a reload */
         return 0;
 }
 
