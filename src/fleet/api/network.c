@@ -141,7 +141,7 @@ static int read_change(const FleetApi *api, json_t *body, AddressPlan *plan, Err
                 const RegistryMachine *machine = entry->value;
                 const uint32_t address = machine->listed ? address_from_text(machine->record.address ?: "") : 0;
 
-                if ((address ^ plan->start) >> (32 - plan->prefix) == 0)
+                if (address_plan_contains(plan, address))
                         return error_set(error, -EINVAL, "the range %s contains %s, the address of a machine",
                                          address_text(plan->start, plan->prefix).text, machine->record.address);
         }

@@ -91,14 +91,21 @@ static void write_blocks(JsonWriter *json, const uint32_t *blocks, size_t count)
         json_end_array(json);
 }
 
+/* The tunnel cannot lead to an address of its own range. */
+static bool is_endpoint(const AddressPlan *plan, const char *text) {
+        const uint32_t address = address_from_text(text);
+        struct in6_addr parsed;
+
+        return address ? !address_plan_contains(plan, address) : inet_pton(AF_INET6, text, &parsed) == 1;
+}
+
 /* WireGuard knows a peer by its key, so of two machines with one key only the first counts. */
 static bool is_peer(const Draft *draft, const RegistryTunnel *tunnel) {
         const char *key = field_text(tunnel->json, "key"), *address = field_text(tunnel->json, "address");
-        struct in6_addr parsed;
 
         if (str_equals(tunnel->machine, draft->machine) || strspn(key, BASE64) != KEY_DIGITS ||
             !str_equals(key + KEY_DIGITS, "=") || !strchr("AEIMQUYcgkosw048", key[KEY_DIGITS - 1]) ||
-            (!address_from_text(address) && inet_pton(AF_INET6, address, &parsed) != 1))
+            !is_endpoint(&registry_network(draft->registry)->plan, address))
                 return false;
         map_foreach (&registry_network(draft->registry)->tunnels, entry) {
                 const RegistryTunnel *other = entry->value;

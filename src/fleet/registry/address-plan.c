@@ -100,6 +100,10 @@ json_t *address_plan_to_json(const AddressPlan *plan) {
                          address_text(plan->start, plan->prefix).text, "port", (int)plan->port, "mtu", (int)plan->mtu);
 }
 
+bool address_plan_contains(const AddressPlan *plan, uint32_t address) {
+        return address - plan->start < size_of(plan->prefix);
+}
+
 uint32_t address_plan_blocks(const AddressPlan *plan) {
         return size_of(plan->prefix) / 2 / BLOCK_SIZE_OF_MACHINE;
 }

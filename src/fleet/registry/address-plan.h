@@ -26,6 +26,8 @@ int address_plan_change(AddressPlan *plan, const json_t *json, Error *error);
 /* NULL without memory. */
 json_t *address_plan_to_json(const AddressPlan *plan);
 
+bool address_plan_contains(const AddressPlan *plan, uint32_t address);
+
 /* How many blocks there are. */
 uint32_t address_plan_blocks(const AddressPlan *plan);
 uint32_t address_plan_block(const AddressPlan *plan, uint32_t number);

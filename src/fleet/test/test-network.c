@@ -30,8 +30,8 @@ static void on_reachable(void *userdata, int r, const Error *error) {
         (void)error;
 }
 
-static void put_tunnel(Scene *scene, const char *machine, const char *key) {
-        json_auto_t *json = json_pack("{s:i, s:s, s:s}", "format", 1, "key", key, "address", "192.0.2.1");
+static void put_tunnel(Scene *scene, const char *machine, const char *key, const char *address) {
+        json_auto_t *json = json_pack("{s:i, s:s, s:s}", "format", 1, "key", key, "address", address);
 
         assert_int_equal(registry_put_tunnel(scene->bench.registry, machine, json, NULL, NULL), 0);
 }
@@ -68,8 +68,8 @@ static int set_up(void **state) {
                                  0);
         }
         assert_int_equal(registry_create_grant(scene->bench.registry, GRANT_SERVICE, 1, "shop web", NULL, NULL), 0);
-        put_tunnel(scene, "b", KEY("b"));
-        put_tunnel(scene, "c", KEY("c"));
+        put_tunnel(scene, "b", KEY("b"), "192.0.2.2");
+        put_tunnel(scene, "c", KEY("c"), "2001:db8::3");
         put_unit(scene, "web@1.service", BENCH_HASH, WEB, "b");
         put_unit(scene, "web@2.service", BENCH_HASH, WEB, "c");
         report(scene, "b", "web@1.service", (StateRecord){.address = "10.210.1.2"});
@@ -150,14 +150,16 @@ static void test_a_machine_cannot_claim_what_is_not_its_own(void **state) {
         check(scene, "1.3 1.4 2.2", "2.2");
 }
 
-static void test_a_bad_key_costs_only_its_machine_the_tunnel(void **state) {
-        static const char *const keys[] = {KEY("c"), "", "short=", KEY("\n"), KEY("b") "="};
+static void test_a_bad_record_costs_only_its_machine_the_tunnel(void **state) {
+        static const char *const cases[][2] = {
+                {KEY("c"), "192.0.2.2"},     {"", "192.0.2.2"},       {"short=", "192.0.2.2"}, {KEY("\n"), "192.0.2.2"},
+                {KEY("b") "=", "192.0.2.2"}, {KEY("b"), "b.example"}, {KEY("b"), "10.210.9.9"}};
         Scene *scene = *state;
 
-        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 json_auto_t *document = NULL;
 
-                put_tunnel(scene, "b", keys[i]);
+                put_tunnel(scene, "b", cases[i][0], cases[i][1]);
                 document = derive(scene);
                 assert_int_equal(json_array_size(json_object_get(document, "peers")), 1);
                 check_addresses(json_object_get(document, "members"), "2.2");
@@ -217,7 +219,7 @@ int main(void) {
                 cmocka_unit_test_setup_teardown(test_the_fittest_instances_get_the_connections, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_destroyed_unit_may_finish_its_work, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_machine_cannot_claim_what_is_not_its_own, set_up, tear_down),
-                cmocka_unit_test_setup_teardown(test_a_bad_key_costs_only_its_machine_the_tunnel, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_a_bad_record_costs_only_its_machine_the_tunnel, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_instances_outlast_an_outage_of_the_store, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_dead_instance_goes_with_its_place, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_a_name_has_one_owner, set_up, tear_down),
