@@ -4,7 +4,24 @@
 #include "cli/cluster/cluster.h"
 #include "cli/cluster/files-key.h"
 #include "cli/confirm.h"
+#include "cli/request.h"
 #include "cluster/rules/self.h"
+
+#define ENGINE_SOCKET "unix:///run/faering/containers.sock"
+#define ENGINE_PATIENCE (20 * USEC_PER_SEC)
+
+/* The container engine would keep its route into the range, and its tunnel to the former peers, also after a boot. */
+static void end_network(ClusterGroup *group) {
+        Url engine;
+        const HttpCallSpec spec = {
+                .url = &engine, .method = "DELETE", .target = "/faering/network", .head_timeout = ENGINE_PATIENCE};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+        if (url_parse(ENGINE_SOCKET, 0, &engine, NULL) == 0 &&
+            cli_request(&group->loop, group->http, &spec, &answer, NULL) == 0 && answer.status >= 500)
+                cli_complain(group->program, "the cluster network stays on this machine: %s",
+                             cli_text(answer.json, "message"));
+}
 
 int cluster_verb_leave(void *userdata, int argc, char **argv) {
         ClusterGroup *group = userdata;
@@ -31,6 +48,7 @@ int cluster_verb_leave(void *userdata, int argc, char **argv) {
         (void)self_read(group->system, &self, NULL); /* an attempt that was cut short may have removed its files */
         if (command_leave(group->system, &leaving, &error) != 0)
                 return cluster_fail(group, "leave", &error);
+        end_network(group);
         if (*self.cluster)
                 printf("%s does not belong to cluster \"%s\" any more.", self.own.name, self.cluster);
         else
