@@ -63,6 +63,11 @@ def problems(host: Host, kind: str = "") -> list[str]:
     return [f"{one['text']} {one['next']}" for one in json.loads(host.ok("faering", "status", "--json"))["problems"] if kind in ("", one["kind"])]
 
 
+def visit(host: Host) -> set[str]:
+    """Who answers through that machine's entrance."""
+    return set(host.run("curl", "-sfk", "-m", "3", "--resolve", "web.test:443:127.0.0.1", "https://web.test/cgi-bin/who?[1-4]").stdout.split()[::2])
+
+
 @contextlib.contextmanager
 def no_request_is_lost(host: Host) -> Iterator[None]:
     """The caller runs in the container's namespaces without the engine's help, since that may be restarted."""
@@ -113,7 +118,7 @@ def test_a_range_that_overlaps_a_route_is_reported_and_can_be_changed(hosts: Hos
 
 def test_a_name_leads_to_its_instances_on_other_machines(hosts: Hosts) -> None:
     one = hosts[0]
-    write_unit(one, "web@", "Network=shop web", "MachineName=h%i")
+    write_unit(one, "web@", "Network=shop web", "Publish=web.test 80", "MachineName=h%i")
     fleet(one, "submit web@2 web@3")
     address = wait_until("the name exists", lambda: resolve(one, "caller", "web"))
     assert "refused" in one.run("docker", "exec", "caller", "wget", "-O", "-", "http://web/").stderr
@@ -121,6 +126,7 @@ def test_a_name_leads_to_its_instances_on_other_machines(hosts: Hosts) -> None:
     wait_until("both answer", lambda: answering(one, "caller", "web") == {"web2", "web3"})
     assert ask(one, "caller", "web")[1] == address_of(one, "caller")
     assert resolve(one, "caller", "web") == address and resolve(hosts[1], "web2", "web") == address_of(hosts[1], "web2")
+    wait_for("the entrance reaches both", lambda: visit(one), {"web2", "web3"}.__eq__)
 
 
 def test_networks_isolate(hosts: Hosts) -> None:
@@ -196,13 +202,17 @@ def test_a_machine_falls_back_and_returns(hosts: Hosts, released: Path) -> None:
     one, _, three = hosts
     boot(three, released)
     wait_until("the other instance takes all", lambda: answering(one, "caller", "web") == {"web2"})
+    wait_for("the entrance goes on", lambda: visit(one), {"web2"}.__eq__)
     wait_until("the cluster works there", lambda: is_healthy(three))
     one.write("/root/plain.service", f"[Service]\nExecStart=docker run --rm --init --name plain bb sleep 1d\n[X-Fleet]\nMachineID={three.id}\n")
     fleet(one, "start plain")
     wait_for("only that runs there", lambda: three.sh("docker ps --format '{{.Names}}'").split(), ["plain"].__eq__)
     assert "Upgrade all machines first" in one.run("sh", "-c", "cd /root; faering fleet submit web@1").stderr
     fleet(one, "destroy plain")
+    one.write("/root/new/compose.yaml", "services: {web: {image: bb}}\n")
+    assert "Upgrade all machines first" in one.run("faering", "deploy", "--yes", "/root/new/compose.yaml").stderr
     boot(three, BUILD)
+    wait_for("its entrance is back", lambda: visit(three), {"web2", "web3"}.__eq__)
     wait_until("both answer", lambda: answering(one, "caller", "web") == {"web2", "web3"})
 
 
@@ -231,3 +241,5 @@ def test_a_removed_machine_loses_the_tunnel(hosts: Hosts) -> None:
     one.ok("faering", "machine", "remove", "h3", "--yes")
     assert key not in one.sh("wg show all peers")
     assert "h3" not in one.ok("faering", "cluster", "network")
+    three.ok("faering", "cluster", "leave", "--force", "--yes")
+    assert not three.ok("wg", "show", "interfaces").strip() and "10.212." not in three.ok("ip", "route")
