@@ -88,8 +88,8 @@ static int64_t order_time(const json_t *state, const char *host, int64_t now) {
 
         if (!is_ordered(state, host, now))
                 return NEVER;
-        if (json_object_get(record, "renew"))
-                return 0;
+        if (json_object_get(record, "renew")) /* a person waits for it, so it comes before all others */
+                return -1;
         if (failure)
                 return time_of(failure, "retry");
         if (!str_equals(json_text(certificate, "server"), json_text(acme_of(state), "server")))

@@ -97,6 +97,16 @@ static void test_failures_pause_until_something_changes(void **state) {
         assert_non_null(plan_at(f, NOW)->order);
 }
 
+static void test_an_order_that_a_person_waits_for_comes_first(void **state) {
+        Fixture *f = *state;
+
+        succeed(f);
+        json_array_insert_new(f->routes, 0, json_pack("{ss}", "host", "new.test"));
+        assert_string_equal(plan_at(f, NOW)->order, "new.test");
+        assert_int_equal(entrance_note_renewal(f->record, f->state, HOST, NOW), 0);
+        assert_string_equal(plan_at(f, NOW)->order, HOST);
+}
+
 static void test_the_server_decides_what_is_ordered(void **state) {
         Fixture *f = *state;
 
@@ -138,6 +148,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(test_certificates_are_renewed_after_two_thirds, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_failures_pause_until_something_changes, set_up, tear_down),
+                cmocka_unit_test_setup_teardown(test_an_order_that_a_person_waits_for_comes_first, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_the_server_decides_what_is_ordered, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_an_own_certificate_counts_until_it_expires, set_up, tear_down),
                 cmocka_unit_test_setup_teardown(test_an_unpublished_name_keeps_its_ordered_certificate, set_up,
