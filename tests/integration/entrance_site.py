@@ -66,6 +66,7 @@ def visit(address: str, host: str, least: str, until: str) -> None:
             except (OSError, http.client.HTTPException) as error:
                 results.append(repr(error))
                 connection = None
+            time.sleep(0.01)  # visitors share their machine's processors with what they watch
 
     visitors = [threading.Thread(target=visitor, args=(keeps,)) for keeps in (False, True, True)]
     for one in visitors:
