@@ -50,11 +50,27 @@ static void add_machine(Table *table, const json_t *machine) {
                                                                 : "ready");
 }
 
+static int compare_names(const void *a, const void *b) {
+        return strverscmp(cli_text(*(const json_t *const *)a, "hostname"),
+                          cli_text(*(const json_t *const *)b, "hostname"));
+}
+
+static void add_machines(Table *table, const json_t *machines) {
+        const size_t count = json_array_size(machines);
+        _cleanup_free_ const json_t **sorted = calloc(count + 1, sizeof(*sorted));
+
+        if (!sorted)
+                return;
+        for (size_t i = 0; i < count; i++)
+                sorted[i] = json_array_get(machines, i);
+        qsort(sorted, count, sizeof(*sorted), compare_names);
+        for (size_t i = 0; i < count; i++)
+                add_machine(table, sorted[i]);
+}
+
 static void print_network(const json_t *network) {
         static const char *const headings[] = {"MACHINE", "ADDRESSES", "STATE"};
         _cleanup_table_ Table table = {0};
-        const json_t *machine;
-        size_t i;
 
         if (*cli_text(network, "problem")) {
                 printf("The settings are not known: %s.\n", cli_text(network, "problem"));
@@ -67,10 +83,9 @@ static void print_network(const json_t *network) {
                 return;
         }
         table_init(&table, ARRAY_SIZE(headings));
-        for (i = 0; i < ARRAY_SIZE(headings); i++)
+        for (size_t i = 0; i < ARRAY_SIZE(headings); i++)
                 (void)table_add(&table, headings[i]);
-        json_array_foreach (json_object_get(network, "machines"), i, machine)
-                add_machine(&table, machine);
+        add_machines(&table, json_object_get(network, "machines"));
         table_print(&table, TABLE_SPACES, true);
 }
 
