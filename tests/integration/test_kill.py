@@ -53,11 +53,15 @@ class Load:
                     writer.close()
 
 
-async def wait_for(what, seconds: float, text: str) -> None:
+async def wait_for(what, seconds: float, describe) -> None:
     end = time.monotonic() + seconds
     while not what():
-        assert time.monotonic() < end, text
+        assert time.monotonic() < end, describe()
         await asyncio.sleep(0.002)
+
+
+def describe_members(cluster: Cluster) -> str:
+    return "".join(f"\n{store.name} (exit code {store.process.poll()}):\n" + "\n".join(store.log.read_text().splitlines()[-10:]) for store in cluster.stores)
 
 
 async def kill_under_load(cluster: Cluster, kills: int, wanted: int, seed: int) -> Load:
@@ -70,10 +74,10 @@ async def kill_under_load(cluster: Cluster, kills: int, wanted: int, seed: int) 
             # a majority that is up must make progress between two kills
             target = max(len(load.acknowledged) + 20, wanted * (kill + 1) // kills)
             await wait_for(lambda: len(load.acknowledged) >= target and load.in_flight >= IN_FLIGHT_MIN, 30,
-                           f"seed {seed}: no progress after kill {kill}: {len(load.acknowledged)} acknowledged, "
-                           f"{load.in_flight} in flight")
+                           lambda: f"seed {seed}: no progress after kill {kill}: {len(load.acknowledged)} of {target} acknowledged, "
+                                   f"{load.in_flight} in flight, {sum(worker.done() for worker in workers)} writers have ended{describe_members(cluster)}")
             await asyncio.sleep(chance.random() * 0.02)
-            await wait_for(lambda: load.in_flight >= IN_FLIGHT_MIN, 30, "too few writes in flight")
+            await wait_for(lambda: load.in_flight >= IN_FLIGHT_MIN, 30, lambda: "too few writes in flight")
             victims = cluster.stores if chance.random() < 0.3 else [chance.choice(cluster.stores)]
             fewest = min(fewest, load.in_flight)
             for store in victims:
