@@ -36,6 +36,11 @@ static inline const char *cli_text(const json_t *object, const char *key) {
         return json_string_value(json_object_get(object, key)) ?: "";
 }
 
+/* A member of an object as a whole number; 0 when it is none. */
+static inline long long cli_number(const json_t *object, const char *key) {
+        return json_integer_value(json_object_get(object, key));
+}
+
 /* Whether a member of an object is true. */
 static inline bool cli_flag(const json_t *object, const char *key) {
         return json_is_true(json_object_get(object, key));

@@ -16,10 +16,6 @@ static void options_deinit(NetworkOptions *options) {
         free(options->mtu);
 }
 
-static long long number(const json_t *object, const char *key) {
-        return json_integer_value(json_object_get(object, key));
-}
-
 /* `change` NULL only reads. Returns the exit code. */
 static int ask(FleetGroup *group, const json_t *change, CliAnswer *answer) {
         _cleanup_free_ char *body = change ? json_dumps(change, JSON_COMPACT) : NULL;
@@ -76,9 +72,9 @@ static void print_network(const json_t *network) {
                 printf("The settings are not known: %s.\n", cli_text(network, "problem"));
                 return;
         }
-        printf("Range %s, UDP port %lld, MTU %lld\n", cli_text(network, "range"), number(network, "port"),
-               number(network, "mtu"));
-        if (number(network, "blocks") == 0) {
+        printf("Range %s, UDP port %lld, MTU %lld\n", cli_text(network, "range"), cli_number(network, "port"),
+               cli_number(network, "mtu"));
+        if (cli_number(network, "blocks") == 0) {
                 printf("No unit uses the cluster network yet.\n");
                 return;
         }
@@ -102,12 +98,13 @@ static json_t *to_value(const char *text) {
 static int confirm_change(const json_t *network, const NetworkOptions *options, Error *error) {
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
 
-        if (options->range && !str_equals(options->range, cli_text(network, "range")) && number(network, "units") > 0)
+        if (options->range && !str_equals(options->range, cli_text(network, "range")) &&
+            cli_number(network, "units") > 0)
                 (void)buffer_printf(&facts,
                                     "All containers of the cluster network get new addresses, so fleet starts "
                                     "their units again, all at once. There are %lld such units. ",
-                                    number(network, "units"));
-        if (options->port && number(network, "units") > 0)
+                                    cli_number(network, "units"));
+        if (options->port && cli_number(network, "units") > 0)
                 (void)buffer_printf(&facts, "UDP port %.20s must be open between all machines. ", options->port);
         if (buffer_length(&facts) == 0)
                 return 0;

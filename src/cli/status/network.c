@@ -2,10 +2,6 @@
 #include "cli/request.h"
 #include "cli/status/judge.h"
 
-static long long number(const json_t *object, const char *key) {
-        return json_integer_value(json_object_get(object, key));
-}
-
 /* The machine's own answer; NULL: it has given none. */
 static const json_t *tunnel_of(const Judge *judge, const char *id) {
         return json_object_get(json_object_get(judge->facts, "tunnels"), id);
@@ -27,7 +23,7 @@ static void judge_member(Judge *judge, const json_t *network, const json_t *mach
                         str_printf("The cluster network does not work on %s: %s.", id, problem_of(judge, machine)),
                         strdup("Units with Network= wait there, and start by themselves when it works."));
         else if (json_array_size(json_object_get(machine, "blocks")) == 0 &&
-                 number(network, "blocks") >= number(network, "blocksMax"))
+                 cli_number(network, "blocks") >= cli_number(network, "blocksMax"))
                 judge_add_problem(
                         judge, "network", id,
                         str_printf("The range %s has no addresses left for %s.", cli_text(network, "range"), id),
@@ -89,7 +85,7 @@ static bool judge_worst(Judge *judge, const json_t *network, json_t *machines) {
                            cli_text(machine, "id"), buffer_string(&names) ?: ""),
                 str_printf("Open UDP port %lld between these machines, in their firewalls and in that of "
                            "your provider.",
-                           number(network, "port")));
+                           cli_number(network, "port")));
         return json_array_remove(machines, worst) == 0;
 }
 
@@ -98,9 +94,9 @@ void judge_network(Judge *judge) {
         json_auto_t *machines = json_copy(json_object_get(network, "machines"));
         size_t i;
 
-        if (number(network, "units") == 0)
+        if (cli_number(network, "units") == 0)
                 return;
-        if (*cli_text(network, "problem") || number(network, "unreadable") > 0)
+        if (*cli_text(network, "problem") || cli_number(network, "unreadable") > 0)
                 judge_add_problem(judge, "network", "",
                                   str_printf("The cluster network cannot change: %s.",
                                              *cli_text(network, "problem")
@@ -109,7 +105,7 @@ void judge_network(Judge *judge) {
                                   strdup("Bring all machines to the release that has written them."));
         json_array_foreach (machines, i, machine)
                 judge_member(judge, network, machine);
-        if (number(network, "names") >= number(network, "namesMax"))
+        if (cli_number(network, "names") >= cli_number(network, "namesMax"))
                 judge_add_problem(
                         judge, "network", "",
                         str_printf("The range %s has no addresses left for names.", cli_text(network, "range")),

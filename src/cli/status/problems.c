@@ -9,10 +9,6 @@
 #include "cli/status/report.h"
 #include "cluster/rules/text.h"
 
-static long long number(const json_t *object, const char *key) {
-        return json_integer_value(json_object_get(object, key));
-}
-
 void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next) {
         _cleanup_free_ char *named = text ? machine_names_apply(&judge->names, text) : NULL;
         json_t *problem =
@@ -171,8 +167,8 @@ static void judge_disk(Judge *judge, const json_t *machine) {
         judge_add_problem(
                 judge, "disk-full", name,
                 str_printf("A disk of %s is nearly full: %s of %s are free for %s. The machine gets no new units.",
-                           name, amount_of_bytes((uint64_t)number(disk, "free")).text,
-                           amount_of_bytes((uint64_t)number(disk, "size")).text, cli_text(disk, "path")),
+                           name, amount_of_bytes((uint64_t)cli_number(disk, "free")).text,
+                           amount_of_bytes((uint64_t)cli_number(disk, "size")).text, cli_text(disk, "path")),
                 str_printf(
                         "Make room there. \"docker image prune -a\" on %s removes the images that no container uses.",
                         name));
@@ -219,7 +215,7 @@ static void judge_unit(Judge *judge, const json_t *trouble) {
         };
         const char *unit = cli_text(trouble, "unit"), *machine = cli_text(trouble, "machine"),
                    *why = cli_text(trouble, "why");
-        const long long others = number(trouble, "machines") - 1;
+        const long long others = cli_number(trouble, "machines") - 1;
         const bool is_current = judge->has_majority && cli_flag(judge->fleet, "current");
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         const char *mark;
@@ -251,7 +247,7 @@ static bool is_overdue(long long age, long long every) {
 
 static void judge_backup(Judge *judge) {
         const json_t *backup = json_object_get(judge->facts, "backup");
-        const long long age = max_of(number(judge->facts, "now") - number(backup, "time"), 0LL);
+        const long long age = max_of(cli_number(judge->facts, "now") - cli_number(backup, "time"), 0LL);
         const char *machine = cli_text(backup, "machine"), *failure = cli_text(backup, "failure");
 
         if (*cli_text(judge->facts, "backupTrouble"))
@@ -264,12 +260,12 @@ static void judge_backup(Judge *judge) {
                                   str_printf("The last regular backup has failed on %s: %s.",
                                              cli_text(backup, "failedOn"), failure),
                                   strdup("Correct that, and run \"systemctl start faering-backup\" there."));
-        else if (is_overdue(age, number(backup, "every")))
+        else if (is_overdue(age, cli_number(backup, "every")))
                 judge_add_problem(
                         judge, "backup", machine,
                         str_printf("The backup is overdue: %s made the last one %s ago, and one is due every %s.",
                                    machine, amount_of_seconds((uint64_t)age).text,
-                                   amount_of_seconds((uint64_t)number(backup, "every")).text),
+                                   amount_of_seconds((uint64_t)cli_number(backup, "every")).text),
                         str_printf("\"systemctl status faering-backup.timer\" on %s says why. If you want no regular "
                                    "backups, run \"faering store rm " BACKUP_RECORD_KEY "\".",
                                    machine));
@@ -307,7 +303,7 @@ static void judge_all(Judge *judge) {
         judge_unfinished(judge);
         judge_versions(judge);
         judge_backup(judge);
-        judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), number(judge->facts, "now"),
+        judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), cli_number(judge->facts, "now"),
                                              judge->problems, judge->notes) < 0;
 }
 
