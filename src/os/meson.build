@@ -16,10 +16,11 @@ os_sources = files(
   'process-options.c',
   'process.c',
   'run-program.c',
+  'socket-holder.c',
   'socket-owner.c',
 )
 os_dependencies = [base_dep, libuv, libsystemd_headers, libdl, libmnl]
 libos = static_library('os', os_sources, include_directories: source_root, dependencies: os_dependencies)
 os_dep = declare_dependency(link_with: libos, dependencies: os_dependencies)
 
-unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'link', 'neighbor', 'process', 'socket-owner']}]
+unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'link', 'neighbor', 'process', 'socket-holder', 'socket-owner']}]

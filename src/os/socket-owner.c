@@ -22,7 +22,6 @@ enum {
         ID_DIGITS = 64,
         DEPTH_MAX = 32, /* of control groups */
         PROC_FILE_MAX = 1 << 20,
-        NAME_ROOM = 300,
 };
 
 /* ---- the connection ---- */
@@ -142,65 +141,53 @@ static int find_group(const char *folder, uint64_t id, unsigned depth, Buffer *p
         return r;
 }
 
-/* By the group's id. UNKNOWN where that is the hierarchy's top, which is what sockets have on machines that use version 1. */
-static SocketPlace place_by_group(uint64_t id) {
+/* The place is UNKNOWN for the hierarchy's top, which is what sockets have on machines that use version 1. False: the group is not to be found. */
+static bool look_up_group(uint64_t id, SocketPlace *ret) {
         _cleanup_buffer_ Buffer mounts = BUFFER_INIT, own = BUFFER_INIT, path = BUFFER_INIT;
         _cleanup_cgroup_places_ CgroupPlaces places = {0};
         struct stat top;
 
-        if (id == 0 || file_read("/proc/self/mountinfo", PROC_FILE_MAX, &mounts, NULL) < 0 ||
+        *ret = SOCKET_PLACE_UNKNOWN;
+        if (file_read("/proc/self/mountinfo", PROC_FILE_MAX, &mounts, NULL) < 0 ||
             file_read("/proc/self/cgroup", PROC_FILE_MAX, &own, NULL) < 0 ||
-            cgroup_places_read(buffer_slice(&mounts), buffer_slice(&own), &places) < 0 || !places.unified.top)
-                return SOCKET_PLACE_UNKNOWN;
-        if (stat(places.unified.top, &top) < 0 || top.st_ino == id || find_group(places.unified.top, id, 0, &path) <= 0)
-                return SOCKET_PLACE_UNKNOWN;
-        return cgroup_path_is_container(buffer_slice(&path)) ? SOCKET_PLACE_CONTAINER : SOCKET_PLACE_MACHINE;
+            cgroup_places_read(buffer_slice(&mounts), buffer_slice(&own), &places) < 0 || !places.unified.top ||
+            stat(places.unified.top, &top) < 0)
+                return false;
+        if (top.st_ino == id)
+                return true;
+        if (find_group(places.unified.top, id, 0, &path) <= 0)
+                return false;
+        *ret = cgroup_path_is_container(buffer_slice(&path)) ? SOCKET_PLACE_CONTAINER : SOCKET_PLACE_MACHINE;
+        return true;
 }
 
-static bool holds_socket(const char *pid, const char *wanted) {
-        char path[NAME_ROOM + 64], target[64];
-        struct dirent *entry;
-        bool found = false;
-        DIR *opened;
+/* The answer is kept: in version 2 a group cannot be renamed, and its id is never given to another. */
+static SocketPlace place_by_group(SocketOwnerCache *cache, uint64_t id) {
+        SocketPlace place;
 
-        (void)snprintf(path, sizeof(path), "/proc/%s/fd", pid);
-        opened = opendir(path);
-        while (opened && !found && (entry = readdir(opened))) {
-                ssize_t n = readlinkat(dirfd(opened), entry->d_name, target, sizeof(target) - 1);
-
-                target[n > 0 ? n : 0] = '\0';
-                found = str_equals(target, wanted);
-        }
-        if (opened)
-                (void)closedir(opened);
-        return found;
-}
-
-/* By the groups of each process that holds the socket: one in a container is enough. Only root sees the files of others. */
-static SocketPlace place_by_process(uint64_t inode) {
-        SocketPlace place = SOCKET_PLACE_UNKNOWN;
-        DIR *processes = opendir("/proc");
-        struct dirent *entry;
-        char wanted[64];
-
-        (void)snprintf(wanted, sizeof(wanted), "socket:[%llu]", (unsigned long long)inode);
-        while (processes && place != SOCKET_PLACE_CONTAINER && (entry = readdir(processes))) {
-                _cleanup_buffer_ Buffer groups = BUFFER_INIT;
-                char path[NAME_ROOM + 64];
-
-                if (!isdigit((unsigned char)entry->d_name[0]) || !holds_socket(entry->d_name, wanted))
-                        continue;
-                (void)snprintf(path, sizeof(path), "/proc/%s/cgroup", entry->d_name);
-                if (file_read(path, PROC_FILE_MAX, &groups, NULL) >= 0)
-                        place = cgroup_path_is_container(buffer_slice(&groups)) ? SOCKET_PLACE_CONTAINER
-                                                                                : SOCKET_PLACE_MACHINE;
-        }
-        if (processes)
-                (void)closedir(processes);
+        if (id == 0)
+                return SOCKET_PLACE_UNKNOWN;
+        for (size_t i = 0; i < ARRAY_SIZE(cache->groups); i++)
+                if (cache->groups[i].id == id)
+                        return cache->groups[i].place;
+        if (look_up_group(id, &place))
+                cache->groups[cache->added++ % ARRAY_SIZE(cache->groups)] = (SocketGroup){id, place};
         return place;
 }
 
-int socket_owner_find(const struct sockaddr_storage *near, const struct sockaddr_storage *far, SocketOwner *ret) {
+/* By the groups that its holder has now. These are read each time, because a process can be moved and its id used again. */
+static SocketPlace place_by_process(SocketOwnerCache *cache, uint64_t inode) {
+        const pid_t pid = socket_holder_find(&cache->holders, "/proc", inode);
+        _cleanup_free_ char *path = pid > 0 ? str_printf("/proc/%d/cgroup", (int)pid) : NULL;
+        _cleanup_buffer_ Buffer groups = BUFFER_INIT;
+
+        if (!path || file_read(path, PROC_FILE_MAX, &groups, NULL) < 0)
+                return SOCKET_PLACE_UNKNOWN;
+        return cgroup_path_is_container(buffer_slice(&groups)) ? SOCKET_PLACE_CONTAINER : SOCKET_PLACE_MACHINE;
+}
+
+int socket_owner_find(SocketOwnerCache *cache, const struct sockaddr_storage *near, const struct sockaddr_storage *far,
+                      SocketOwner *ret) {
         Found found = {0};
         int r = ask_kernel(near, far, &found);
 
@@ -211,8 +198,8 @@ int socket_owner_find(const struct sockaddr_storage *near, const struct sockaddr
                 return -ENOENT;
         *ret = (SocketOwner){.uid = found.uid};
         if (found.uid == 0)
-                ret->place = place_by_group(found.cgroup);
+                ret->place = place_by_group(cache, found.cgroup);
         if (found.uid == 0 && ret->place == SOCKET_PLACE_UNKNOWN)
-                ret->place = place_by_process(found.inode);
+                ret->place = place_by_process(cache, found.inode);
         return 0;
 }

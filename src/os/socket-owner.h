@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "base/str.h"
+#include "os/socket-holder.h"
 
 typedef enum SocketPlace {
         SOCKET_PLACE_UNKNOWN, /* the kernel does not tell, or the process is not to be seen */
@@ -19,9 +20,24 @@ typedef struct SocketOwner {
         SocketPlace place; /* UNKNOWN for others than root: it is looked for only there */
 } SocketOwner;
 
-/* `near` and `far` are the two ends as the asking one sees them. Blocks for well under a millisecond, longer where control groups are not of
- * version 2. -ENOENT: no process in this network namespace holds the far end, or not any more. Other errors: the kernel cannot be asked. */
-int socket_owner_find(const struct sockaddr_storage *near, const struct sockaddr_storage *far, SocketOwner *ret);
+typedef struct SocketGroup {
+        uint64_t id;
+        SocketPlace place;
+} SocketGroup;
+
+enum { SOCKET_GROUPS_KEPT = 16 };
+
+/* What spares a client's further connections the search through the machine's groups or processes. All zero at first. */
+typedef struct SocketOwnerCache {
+        SocketGroup groups[SOCKET_GROUPS_KEPT];
+        size_t added;
+        SocketHolders holders;
+} SocketOwnerCache;
+
+/* `near` and `far` are the two ends as the asking one sees them. Blocks for well under a millisecond, and longer for the first connection of
+ * a client of root. -ENOENT: no process in this network namespace holds the far end, or not any more. Other errors: the kernel cannot be asked. */
+int socket_owner_find(SocketOwnerCache *cache, const struct sockaddr_storage *near, const struct sockaddr_storage *far,
+                      SocketOwner *ret);
 
 /* Whether a control group is a container's, by its path or that of a group above: OCI engines name it by the container's id of 64 digits,
  * wherever a --cgroup-parent puts it. Pure. */

@@ -50,7 +50,7 @@ static void check_own(int family) {
         Pair pair = pair_new(family);
         SocketOwner owner = {.uid = 12345};
 
-        assert_int_equal(socket_owner_find(&pair.near, &pair.far, &owner), 0);
+        assert_int_equal(socket_owner_find(&(SocketOwnerCache){0}, &pair.near, &pair.far, &owner), 0);
         assert_int_equal(owner.uid, getuid());
         pair_close(&pair);
 }
@@ -67,9 +67,24 @@ static void test_a_connection_whose_client_is_gone_belongs_to_nobody(void **stat
 
         (void)state;
         (void)close(pair.client); /* the kernel keeps it for a while, and names root as its owner */
-        assert_int_equal(socket_owner_find(&pair.near, &pair.far, &owner), -ENOENT);
+        assert_int_equal(socket_owner_find(&(SocketOwnerCache){0}, &pair.near, &pair.far, &owner), -ENOENT);
         pair.client = -1;
         pair_close(&pair);
+}
+
+static void test_a_second_connection_has_the_place_of_the_first(void **state) {
+        Pair first = pair_new(AF_INET), second = pair_new(AF_INET);
+        SocketOwnerCache cache = {0};
+        SocketOwner one, other;
+
+        (void)state;
+        assert_int_equal(socket_owner_find(&cache, &first.near, &first.far, &one), 0);
+        assert_int_equal(socket_owner_find(&cache, &second.near, &second.far, &other), 0);
+        assert_int_equal(one.place != SOCKET_PLACE_UNKNOWN, getuid() == 0);
+        assert_int_equal(other.place, one.place);
+        assert_in_range(cache.added, 0, 1);
+        pair_close(&first);
+        pair_close(&second);
 }
 
 static void test_containers_are_known_by_their_groups(void **state) {
@@ -98,6 +113,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_owner_of_a_connection_is_found),
                 cmocka_unit_test(test_a_connection_whose_client_is_gone_belongs_to_nobody),
+                cmocka_unit_test(test_a_second_connection_has_the_place_of_the_first),
                 cmocka_unit_test(test_containers_are_known_by_their_groups),
         };
 

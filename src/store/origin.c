@@ -7,9 +7,10 @@
 
 /* On the machine itself only root may, and not that of a container which shares the network. */
 static GuardOrigin judge_local(const struct sockaddr_storage *own, const struct sockaddr_storage *peer) {
+        static SocketOwnerCache cache; /* requests are judged on the loop's thread only */
         SocketOwner owner;
 
-        if (socket_owner_find(own, peer, &owner) < 0)
+        if (socket_owner_find(&cache, own, peer, &owner) < 0)
                 return GUARD_STRANGER;
         return owner.uid == 0 && owner.place == SOCKET_PLACE_MACHINE ? GUARD_TRUSTED : GUARD_STRANGER;
 }
