@@ -1,8 +1,6 @@
 """Members are killed under load, again and again: what was acknowledged stays, and all members agree in the end."""
 import asyncio
-import os
 import random
-import socket
 import time
 
 import pytest
@@ -10,23 +8,7 @@ from stores import Cluster, Store
 
 WORKERS = 128
 IN_FLIGHT_MIN = 64
-NOBODY = 65534
 OPTIONS = ["--heartbeat-interval", "20", "--election-timeout", "200", "--snapshot-count", "1000"]
-
-
-async def connect(port: int):
-    """As an ordinary user. Where control groups do not tell a member whether root's socket is a container's, it looks at every open
-    file of the machine. Beside other tests, that takes longer for all these writers than the test waits."""
-    client = socket.socket()
-    try:
-        client.setblocking(False)
-        if os.geteuid() == 0:
-            os.fchown(client.fileno(), NOBODY, -1)
-        await asyncio.get_running_loop().sock_connect(client, ("127.0.0.1", port))
-        return await asyncio.open_connection(sock=client)
-    except BaseException:
-        client.close()
-        raise
 
 
 class Load:
@@ -60,7 +42,7 @@ class Load:
             turn += 1
             writer = None
             try:
-                reader, writer = await connect(self.stores[turn % len(self.stores)].client)
+                reader, writer = await asyncio.open_connection("127.0.0.1", self.stores[turn % len(self.stores)].client)
                 while not self.stopping:
                     sequence += 1
                     await self.one(reader, writer, f"/w{number}/{sequence}", f"{number}.{sequence}")
