@@ -13,7 +13,7 @@ from machines import Machines
 SITE = "/root/site.py"
 SITE_TEXT = Path(__file__).with_name("entrance_site.py").read_text()
 UNIT = "faering-entrance.service"
-SLOW_SECONDS = 120  # an order starts hundreds of processes
+SLOW_SECONDS = 120  # a change may need new keys, and a check and a reload on each machine
 
 
 def address_of(machine: str) -> str:
@@ -84,13 +84,15 @@ class Entrance:
 s.send(b"show info\\n"); print(s.makefile().read())' | sed -n 's/^Pid: //p'""").strip()
 
     @contextlib.contextmanager
-    def visitor(self, *words: str) -> Iterator[subprocess.Popen]:
-        with subprocess.Popen(self.machines.command("exec", "m1", "--", "python3", SITE, *words), stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, text=True) as process:
+    def background(self, *command: str) -> Iterator[subprocess.Popen]:
+        with subprocess.Popen(self.machines.command("exec", "m1", "--", *command), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
             try:
                 yield process
             finally:
                 process.kill()
+
+    def visitor(self, *words: str) -> contextlib.AbstractContextManager[subprocess.Popen]:
+        return self.background("python3", SITE, *words)
 
     @contextlib.contextmanager
     def load(self, host: str, least: int, through: str = "m1") -> Iterator[dict]:

@@ -8,6 +8,8 @@ import pytest
 from fleets import wait_for
 
 FOLDER = "/root/pebble"
+SILENCE_SECONDS = 50  # between two steps of an order
+STEPS_MAX = 500
 needs_pebble = pytest.mark.skipif(not all(shutil.which(name, path="/usr/sbin:/usr/bin") for name in ("pebble", "haproxy", "dehydrated")),
                                   reason="needs pebble, haproxy and dehydrated")
 
@@ -20,6 +22,7 @@ class Pebble:
     """
 
     ROOT = f"{FOLDER}/root.pem"
+    DELIVERED, INVALID = "POST /certZ/", "set INVALID by completed challenge"  # how its log ends an order
 
     def __init__(self, sh: Callable[[str], str], address: str, names_lead_to: str = "", bad_nonces: int = 0):
         self.sh, self.url = sh, f"https://{address}:14000/dir"
@@ -40,6 +43,21 @@ class Pebble:
     def choose(self) -> str:
         """Makes the cluster order from Pebble. The machine must be a voter."""
         return self.sh(f"faering entrance acme {self.url} --root {FOLDER}/tls.pem --yes 2>&1")
+
+    def follow(self, end: str, times: int = 1) -> None:
+        """Waits until the log has had `end` so often, and fails when orders stand still before that.
+
+        An order is hundreds of processes, one after the other. How long it takes depends on what else the processors do, so each step is awaited.
+        """
+        log = ""
+        for _ in range(STEPS_MAX):
+            if log.count(end) >= times:
+                return
+            before = log
+            log = self.sh(f"cd {FOLDER}; timeout {SILENCE_SECONDS} tail -f -c +{len(before.encode()) + 1} pebble.log | head -c 1 >/dev/null; cat pebble.log")
+            if log == before:
+                break
+        raise AssertionError(f"Pebble has logged {end!r} {log.count(end)} of {times} times:\n{log[-2000:]}")
 
     def point(self, host: str, address: str) -> None:
         for path, body in (("clear-a", {"host": host}), ("add-a", {"host": host, "addresses": [address]})):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 from certificates import Authority
-from entrances import SITE, SLOW_SECONDS, UNIT, Entrance, address_of, site_unit
+from entrances import SITE, UNIT, Entrance, address_of, site_unit
 from fleets import wait_for
 from machines import Machines
 from pebble import Pebble, needs_pebble
@@ -182,10 +182,12 @@ def test_one_machine_orders_for_all_and_a_renewal_loses_no_request(entrance: Ent
     entrance.sh(f"faering entrance acme {pebble.url} --yes")
     wait_for("its root is missed", lambda: "is not trusted" in problems(entrance))
     assert "terms" in pebble.choose()
+    pebble.follow(Pebble.DELIVERED)
     entrance.wait(SHOP, "--cacert", Pebble.ROOT, through=ALL)
     (first,) = {entrance.serial("shop.test", machine) for machine in ALL}
-    with entrance.load("shop.test", 300) as result:
-        assert "Pebble" in entrance.sh("faering entrance renew shop.test")
+    with entrance.load("shop.test", 300) as result, entrance.background("faering", "entrance", "renew", "shop.test") as renewal:
+        pebble.follow(Pebble.DELIVERED, 2)
+        assert "Pebble" in renewal.communicate()[0] and renewal.returncode == 0
         wait_for("the new one is served", lambda: entrance.serial("shop.test") != first)
     assert result["lost"] == []
 
@@ -197,7 +199,8 @@ def test_a_failed_order_says_why(entrance: Entrance, pebble: Pebble) -> None:
     pebble.point("away.test", "10.66.0.200")
     pebble.point("closed.test", address_of("m3"))
     entrance.start("wrong", site_unit("wrong", 8005, "away.test", "closed.test", fleet="MachineName=m1"))
-    text = wait_for("both have failed", lambda: problems(entrance), lambda text: text.count("has failed") == 2, SLOW_SECONDS)
+    pebble.follow(Pebble.INVALID, 2)
+    text = wait_for("both have failed", lambda: problems(entrance), lambda text: text.count("has failed") == 2)
     assert "away.test has failed: DNS points elsewhere" in text and f"closed.test has failed: port 80 of {address_of('m3')} is closed" in text
     assert "local CA; the order failed" in entrance.sh("faering entrance list")
     entrance.wait("https://away.test/", "--cacert", "/root/local.pem")

@@ -93,8 +93,10 @@ def test_haproxy_outlives_fleet_and_comes_back_without_it(reader: HostsReader) -
 @pytest.mark.full
 def test_refused_nonces_do_not_fail_an_order_and_a_restore_needs_none(reader: HostsReader) -> None:
     voter, other = reader.hosts
-    Pebble(voter.sh, voter.address, bad_nonces=4).choose()
-    wait_until("it is ordered", lambda: answers(voter, voter.address, Pebble.ROOT), seconds=180)
+    pebble = Pebble(voter.sh, voter.address, bad_nonces=4)
+    pebble.choose()
+    pebble.follow(Pebble.DELIVERED)
+    wait_until("it is ordered", lambda: answers(voter, voter.address, Pebble.ROOT))
     other.sh("faering cluster leave --yes")
     for host in (voter, other):
         host.write("/root/passphrase", "a long passphrase\n", 0o600)
