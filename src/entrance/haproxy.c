@@ -15,6 +15,10 @@
 #define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
 #define PLAIN_HOST "'req.fhdr(host),lower,regsub(\"[.]?(:[0-9]*)?$\",\"\")'"
 #define PAGE(status, text) "status " #status " content-type text/plain string \"" text "\\n\""
+#define PAGE_NO_INSTANCE PAGE(503, "This site is published, but no instance of its service answers.")
+#define PAGE_NO_SITE PAGE(404, "No site is published under this name.")
+#define PAGE_NO_PATH PAGE(404, "Nothing is published at this path.")
+#define PAGE_BAD_PATH PAGE(400, "The path has dot segments or an invalid escape.")
 
 /* Trusted proxies in a row whose X-Forwarded-For is followed. */
 enum { PROXY_HOPS_MAX = 4 };
@@ -214,7 +218,7 @@ static void write_general(Writer *writer) {
                             "  option redispatch 1\n"
                             "  option idle-close-on-response\n"
                             /* The kernel ends connections to a dead machine. Cutting them when a check fails would also
- * cut requests that are about to try another instance. */
+                             * cut requests that are about to try another instance. */
                             "  option srvtcpka\n"
                             "  srvtcpka-idle 20s\n"
                             "  srvtcpka-intvl 10s\n"
@@ -227,15 +231,12 @@ static void write_general(Writer *writer) {
                             "  timeout client-fin 30s\n"
                             "  timeout server 10m\n"
                             "  timeout tunnel 24h\n"
-                            "  http-error " PAGE(503,
-                                                 "This site is published, but no instance of its service "
-                                                 "answers.") "\n"
-                                                             "\nbackend successor\n"
-                                                             "  option http-server-close\n"
-                                                             "  server next unix@/successor.sock send-proxy-v2\n"
-                                                             "\nbackend no-path\n"
-                                                             "  http-request return " PAGE(
-                                                                     404, "Nothing is published at this path.") "\n",
+                            "  http-error " PAGE_NO_INSTANCE "\n"
+                            "\nbackend successor\n"
+                            "  option http-server-close\n"
+                            "  server next unix@/successor.sock send-proxy-v2\n"
+                            "\nbackend no-path\n"
+                            "  http-request return " PAGE_NO_PATH "\n",
                             site->mark, site->home, site->uid, site->gid, site->home);
 }
 
@@ -313,13 +314,9 @@ static void write_path_rules(Writer *writer) {
                 "  acl has_dots var(txn.path) -m reg '[/\\\\][.][.]?([/\\\\;?#]|$)'\n"
                 "  http-request set-var(txn.host) " PLAIN_HOST " if by_path\n"
                 "  http-request set-var(txn.path) path,url_dec,regsub(//+,/,g) if by_path\n"
-                "  http-request return " PAGE(
-                        400,
-                        "The path has dot segments or an invalid escape.") " if by_path !has_path || by_path has_dots\n"
-                                                                           "  http-request set-var(txn.route) "
-                                                                           "var(txn.host),concat(,txn.path,/"
-                                                                           "),map_beg(%s/paths.map,no-path)"
-                                                                           " if by_path\n",
+                "  http-request return " PAGE_BAD_PATH " if by_path !has_path || by_path has_dots\n"
+                "  http-request set-var(txn.route) var(txn.host),concat(,txn.path,/),map_beg(%s/paths.map,no-path)"
+                " if by_path\n",
                 writer->site->folder);
 }
 
@@ -343,17 +340,14 @@ static void write_frontend(Writer *writer, const char *thumbprint) {
                             " { path_reg '^/[^/]+/[^/]+/[-_A-Za-z0-9]+$' }\n",
                             thumbprint);
         /* Nearly all requests spell the name as the map does, and need no regular expression. */
-        (void)buffer_printf(
-                to,
-                "  acl known var(txn.route) -m found\n"
-                "  http-request set-var(txn.route) req.fhdr(host),map_str(%s/hosts.map)\n"
-                "  http-request set-var(txn.host) " PLAIN_HOST " if !known || !secure\n"
-                "  http-request set-var(txn.route) var(txn.host),map_str(%s/hosts.map) if !known\n"
-                "  http-request return " PAGE(
-                        404, "No site is published under this name.") " if !known\n"
-                                                                      "  http-request redirect prefix "
-                                                                      "https://%%[var(txn.host)] code 308 if !secure\n",
-                folder, folder);
+        (void)buffer_printf(to,
+                            "  acl known var(txn.route) -m found\n"
+                            "  http-request set-var(txn.route) req.fhdr(host),map_str(%s/hosts.map)\n"
+                            "  http-request set-var(txn.host) " PLAIN_HOST " if !known || !secure\n"
+                            "  http-request set-var(txn.route) var(txn.host),map_str(%s/hosts.map) if !known\n"
+                            "  http-request return " PAGE_NO_SITE " if !known\n"
+                            "  http-request redirect prefix https://%%[var(txn.host)] code 308 if !secure\n",
+                            folder, folder);
         if (has_proxies)
                 write_visitor(writer);
         write_headers(writer);
