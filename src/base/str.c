@@ -73,6 +73,12 @@ bool str_ends_with(const char *string, const char *suffix) {
         return length >= tail && memcmp(string + length - tail, suffix, tail) == 0;
 }
 
+char *str_lower(char *string) {
+        for (char *at = string; at && *at; at++)
+                *at = (char)tolower((unsigned char)*at);
+        return string;
+}
+
 size_t str_width(const char *string) {
         size_t width = 0;
 

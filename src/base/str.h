@@ -60,6 +60,9 @@ static inline bool str_starts_with(const char *string, const char *prefix) {
 
 bool str_ends_with(const char *string, const char *suffix);
 
+/* Turns A to Z into lower case, in place, and returns the string. NULL stays NULL. */
+char *str_lower(char *string);
+
 /* Columns that UTF-8 text takes: characters, not bytes. */
 size_t str_width(const char *string);
 

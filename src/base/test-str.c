@@ -137,6 +137,14 @@ static void test_lists_own_what_is_in_them(void **state) {
         assert_false(string_list_contains(&list, "31"));
 }
 
+static void test_only_ascii_letters_are_lowered(void **state) {
+        char text[] = "Shop-2.ÄRGER_Z";
+
+        (void)state;
+        assert_string_equal(str_lower(text), "shop-2.Ärger_z");
+        assert_null(str_lower(NULL));
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_whole_numbers_are_strict),
@@ -145,6 +153,7 @@ int main(void) {
                 cmocka_unit_test(test_sizes_take_a_suffix),
                 cmocka_unit_test(test_slices_are_cut_trimmed_and_ordered),
                 cmocka_unit_test(test_lists_own_what_is_in_them),
+                cmocka_unit_test(test_only_ascii_letters_are_lowered),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,5 @@
 #include "boot/config/content.h"
 
-#include <ctype.h>
 #include <errno.h>
 
 #include "base/encode.h"
@@ -52,9 +51,7 @@ int content_decode_loosely(Slice content, Slice encoding, Buffer *to, Error *err
 
         if (!name)
                 return -ENOMEM;
-        for (char *at = name; *at; at++)
-                *at = (char)tolower((unsigned char)*at);
-        return content_decode(content, slice_from(name), to, error);
+        return content_decode(content, slice_from(str_lower(name)), to, error);
 }
 
 int content_decode_maybe(Slice text, Buffer *to) {

@@ -1,7 +1,6 @@
 /* Takes a user-data apart, and finds out what each part is. */
 #include "boot/config/parts.h"
 
-#include <ctype.h>
 #include <errno.h>
 
 #include "base/array.h"
@@ -186,8 +185,7 @@ static int add_text(Parts *parts, const PartHeaders *headers, Slice text, unsign
                 return add_unpacked(parts, *headers, text, depth, error);
         if (multipart_is(text))
                 return add_message(parts, text, line, depth, error);
-        for (char *at = part.type; *at; at++)
-                *at = (char)tolower((unsigned char)*at);
+        (void)str_lower(part.type);
         part.kind = kind_of(&part, text);
         if (part.kind == USER_DATA_ARCHIVE)
                 return add_archive(parts, user_data_body(text), depth, error);

@@ -1,6 +1,5 @@
 /* The verbs that change the entrance. fleet checks the values; the machines follow within about a second. */
 #include <crypt.h>
-#include <ctype.h>
 #include <errno.h>
 
 #include "base/encode.h"
@@ -30,11 +29,9 @@ static int patch(FleetGroup *group, json_t *change) {
 
 /* In place, as Publish= does it. */
 static const char *normalize_host(char *host) {
-        for (char *at = host; *at; at++)
-                *at = (char)tolower((unsigned char)*at);
         if (str_ends_with(host, "."))
                 host[strlen(host) - 1] = '\0';
-        return host;
+        return str_lower(host);
 }
 
 /* Each word may hold several, between commas. "none" alone gives an empty array. */

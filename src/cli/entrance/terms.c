@@ -1,5 +1,4 @@
 /* The question of the first use: whether certificates may be ordered from Let's Encrypt, under its terms. */
-#include <ctype.h>
 
 #include "cli/confirm.h"
 #include "cli/entrance/entrance.h"
@@ -11,9 +10,7 @@ static bool has_public_host(const StringList *hosts) {
                 char host[ENTRANCE_HOST_MAX + 1];
 
                 (void)snprintf(host, sizeof(host), "%.*s", (int)strcspn(hosts->items[i], "/"), hosts->items[i]);
-                for (char *at = host; *at; at++)
-                        *at = (char)tolower((unsigned char)*at);
-                if (entrance_host_is_public(host))
+                if (entrance_host_is_public(str_lower(host)))
                         return true;
         }
         return false;

@@ -1,7 +1,6 @@
 /* Log-ins in the forms that dockerd takes; see login.h. */
 #include "containers/image/login.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 #include "containers/image/reference.h"
@@ -11,10 +10,8 @@ json_t *login_normalize(json_t *login) {
         const char *key;
 
         json_object_foreach (login, key, value) {
-                _cleanup_free_ char *name = strdup(key);
+                _cleanup_free_ char *name = str_lower(strdup(key));
 
-                for (char *at = name; at && *at; at++)
-                        *at = (char)tolower((unsigned char)*at);
                 (void)json_object_set(result, name, value);
         }
         return result;

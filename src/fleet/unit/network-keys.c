@@ -1,7 +1,6 @@
 /* Reads the lines of Network=, InternalNetwork= and Publish=. What passes here is plain text wherever it is written later. */
 #include "fleet/unit/network-keys.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -68,11 +67,6 @@ static char *next_word(const char **at) {
         return slice_dup((Slice){start, length});
 }
 
-static void lower(char *text) {
-        for (; *text; text++)
-                *text = (char)tolower((unsigned char)*text);
-}
-
 static bool has_valid_labels(const char *name) {
         Slice rest = slice_from(name), label;
 
@@ -104,7 +98,7 @@ static int add_names(UnitNetwork *network, const char *at, Error *error) {
                         return 0;
                 if (unit_network_name_check(name, error) < 0)
                         return -EINVAL;
-                lower(name);
+                (void)str_lower(name);
                 if (string_list_contains(&network->names, name))
                         continue;
                 if (network->names.length == UNIT_NAMES_MAX)
@@ -193,7 +187,7 @@ int unit_publish_parse(const char *text, char **ret_host, char **ret_path, Error
                 path[strlen(path) - 1] = '\0';
         if (check_host(host, error) < 0 || check_path(path, error) < 0)
                 return -EINVAL;
-        lower(host);
+        (void)str_lower(host);
         *ret_host = take_ptr(host);
         *ret_path = take_ptr(path);
         return 0;
