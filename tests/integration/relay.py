@@ -2,13 +2,16 @@
 import re
 import socket
 import threading
+from collections.abc import Callable
 from pathlib import Path
 
 
-def pass_on(source: socket.socket, to: socket.socket, noted: bytearray, change: tuple[bytes, bytes] = (b"", b"")) -> None:
+def pass_on(source: socket.socket, to: socket.socket, noted: bytearray, change: tuple[bytes, bytes] = (b"", b""),
+            before: Callable[[bytes], None] = lambda _: None) -> None:
     try:
         while piece := source.recv(1 << 16):
             noted += piece
+            before(piece)
             to.sendall(piece.replace(*change) if change[0] else piece)
         to.shutdown(socket.SHUT_WR)
     except OSError:  # the other side has gone
@@ -17,9 +20,10 @@ def pass_on(source: socket.socket, to: socket.socket, noted: bytearray, change: 
 
 class Relay:
     """A context: a socket at `path` whose connections go on to `target`, byte for byte. `change`: bytes of requests, and others of the
-    same length in their place."""
+    same length in their place. `before` sees each piece of a request before it goes on."""
 
-    def __init__(self, path: Path, target: Path, change: tuple[bytes, bytes] = (b"", b"")):
+    def __init__(self, path: Path, target: Path, change: tuple[bytes, bytes] = (b"", b""), before: Callable[[bytes], None] = lambda _: None):
+        self.before = before
         self.path = path
         self.target = target
         self.change = change
@@ -41,7 +45,7 @@ class Relay:
             far = socket.socket(socket.AF_UNIX)
             far.connect(str(self.target))
             self.sent.append(bytearray())
-            threading.Thread(target=pass_on, args=(near, far, self.sent[-1], self.change), daemon=True).start()
+            threading.Thread(target=pass_on, args=(near, far, self.sent[-1], self.change, self.before), daemon=True).start()
             threading.Thread(target=pass_on, args=(far, near, bytearray()), daemon=True).start()
 
     def requests(self) -> list[str]:

@@ -1,6 +1,7 @@
 """Options of docker run, from Faering's own command down to the kernel; daemon.json; events."""
 import json
 import shlex
+import signal
 import socket
 import subprocess
 import sys
@@ -11,6 +12,7 @@ from pathlib import Path
 import pytest
 from engines import WAIT_SECONDS, Engine
 from hosts import wait_until
+from relay import Relay
 from stores import BUILD
 
 SETTINGS = {"bip": "10.77.0.1/24", "mtu": 1300, "dns": ["10.77.0.1"], "log-driver": "local", "log-opts": {"max-file": "7"},
@@ -409,3 +411,19 @@ def test_syslog_over_the_network(engine: Engine, protocol: str):
 @pytest.mark.parametrize("option", ["--dns wrong", "--ulimit wrong=1", "--mac-address wrong"])
 def test_the_client_checks_values(engine: Engine, option: str):
     assert "wrong" in docker(engine, f"create {option} bb true", status=2)
+
+
+@pytest.mark.parametrize("step", ["wait", "start"])
+def test_a_signal_before_the_start_reaches_the_container(engine: Engine, tmp_path: Path, step: str):
+    def interrupt(piece: bytes) -> None:
+        if f"/{step}".encode() in piece.partition(b"\r\n")[0]:
+            client.send_signal(signal.SIGTERM)
+
+    with Relay(tmp_path / "relay.sock", engine.socket, before=interrupt) as relay, subprocess.Popen(
+            [BUILD / "src/cli/faering", "containers", "-H", f"unix://{relay.path}", "run", "--rm", "--net", "none", "--name", step, "bb", "sleep", "1000"]
+    ) as client:
+        try:
+            wait_until("it is signalled", lambda: "signal=15" in docker(engine, f"events --since 0 --until 0s -f container={step} -f event=kill"))
+        finally:
+            engine.request("DELETE", f"/containers/{step}?force=1")
+            client.kill()

@@ -27,6 +27,8 @@ typedef struct SignalProxy {
         const char *id;
         bool tty;
         bool alone; /* the engine is away: a signal is for us */
+        bool holds; /* the container has yet to start, and the engine would drop a signal */
+        sigset_t held;
         uv_signal_t handles[5];
         size_t open;
 } SignalProxy;
@@ -106,7 +108,9 @@ static void on_signal(uv_signal_t *handle, int number) {
                 (void)signal(number, SIG_DFL);
                 (void)raise(number);
         }
-        if (number == SIGTERM && proxy->group->stops_container) {
+        if (proxy->holds) {
+                (void)sigaddset(&proxy->held, number);
+        } else if (number == SIGTERM && proxy->group->stops_container) {
                 proxy->group->was_stopped = true;
                 send_post(proxy, str_printf("/containers/%s/stop", proxy->id));
         } else if (number == SIGWINCH)
@@ -126,6 +130,18 @@ static void proxy_begin(SignalProxy *proxy, ContainersGroup *group, const char *
                 if (!group->keeps_signals || numbers[i] == SIGWINCH)
                         (void)uv_signal_start(&proxy->handles[i], on_signal, numbers[i]);
         }
+}
+
+static void proxy_hold(SignalProxy *proxy) {
+        proxy->holds = true;
+        (void)sigemptyset(&proxy->held);
+}
+
+static void proxy_release(SignalProxy *proxy) {
+        proxy->holds = false;
+        for (size_t i = 0; i < ARRAY_SIZE(proxy->handles); i++)
+                if (proxy->handles[i].signum != 0 && sigismember(&proxy->held, proxy->handles[i].signum) == 1)
+                        on_signal(&proxy->handles[i], proxy->handles[i].signum);
 }
 
 static void on_proxy_closed(uv_handle_t *handle) {
@@ -470,11 +486,13 @@ static int run_attached(ContainersGroup *group, const ContainersSpec *spec, cons
                 return CONTAINERS_EXIT_ENGINE;
         group->passes_status = true;
         proxy_begin(&proxy, group, id, spec->tty);
+        proxy_hold(&proxy);
         code = wait_begin(group, &wait, id, spec->remove ? "removed" : "next-exit") < 0 ? CONTAINERS_EXIT_ENGINE : 0;
         if (code != 0)
                 cli_complain(group->program, "cannot wait for the container: %s", wait.text);
         if (code == 0 && starts)
                 code = start(group, id);
+        proxy_release(&proxy);
         if (code != 0 && spec->exists)
                 code = CLI_FAILED;
         if (code == 0) {
