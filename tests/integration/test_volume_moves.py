@@ -173,8 +173,10 @@ def test_a_rewind_can_be_undone(shop: Shop) -> None:
     assert "the last copy of volume shop_rows" in shop.faering(f"volume discard {copy}", 1)
     said = shop.faering(f"volume rewind shop_rows --to '{time}' --yes")
     assert "takes volumes shop_files, shop_rows back" in said and shop.note() == "a\na\n"
+    shop.wait_writing("m3")  # until it has set its trap, a container's first process does not get SIGTERM
     shop.faering(re.search(r"To undo this: faering (.*)", said)[1] + " --yes")
     assert shop.note() == "ab\nab\n"
+    shop.wait_writing("m3")
     shop.faering("volume rewind shop_files --to latest --only --yes")
     assert shop.note() == "ab\na\n"
     shop.wait_writing("m3")
