@@ -56,9 +56,9 @@ static int make_read_only(const char *root, const char *path, Error *error) {
                                    MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL, error);
 }
 
-/* The settings of the own network stay the machine's. */
-static int free_network_settings(const char *root, Error *error) {
-        _cleanup_free_ char *path = str_printf("%s/proc/sys/net", root);
+/* For settings that belong to the writer's namespace. crun sets those of a container through the machine's /proc. */
+static int make_writable(const char *root, const char *setting, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/proc/sys/%s", root, setting);
         int r = path ? enter_mount(path, path, NULL, MS_BIND, NULL, error) : -ENOMEM;
 
         return r < 0 ? r
@@ -73,7 +73,7 @@ static int mount_proc(const char *root, Error *error) {
         if (r >= 0)
                 r = make_read_only(root, "/proc/sys", error);
         if (r >= 0)
-                r = free_network_settings(root, error);
+                r = make_writable(root, "net", error) ?: make_writable(root, "kernel/domainname", error);
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(read_only_proc); i++)
                 r = make_read_only(root, read_only_proc[i], error);
         for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(hidden_proc); i++) {

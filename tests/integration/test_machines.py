@@ -104,6 +104,8 @@ def test_dangerous_things_of_the_host_are_out_of_reach(three):
     three.sh("m1", "echo 77 > /proc/sys/net/ipv4/ip_default_ttl")
     assert three.sh("m1", "cat /proc/sys/net/ipv4/ip_default_ttl").strip() == "77"
     assert three.sh("m2", "cat /proc/sys/net/ipv4/ip_default_ttl").strip() != "77"
+    three.sh("m1", "echo own.test > /proc/sys/kernel/domainname")
+    assert "own.test" not in three.sh("m2", "cat /proc/sys/kernel/domainname") + Path("/proc/sys/kernel/domainname").read_text()
 
 
 def test_units_of_the_host_are_not_those_of_a_machine(three):
