@@ -17,6 +17,7 @@ from hostimage.packages import Apt
 
 POSTGRES = "usr/lib/postgresql/17"
 START_POSTGRES = ROOT / "data/examples/demo/start-postgres"
+START_HTTPD = ROOT / "data/examples/demo/start-httpd"
 USER_ID = 999
 UNUSED_LIBRARIES = re.compile(r"llvm|z3|perl")  # large, and only for PostgreSQL's compiler and Debian's scripts
 
@@ -44,7 +45,7 @@ DEMO = (
           files=(f"{POSTGRES}/lib/plpgsql.so", f"{POSTGRES}/lib/dict_snowball.so", "usr/share/postgresql/17", "usr/share/zoneinfo/Etc"),
           script=START_POSTGRES, user="postgres", data="var/lib/postgresql/data"),
     Image("debian-httpd", ("postgresql-client-17",), (f"{POSTGRES}/bin/psql",),
-          (f"ENV PATH=/{POSTGRES}/bin:/usr/bin", 'CMD ["httpd", "-f", "-h", "/www"]')),
+          (f"ENV PATH=/{POSTGRES}/bin:/usr/bin", 'CMD ["start-httpd"]'), script=START_HTTPD),
 )
 
 

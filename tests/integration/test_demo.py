@@ -4,12 +4,14 @@ import re
 import signal
 import subprocess
 import sys
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from hosts import KEEPER
+from engines import Engine
+from hosts import KEEPER, wait_until
 from pages import all_blocks
 from stores import BUILD, ROOT
 
@@ -97,3 +99,20 @@ def test_interrupted_demo_leaves_nothing(host: int, line: str):
         output += running.stdout.read()
     assert running.returncode == 130, output[-3000:]
     assert left_behind(host) == []
+
+
+def test_the_guestbook_finishes_a_request_when_it_is_stopped():
+    demo_images.make(demo_images.DEMO, BUILD)
+    with tempfile.TemporaryDirectory(prefix="faering-test-") as folder, Engine(Path(folder)) as engine:  # the engine does not see /dev/shm
+        assert engine.request("POST", "/images/create?fromSrc=-&repo=web", demo_images.archive_of(demo_images.DEMO[1], BUILD).read_bytes())[0] == 200
+        web = engine.start_container("start-httpd", Image="web",
+                                     host={"Init": True, "NetworkMode": "none", "Binds": [f"{ROOT}/data/examples/demo/guestbook/www:/www:ro"]})
+        network = ("nsenter", "-n", "-t", str(engine.inspect(web)["State"]["Pid"]))
+        engine.wait_for_port(80, *network)
+        with subprocess.Popen([*network, "busybox", "nc", "127.0.0.1", "80"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as visitor:
+            visitor.stdin.write(b"POST / HTTP/1.0\r\nContent-Length: 3\r\n\r\n")
+            wait_until("the page waits for the body", lambda: "index.cgi" in str(engine.json("GET", f"/containers/{web}/top")))
+            engine.request("POST", f"/containers/{web}/kill?signal=TERM")
+            wait_until("it takes no more requests", lambda: not engine.run(*network, "ss", "-tlnH").stdout)
+            assert visitor.communicate(b"Ada")[0].endswith(b"The database does not answer.\n")
+        assert engine.wait(web) == 0
