@@ -1,6 +1,8 @@
 /* Reads an entry of fleet's list of instances. */
 #include "app/instance.h"
 
+#include "fleet/registry/stage.h"
+
 enum {
         STEADY_MSEC = 500,
         STEADY_AFTER_CRASH_SEC = 5,
@@ -52,6 +54,23 @@ Instance instance_judge(const json_t *entry, const char *kind) {
             str_equals(kind, "service")) /* fleet reports nothing before it has begun */
                 return (Instance){INSTANCE_DONE, "it has ended by itself"};
         return (Instance){INSTANCE_WAITING, ""};
+}
+
+/* While a new text waits, the container that runs is that of the earlier text. */
+static bool is_held_back(const json_t *entry) {
+        const char *progress = app_text(entry, "progress");
+
+        if (*app_text(entry, "waiting") || !str_equals(app_text(entry, "stateHash"), app_text(entry, "hash")))
+                return true;
+        return str_starts_with(progress, PROGRESS_WAITING) && !str_starts_with(progress, PROGRESS_NETWORK);
+}
+
+Instance instance_judge_running(const json_t *entry, const char *kind) {
+        const Instance told = instance_judge(entry, kind);
+
+        if ((told.state != INSTANCE_WAITING && told.state != INSTANCE_RESTARTING) || is_held_back(entry))
+                return told;
+        return (Instance){INSTANCE_STARTING, ""};
 }
 
 bool instance_has_stopped(const json_t *entry) {

@@ -22,6 +22,9 @@ typedef struct Instance {
 /* `entry` is NULL if the cluster lacks the unit. `kind` is the service's: "service", "job" or "scheduled". */
 Instance instance_judge(const json_t *entry, const char *kind);
 
+/* The same for an instance whose container runs, as its engine has just said. Fleet tells of a start a moment later. */
+Instance instance_judge_running(const json_t *entry, const char *kind);
+
 /* Whether nothing of the unit runs. One on a machine that is away has no state, and is stopped when the machine returns. */
 bool instance_has_stopped(const json_t *entry);
 

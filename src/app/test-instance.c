@@ -45,6 +45,32 @@ static void test_an_entry_has_one_state(void **state) {
         }
 }
 
+static void test_the_engine_knows_of_a_start_before_fleet(void **state) {
+        static const struct {
+                const char *members;
+                InstanceState state;
+        } cases[] = {
+                {RUNS ",\"progress\":\"starting its container\"", INSTANCE_STARTING},
+                {RUNS ",\"progress\":\"pulling image web\"", INSTANCE_STARTING},
+                {RUNS ",\"progress\":\"waiting for the cluster network\"", INSTANCE_STARTING},
+                {CRASHED, INSTANCE_STARTING},
+                {RUNS ",\"progress\":\"waiting for db.service\"", INSTANCE_WAITING},
+                {RUNS ",\"stateHash\":\"old\"", INSTANCE_WAITING},
+                {RUNS ",\"waiting\":\"m1 is away\"", INSTANCE_WAITING},
+                {RUNS ",\"desired\":\"loaded\"", INSTANCE_STOPPED},
+                {RUNS ",\"health\":\"failing\"", INSTANCE_UNHEALTHY},
+                {"\"active\":\"failed\"", INSTANCE_FAILED},
+                {RUNS, INSTANCE_RUNNING},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *entry = entry_with(cases[i].members);
+
+                assert_int_equal(instance_judge_running(entry, "service").state, cases[i].state);
+        }
+}
+
 static Verdict at(InstanceWatch *watch, unsigned second, const char *members) {
         json_auto_t *entry = entry_with(members);
 
@@ -68,6 +94,7 @@ static void test_a_service_that_has_crashed_must_run_for_longer(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_an_entry_has_one_state),
+                cmocka_unit_test(test_the_engine_knows_of_a_start_before_fleet),
                 cmocka_unit_test(test_a_service_that_has_crashed_must_run_for_longer),
         };
 

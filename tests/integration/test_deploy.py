@@ -107,6 +107,19 @@ def test_a_first_deploy_bears_with_a_service_that_ends_or_crashes_once(three: Ma
         assert app.states() == {"late.1": "running", "setup.1": "done"}
 
 
+def test_ps_and_exec_know_of_a_container_as_soon_as_it_runs(three: Machines) -> None:
+    with Application(three, "prompt", {"web": service(restart="always")}) as app:
+        app.deploy()
+        started = "docker inspect -f '{{.State.Running}} {{.State.StartedAt}}' prompt.web.1"
+        for command, expected in (("ps prompt", " running "), ("exec prompt web -- echo entered", "entered")):
+            assert expected in three.sh(app.home(), f"""
+                before=$({started}); docker kill prompt.web.1 >/dev/null
+                for _ in $(seq 5000); do
+                    case $({started} 2>&1) in "$before") ;; true*) exec faering app {command};; esac
+                done""")
+            wait_for("fleet to know of the start", lambda: " running " in three.sh("m1", "faering app list | grep prompt"))
+
+
 def kill_deploy_at(app: Application, line: str, signal: str = "KILL") -> subprocess.Popen:
     """The process that renews the lock gets the signal, too."""
     process = subprocess.Popen(app.command(), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

@@ -107,6 +107,15 @@ AppName app_service_of(const App *app, const char *unit, unsigned *ret_number);
 /* Whether the unit is an instance of a service. The one-off units of "app run" have higher numbers. */
 bool app_is_instance(const App *app, const char *unit);
 
+/* Asks the engines which containers run. A read-only context reaches no engine, and finds none. */
+json_t *app_running_containers(const App *app);
+
+/* The ports that the instance's container has got, borrowed from `running`. NULL: it does not run. */
+json_t *app_running_ports(const App *app, const char *service, unsigned number, const json_t *running);
+
+/* `running` is from app_running_containers(), or NULL to go by fleet's word alone. */
+Instance app_judge_instance(const App *app, const char *service, unsigned number, const json_t *running);
+
 /* Says that services may still run on a machine that is away. */
 void app_warn_if_away(const App *app);
 /* Whether a service of the version has a volume. */

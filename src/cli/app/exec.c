@@ -75,21 +75,35 @@ int app_command_read(AppCommand *command, FleetGroup *group, const char *verb, c
 }
 
 /* Without a number, it takes the first instance that runs. */
-static const json_t *find_instance(App *app, const char *service, uint64_t *number) {
-        const char *kind = app_text(app_service(app->pending, service) ?: app_service(app->current, service), "kind");
-        const unsigned first = (unsigned)min_of(*number ?: 1, (uint64_t)APP_REPLICAS_MAX + 1);
-        const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, first, "service").text);
-        const Instance instance = instance_judge(entry, kind);
+static const json_t *find_running(const App *app, const char *service, unsigned first, uint64_t *number,
+                                  const json_t *running) {
+        for (unsigned i = first; *number == 0 || i == first; i++) {
+                const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, i, "service").text);
+                const InstanceState state = app_judge_instance(app, service, i, running).state;
 
-        for (unsigned i = first; entry && (*number == 0 || i == first);) {
-                const InstanceState state = instance_judge(entry, kind).state;
-
+                if (!entry)
+                        break;
                 if (state >= INSTANCE_STARTING && state <= INSTANCE_UNHEALTHY) {
                         *number = i;
                         return entry;
                 }
-                entry = json_object_get(app->units, app_unit_name(app->name, service, ++i, "service").text);
         }
+        return NULL;
+}
+
+/* The engines are asked only if fleet knows of none. NULL after saying why. */
+static const json_t *find_instance(App *app, const char *service, uint64_t *number) {
+        const unsigned first = (unsigned)min_of(*number ?: 1, (uint64_t)APP_REPLICAS_MAX + 1);
+        const Instance instance = app_judge_instance(app, service, first, NULL);
+        const json_t *entry = find_running(app, service, first, number, NULL);
+        json_auto_t *running = NULL;
+
+        if (entry)
+                return entry;
+        running = app_running_containers(app);
+        entry = find_running(app, service, first, number, running);
+        if (entry)
+                return entry;
         if (!json_object_get(app->units, app_unit_name(app->name, service, first, "service").text))
                 fleet_complain(app->group, "%s has no instance %u; \"faering app ps %s\" lists all", service, first,
                                app->name);

@@ -2,9 +2,7 @@
 #include <errno.h>
 
 #include "app/publish.h"
-#include "base/app-labels.h"
 #include "cli/app/app.h"
-#include "cli/app/engine.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/human.h"
 #include "cli/fleet/names.h"
@@ -53,11 +51,9 @@ static const json_t *record_of(const App *app, const char *service) {
         return app_service(app->pending, service) ?: app_service(app->current, service);
 }
 
-static Instance judge(const App *app, const char *service, unsigned number) {
-        const char *kind = app_text(record_of(app, service), "kind");
+static Instance judge(const App *app, const char *service, unsigned number, const json_t *running) {
         const json_t *timer = json_object_get(app->units, app_unit_name(app->name, service, number, "timer").text);
-        const Instance instance = instance_judge(
-                json_object_get(app->units, app_unit_name(app->name, service, number, "service").text), kind);
+        const Instance instance = app_judge_instance(app, service, number, running);
 
         return timer && instance.state == INSTANCE_WAITING && !str_equals(cli_text(timer, "desired"), "launched")
                        ? (Instance){INSTANCE_STOPPED, ""}
@@ -65,51 +61,6 @@ static Instance judge(const App *app, const char *service, unsigned number) {
 }
 
 /* ---- ps ---- */
-
-/* Only the engine knows the ports that it has chosen. A read-only context cannot ask it, and shows those of the file. */
-static void ask_ports(const App *app, const char *machine, json_t *all) {
-        _cleanup_free_ char *target = str_printf(
-                "/containers/json?filters=%%7B%%22label%%22:%%5B%%22" APPLICATION_LABEL "=%s%%22%%5D%%7D", app->name);
-        _cleanup_app_engine_ ContainersGroup *engine = target ? app_engine_try(app->group, machine) : NULL;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
-        json_t *container, *port;
-        size_t i, k;
-
-        if (engine)
-                (void)containers_request(engine, "GET", target, NULL, &answer);
-        json_array_foreach (answer.json, i, container) {
-                json_t *ports = json_array();
-
-                json_array_foreach (json_object_get(container, "Ports"), k, port) {
-                        const char *address = cli_text(port, "IP");
-                        const bool is_any = str_equals(address, "0.0.0.0") || str_equals(address, "::");
-                        _cleanup_free_ char *text =
-                                str_printf("%s%s%lld->%lld/%s", is_any ? "" : address, is_any ? "" : ":",
-                                           (long long)app_number(port, "PublicPort"),
-                                           (long long)app_number(port, "PrivatePort"), cli_text(port, "Type"));
-
-                        if (text && app_number(port, "PublicPort") > 0)
-                                (void)app_list_add(ports, text);
-                }
-                (void)json_object_set_new(all, app_item(json_object_get(container, "Names"), 0) + 1, ports);
-        }
-}
-
-/* By the name of the container. */
-static json_t *gather_ports(const App *app) {
-        json_auto_t *asked = json_array();
-        json_t *all = json_object();
-        const json_t *entry;
-        const char *unit;
-
-        json_object_foreach (app->units, unit, entry) {
-                const char *machine = cli_text(entry, "machine");
-
-                if (cli_flag(entry, "present") && !app_list_has(asked, machine) && app_list_add(asked, machine) == 0)
-                        ask_ports(app, machine, all);
-        }
-        return all;
-}
 
 /* Gives each row the names of its service. */
 static void add_published(json_t *rows, const json_t *published) {
@@ -124,11 +75,12 @@ static void add_published(json_t *rows, const json_t *published) {
         }
 }
 
-static json_t *describe_instance(const App *app, const char *unit, const json_t *entry, const json_t *ports) {
+/* Only the engine knows the ports that it has chosen. Without its answer, those of the file are shown. */
+static json_t *describe_instance(const App *app, const char *unit, const json_t *entry, const json_t *running) {
         unsigned number;
         const AppName service = app_service_of(app, unit, &number);
         const json_t *record = record_of(app, service.text);
-        const Instance instance = judge(app, service.text, number);
+        const Instance instance = judge(app, service.text, number, running);
         _cleanup_free_ char *why = machine_names_apply(fleet_names(), instance.why);
         const char *machine = cli_text(entry, "machine"), *health = cli_text(entry, "health");
         const char *note = instance.state == INSTANCE_UNHEALTHY    ? "unhealthy: "
@@ -140,7 +92,7 @@ static json_t *describe_instance(const App *app, const char *unit, const json_t 
                          "machine", *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address", cli_text(entry, "address"),
                          "state", instance_state_name(instance.state), "health", health, "why", is_healthy ? "healthy" : note, why ?: "",
                          "since", app_number(entry, "since"), "image", app_text(json_object_get(record, "image"), "name"), "ports",
-                         json_object_get(ports, app_container_name(app->name, service.text, number).text) ?: json_object_get(record, "ports") ?: json_null());
+                         app_running_ports(app, service.text, number, running) ?: json_object_get(record, "ports") ?: json_null());
 }
 
 int app_verb_ps(void *group, int argc, char **argv) {
@@ -152,7 +104,7 @@ int app_verb_ps(void *group, int argc, char **argv) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         _cleanup_string_list_ StringList arguments = {0};
-        json_auto_t *rows = json_array(), *ports = NULL, *published = NULL;
+        json_auto_t *rows = json_array(), *running = NULL, *published = NULL;
         _cleanup_app_ App app = {0};
         const json_t *entry;
         const char *unit;
@@ -160,10 +112,10 @@ int app_verb_ps(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        ports = gather_ports(&app);
+        running = app_running_containers(&app);
         json_object_foreach (app.units, unit, entry)
                 if (str_ends_with(unit, ".service") && app_is_instance(&app, unit) &&
-                    json_array_append_new(rows, describe_instance(&app, unit, entry, ports)) < 0)
+                    json_array_append_new(rows, describe_instance(&app, unit, entry, running)) < 0)
                         return app_out_of_memory(&app);
         published = app_list_published(&app, app_latest(&app));
         add_published(rows, published);
@@ -193,14 +145,14 @@ static json_t *describe_app(const App *app) {
 
                 if (!str_ends_with(name, ".service") || !app_is_instance(app, name))
                         continue;
-                one = judge(app, service.text, number).state;
+                one = judge(app, service.text, number, NULL).state;
                 counts[one == INSTANCE_WAITING && json_object_get(record_of(app, service.text), "timer") &&
                                        cli_flag(value, "present")
                                ? INSTANCE_RUNNING
                                : one]++;
                 why = *why                                                ? why
                       : *cli_text(value, "waiting")                       ? cli_text(value, "waiting")
-                      : one >= INSTANCE_UNHEALTHY && one != INSTANCE_DONE ? judge(app, service.text, number).why
+                      : one >= INSTANCE_UNHEALTHY && one != INSTANCE_DONE ? judge(app, service.text, number, NULL).why
                                                                           : "";
                 total++;
         }

@@ -21,6 +21,7 @@ cli_sources += files(
   'records.c',
   'remove.c',
   'run.c',
+  'running.c',
   'switch.c',
   'takeover.c',
   'transfer.c',

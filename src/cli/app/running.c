@@ -1,0 +1,64 @@
+/* Asks the engines which containers of an application run at this moment, and which ports they have got. */
+#include "base/app-labels.h"
+#include "cli/app/app.h"
+#include "cli/app/engine.h"
+
+static json_t *ask_engine(const App *app, const char *machine) {
+        _cleanup_free_ char *target = str_printf(
+                "/containers/json?filters=%%7B%%22label%%22:%%5B%%22" APPLICATION_LABEL "=%s%%22%%5D%%7D", app->name);
+        _cleanup_app_engine_ ContainersGroup *engine = target ? app_engine_try(app->group, machine) : NULL;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_t *all = json_object(), *container, *port;
+        size_t i, k;
+
+        if (engine)
+                (void)containers_request(engine, "GET", target, NULL, &answer);
+        json_array_foreach (answer.json, i, container) {
+                json_t *ports = json_array();
+
+                json_array_foreach (json_object_get(container, "Ports"), k, port) {
+                        const char *address = cli_text(port, "IP");
+                        const bool is_any = str_equals(address, "0.0.0.0") || str_equals(address, "::");
+                        _cleanup_free_ char *text =
+                                str_printf("%s%s%lld->%lld/%s", is_any ? "" : address, is_any ? "" : ":",
+                                           (long long)app_number(port, "PublicPort"),
+                                           (long long)app_number(port, "PrivatePort"), cli_text(port, "Type"));
+
+                        if (text && app_number(port, "PublicPort") > 0)
+                                (void)app_list_add(ports, text);
+                }
+                (void)json_object_set_new(all, app_item(json_object_get(container, "Names"), 0) + 1, ports);
+        }
+        return all;
+}
+
+json_t *app_running_containers(const App *app) {
+        json_t *all = json_object();
+        const json_t *entry;
+        const char *unit;
+
+        json_object_foreach (app->units, unit, entry) {
+                const char *machine = cli_text(entry, "machine");
+
+                if (cli_flag(entry, "present") && !json_object_get(all, machine))
+                        (void)json_object_set_new(all, machine, ask_engine(app, machine));
+        }
+        return all;
+}
+
+/* During a move, the container may still run on the machine that the unit has left. */
+json_t *app_running_ports(const App *app, const char *service, unsigned number, const json_t *running) {
+        const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, number, "service").text);
+
+        return json_object_get(json_object_get(running, cli_text(entry, "machine")),
+                               app_container_name(app->name, service, number).text);
+}
+
+Instance app_judge_instance(const App *app, const char *service, unsigned number, const json_t *running) {
+        const char *kind = app_text(app_service(app->pending, service) ?: app_service(app->current, service), "kind");
+        const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, number, "service").text);
+
+        if (app_running_ports(app, service, number, running))
+                return instance_judge_running(entry, kind);
+        return instance_judge(entry, kind);
+}
