@@ -1,7 +1,7 @@
 /* Reads an entry of fleet's list of instances. */
 #include "app/instance.h"
 
-#include "fleet/registry/stage.h"
+#include "fleet/unit/progress.h"
 
 enum {
         STEADY_MSEC = 500,

@@ -2,11 +2,7 @@
 /* What a unit's state means to those who wait for it: units with Needs=, and the judge of a trial. Pure. */
 
 #include "fleet/registry/records.h"
-
-/* How every progress begins that is not the unit's own doing. */
-#define PROGRESS_WAITING "waiting for "
-#define PROGRESS_NETWORK PROGRESS_WAITING "the cluster network" /* a part of each start, and no trouble */
-#define PROGRESS_PULLING "pulling image "
+#include "fleet/unit/progress.h"
 
 bool state_meets_need(const StateRecord *state, NeedKind kind, bool is_oneshot);
 
