@@ -19,7 +19,7 @@ typedef struct AttachSession {
         bool tty;
         bool shim_open;
         bool waits; /* counted in unready */
-        bool input_ended, ending;
+        bool input_ended, output_ended, ending;
         DetachKeys keys;
         size_t matched; /* of them, which wait for what follows */
 } AttachSession;
@@ -91,6 +91,18 @@ static void deliver(AttachSession *session, uint8_t type, Slice payload) {
                 shim_connection_pause(&session->shim, true);
 }
 
+/* Clients ask for the exit code as soon as their stream ends. The engine learns that code on another connection, and possibly
+ * later, so the end waits for attachable_over(). */
+static void on_output_end(AttachSession *session) {
+        if (!session->attachable || !session->attachable->live || !session->shim.connected) {
+                session_end(session);
+                return;
+        }
+        session->output_ended = true;
+        shim_connection_close(&session->shim);
+        session_ready(session);
+}
+
 static void on_frame(ShimConnection *connection, uint8_t type, Slice payload) {
         AttachSession *session = container_of(connection, AttachSession, shim);
 
@@ -103,7 +115,7 @@ static void on_frame(ShimConnection *connection, uint8_t type, Slice payload) {
                 deliver(session, type, payload);
                 break;
         case SHIM_EXITED:
-                session_end(session);
+                on_output_end(session);
                 break;
         default:
                 break;
@@ -112,7 +124,7 @@ static void on_frame(ShimConnection *connection, uint8_t type, Slice payload) {
 
 static void on_shim_ended(ShimConnection *connection, int r) {
         (void)r;
-        session_end(container_of(connection, AttachSession, shim));
+        on_output_end(container_of(connection, AttachSession, shim));
 }
 
 static void on_shim_drained(ShimConnection *connection) {
@@ -217,7 +229,7 @@ static void on_input(Stream *stream, const char *bytes, size_t length) {
 static void pass_on(Stream *stream, const char *bytes, size_t length) {
         AttachSession *session = stream->owner;
 
-        if (!(session->streams & SHIM_WANTS_STDIN) || length == 0 || session->ending)
+        if (!(session->streams & SHIM_WANTS_STDIN) || length == 0 || session->output_ended || session->ending)
                 return;
         if (!session->shim_open) {
                 if (buffer_append(&session->input, bytes, length) < 0)
@@ -330,7 +342,7 @@ void attachable_over(Attachable *attachable) {
                 AttachSession *session = container_of(node, AttachSession, link);
 
                 session->waits = false;
-                if (session->shim_open || session->past)
+                if ((session->shim_open && !session->output_ended) || session->past)
                         session_unlink(session);
                 else
                         session_end(session);
@@ -399,20 +411,21 @@ static void keep_session(const AttachSession *session, void (*keep)(void *userda
         _cleanup_buffer_ Buffer to_client = BUFFER_INIT, to_shim = BUFFER_INIT;
         AttachKept kept = {.streams = session->streams, .tty = session->tty, .input_ended = session->input_ended, .keys = session->keys,
                            .matched = session->matched};
+        const bool needs_shim = !session->output_ended && !session->ending;
 
-        if (!session->client || (!session->ending && (!session->shim_open || !session->shim.connected || session->shim.ended)))
+        if (!session->client || (needs_shim && (!session->shim_open || !session->shim.connected || session->shim.ended)))
                 return;
         kept.client = stream_keep(session->client, &to_client);
         if (kept.client < 0)
                 return;
-        kept.shim = session->ending ? -1 : stream_keep(&session->shim.stream, &to_shim);
-        if (kept.shim < 0 && !session->ending) {
+        kept.shim = needs_shim ? stream_keep(&session->shim.stream, &to_shim) : -1;
+        if (kept.shim < 0 && needs_shim) {
                 (void)close(kept.client);
                 return;
         }
         kept.to_client = buffer_slice(&to_client);
         kept.to_shim = buffer_slice(&to_shim);
-        if (!session->ending)
+        if (needs_shim)
                 kept.from_shim = buffer_slice(&session->shim.input);
         keep(userdata, &kept);
 }

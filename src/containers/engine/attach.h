@@ -37,7 +37,7 @@ void attachable_found(Attachable *attachable);
 /* A line of the engine's own, as output to all sessions. */
 void attachable_say(Attachable *attachable, const char *text);
 
-/* It has ended, or did not come to be: sessions end once they have all output. */
+/* It has ended, or did not come to be: sessions end once they have all output, and not before this call. */
 void attachable_over(Attachable *attachable);
 
 /* What a client at a terminal types in order to leave: a few bytes, the others go on to the container. */
