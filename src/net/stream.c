@@ -100,6 +100,14 @@ static void stream_fail(Stream *stream, int r) {
         stream->events->failed(stream, r);
 }
 
+void stream_read_to_end(Stream *stream) {
+        stream->reads_to_end = true;
+}
+
+static bool stream_drops_output(const Stream *stream, int write_result) {
+        return stream->reads_to_end && (write_result == UV_EPIPE || write_result == UV_ECONNRESET);
+}
+
 static void stream_flush(Stream *stream);
 
 static void on_shutdown(uv_shutdown_t *request, int status) {
@@ -130,7 +138,7 @@ static void on_written(uv_write_t *request, int status) {
         buffer_clear(&stream->in_flight);
         if (stream->closing)
                 return;
-        if (status < 0) {
+        if (status < 0 && !stream_drops_output(stream, status)) {
                 stream_fail(stream, status);
                 return;
         }
@@ -152,6 +160,8 @@ static void stream_flush(Stream *stream) {
         piece = uv_buf_init(buffer_data(&stream->queue), (unsigned)min_of(buffer_length(&stream->queue), (size_t)1 << 30));
         r = stream->owes_drained ? 0 : uv_try_write(&stream->uv.stream, &piece, 1); /* uv_write() always calls back */
         stream->owes_drained = false;
+        if (stream_drops_output(stream, r))
+                r = (int)piece.len;
         if (r < 0 && r != UV_EAGAIN) {
                 stream_fail(stream, r);
                 return;

@@ -96,6 +96,7 @@ struct Stream {
         uv_shutdown_t shutdown;
         bool corked;       /* output is gathered until stream_uncork() */
         bool owes_drained; /* see stream_expect_drained() */
+        bool reads_to_end; /* see stream_read_to_end() */
         bool writing;
         bool reading;
         bool end_wanted;   /* end our side once the queue is empty */
@@ -147,6 +148,10 @@ void stream_connected(Stream *stream);
 
 int stream_start_reading(Stream *stream);
 void stream_stop_reading(Stream *stream);
+
+/* For a peer that sends its last bytes and closes without reading ours. Output that comes too late is dropped and does not break
+ * the stream, so the owner gets all input, and then `input_end` or `failed`. */
+void stream_read_to_end(Stream *stream);
 
 /* Queues a copy; tries the kernel at once when nothing waits. -ENOMEM, -EPIPE when broken, closing or ended. */
 int stream_write(Stream *stream, const char *bytes, size_t length);

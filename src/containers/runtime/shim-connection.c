@@ -93,6 +93,7 @@ int shim_connection_open(ShimConnection *connection, uv_loop_t *loop, const char
         r = stream_init(&connection->stream, loop, true, &stream_events, NULL);
         if (r < 0)
                 return error_set_errno(error, r, "cannot make a socket");
+        stream_read_to_end(&connection->stream);
         stream_cork(&connection->stream);
         (void)shim_connection_send(connection, hello, payload.data, payload.length);
         /* the directory's own path may be longer than an address can be; the connection is made, or refused, at once */
@@ -108,6 +109,7 @@ int shim_connection_take(ShimConnection *connection, uv_loop_t *loop, int fd, Sl
         r = stream_take(&connection->stream, loop, fd, &stream_events, NULL);
         if (r < 0)
                 return r;
+        stream_read_to_end(&connection->stream);
         r = buffer_append(&connection->input, input.data, input.length);
         if (r >= 0)
                 take_frames(connection);
