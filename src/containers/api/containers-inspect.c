@@ -235,9 +235,22 @@ void api_write_mounts(JsonWriter *json, const Container *container, bool brief) 
         json_end_array(json);
 }
 
+static bool is_open_exec(const Exec *exec, const Container *container) {
+        return exec->container == container && !exec->over;
+}
+
+static bool has_open_execs(const Container *container) {
+        if (container->n_execs == 0)
+                return false;
+        map_foreach (&container->engine->execs, entry)
+                if (is_open_exec(entry->value, container))
+                        return true;
+        return false;
+}
+
 void api_write_exec_ids(JsonWriter *json, const Container *container) {
         json_key(json, "ExecIDs");
-        if (container->n_execs == 0) {
+        if (!has_open_execs(container)) {
                 json_write_null(json);
                 return;
         }
@@ -245,7 +258,7 @@ void api_write_exec_ids(JsonWriter *json, const Container *container) {
         map_foreach (&container->engine->execs, entry) {
                 const Exec *exec = entry->value;
 
-                if (exec->container == container && !exec->over)
+                if (is_open_exec(exec, container))
                         json_write_string(json, slice_from(exec->id));
         }
         json_end_array(json);

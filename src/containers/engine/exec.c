@@ -380,26 +380,33 @@ int exec_resize(Exec *exec, uint16_t rows, uint16_t columns) {
         return exec->running && exec->link ? shim_link_resize(exec->link, rows, columns) : 0;
 }
 
-static void drop_all(Engine *engine, Container *container) {
+static void drop_all(Engine *engine, Container *container, bool with_started) {
         for (bool again = true; again;) {
                 Exec *found = NULL;
 
-                map_foreach (&engine->execs, entry)
-                        if (!container || ((Exec *)entry->value)->container == container) {
-                                found = entry->value;
+                map_foreach (&engine->execs, entry) {
+                        Exec *exec = entry->value;
+
+                        if ((!container || exec->container == container) && (with_started || !exec->started)) {
+                                found = exec;
                                 break;
                         }
+                }
                 again = found != NULL;
                 if (found)
                         exec_forget(engine, found);
         }
 }
 
+void execs_drop_unstarted(Container *container) {
+        drop_all(container->engine, container, false);
+}
+
 /* The container is ended, and its processes with it; their shims clear up by themselves. */
 void execs_drop(Container *container) {
-        drop_all(container->engine, container);
+        drop_all(container->engine, container, true);
 }
 
 void execs_close(Engine *engine) {
-        drop_all(engine, NULL);
+        drop_all(engine, NULL, true);
 }

@@ -49,6 +49,9 @@ void exec_kill(Exec *exec);
 /* One that is over. */
 void exec_remove(Exec *exec);
 
+/* For the end of a container's run. The others stay, because their clients are yet to ask for the exit code. */
+void execs_drop_unstarted(Container *container);
+
 /* All of a container's: nothing more is heard of them. */
 void execs_drop(Container *container);
 void execs_close(Engine *engine);

@@ -297,7 +297,7 @@ void container_ended(Container *container, const ShimExit *exit) {
         container->finished = exit->at;
         container_release(container);
         container_emit_volumes(container, false);
-        execs_drop(container);
+        execs_drop_unstarted(container);
         if (exit->oom)
                 engine_emit(container, "oom", NULL, NULL);
         if (container->stop_sent)
