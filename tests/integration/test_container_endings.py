@@ -1,0 +1,125 @@
+"""What a client learns when a container or a command in it ends: all output, and then the right exit code.
+
+With --full, dockerd answers the same questions, as far as they do not depend on our shim.
+"""
+import contextlib
+import json
+import os
+import signal
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from dockerd import Dockerd
+from engines import WAIT_SECONDS, Connection, Engine, Raw
+from hosts import wait_until
+
+ENDS_AT_SIGNAL = ["sh", "-c", "trap 'echo last; exit 6' USR1; echo ready; while :; do sleep 0.05; done"]
+
+
+@pytest.fixture(name="engine", scope="module")
+def make_engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
+    with Engine(tmp_path_factory.mktemp("engine")) as engine:
+        yield engine
+
+
+@pytest.fixture(name="either", scope="module", params=[Engine, pytest.param(Dockerd, marks=pytest.mark.full)])
+def make_either(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Engine]:
+    options = ["--bridge", "none", "--iptables=false"] if request.param is Dockerd else []
+    with request.param(tmp_path_factory.mktemp("either"), *options) as engine:
+        yield engine
+
+
+class Command:
+    """ENDS_AT_SIGNAL with an attached client. `kind` is "containers" or "exec", as in the routes."""
+
+    def __init__(self, engine: Engine, kind: str, tty: bool = False):
+        self.engine = engine
+        if kind == "exec":
+            self.container = engine.start_container("sleep", "1000")
+            body = {"Cmd": ENDS_AT_SIGNAL, "Tty": tty, "AttachStdin": True, "AttachStdout": True}
+            self.path = "/exec/" + engine.json("POST", f"/containers/{self.container}/exec", body, 201)["Id"]
+            self.client = Raw(engine.socket, f"{self.path}/start", json.dumps({"Tty": tty}))
+        else:
+            self.container = engine.create(*ENDS_AT_SIGNAL, Tty=tty, OpenStdin=True)
+            self.path = f"/containers/{self.container}"
+            self.client = Raw(engine.socket, f"{self.path}/attach?stream=1&stdin=1&stdout=1")
+            engine.json("POST", f"{self.path}/start", status=204)
+        self.client.until(b"ready")
+        self.pid = wait_until("its start is known", lambda: self.state()["Pid"])
+        self.shim = int(process_fields(self.pid)[1])
+
+    def state(self) -> dict:
+        found = self.engine.json("GET", f"{self.path}/json")
+        return found.get("State", found)
+
+    def exit_code(self) -> int:
+        """Asks once, at the end of the output, as Docker's client does."""
+        self.client.rest()
+        state = self.state()
+        assert not state["Running"]
+        return state["ExitCode"]
+
+    @contextlib.contextmanager
+    def ending_unseen(self) -> Iterator[None]:
+        """The engine handles what the block sends when the shim is gone, and before it reads the shim's last frames."""
+        wait_until("the engine is idle", lambda: process_fields(self.engine.process.pid)[0] == "S")
+        self.engine.process.send_signal(signal.SIGSTOP)
+        try:
+            os.waitpid(self.engine.process.pid, os.WUNTRACED)
+            yield
+            os.kill(self.pid, signal.SIGUSR1)
+            wait_until("the shim has ended", lambda: self.shim not in self.engine.shims())
+        finally:
+            self.engine.process.send_signal(signal.SIGCONT)
+
+
+def process_fields(pid: int) -> list[str]:
+    """Its state, its parent, and so on."""
+    return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+
+
+@pytest.mark.parametrize("tty", [False, True])
+@pytest.mark.parametrize("kind", ["containers", "exec"])
+def test_the_exit_code_is_known_when_the_output_ends(either: Engine, kind: str, tty: bool):
+    command = Command(either, kind, tty)
+    os.kill(command.pid, signal.SIGUSR1)
+    assert command.exit_code() == 6 and b"last" in command.client.bytes
+
+
+@pytest.mark.parametrize("verb", ["kill", "restart?t=0"])
+def test_the_exit_code_of_an_exec_outlasts_its_containers_run(either: Engine, verb: str):
+    command = Command(either, "exec")
+    either.json("POST", f"/containers/{command.container}/{verb}", status=204)
+    if verb == "kill":
+        either.wait(command.container)
+    assert command.exit_code() == 137 and either.inspect(command.container)["ExecIDs"] is None
+    either.json("DELETE", f"/containers/{command.container}?force=1", status=204)
+    either.json("GET", f"{command.path}/json", status=404)
+
+
+@pytest.mark.parametrize("kind", ["containers", "exec"])
+def test_a_killed_shim_does_not_look_like_success(engine: Engine, kind: str):
+    command = Command(engine, kind)
+    os.kill(command.shim, signal.SIGKILL)
+    assert command.exit_code() == 137
+
+
+@pytest.mark.parametrize("kind", ["containers", "exec"])
+def test_input_that_comes_too_late_costs_no_output(engine: Engine, kind: str):
+    command = Command(engine, kind)
+    with command.ending_unseen():
+        command.client.socket.sendall(b"too late\n")
+    assert command.exit_code() == 6 and b"last" in command.client.bytes
+
+
+@pytest.mark.parametrize("kind, verb", [("exec", "resize?h=31&w=97"), ("containers", "resize?h=31&w=97"), ("containers", "kill"), ("containers", "stop")])
+def test_a_request_that_comes_too_late_leaves_the_exit_code(engine: Engine, kind: str, verb: str):
+    command = Command(engine, kind, tty=True)
+    with contextlib.closing(Connection(engine.socket, WAIT_SECONDS)) as connection:
+        connection.request("GET", "/_ping")  # the engine has then accepted the connection
+        connection.getresponse().read()
+        with command.ending_unseen():
+            connection.request("POST", f"{command.path}/{verb}")
+        assert connection.getresponse().status < 500
+    assert command.exit_code() == 6
