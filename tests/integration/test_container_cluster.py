@@ -327,6 +327,17 @@ def test_peers_come_go_and_move_without_disturbing_others(lab: Lab):
             lab.sh(lab.machine(3), "ip addr add 192.0.2.3/24 dev eth0")
 
 
+@pytest.mark.parametrize("deaf", [1, 2])
+def test_each_machine_begins_a_handshake_if_the_others_is_lost(tmp_path: Path, deaf: int):
+    with Lab(tmp_path) as lab:
+        for n, engine in lab.engines.items():
+            engine.json("PUT", "/faering/network", {**lab.document(n), "peers": []})
+        # The first byte of a message is its type, and 1 begins a handshake.
+        nft(lab.engines[deaf], f"table inet deaf {{ chain input {{ {INPUT} udp dport 2372 @th,64,8 1 drop; }}; }}")
+        lab.put()
+        wait_until("they have a session", lambda: int(lab.engines[deaf].run("wg", "show", lab.tunnel(deaf), "latest-handshakes").stdout.split()[1]))
+
+
 def test_machines_with_ipv6_addresses(tmp_path: Path):
     lab = Lab(tmp_path)
     lab.addresses = {n: f"2001:db8::{n}" for n in lab.addresses}

@@ -6,12 +6,12 @@
 
 #include "base/buffer.h"
 
-/* A peer with a keepalive shakes hands as soon as it is added. So no first packet waits five seconds for a second attempt
- * because the other machine did not know us yet, and a restarted wireguard-go gets its sessions back at once. */
+/* WireGuard begins a handshake as soon as a peer gets a keepalive. So no first packet waits five seconds for a second attempt
+ * because the other machine did not know us yet, and a restarted wireguard-go gets its sessions back. */
 #define KEEPALIVE_SEC "25"
 
 /* The columns of the dump's first line, and of the others. */
-enum { OWN_KEY = 1, OWN_PORT = 2, PEER_KEY = 0, PEER_ENDPOINT = 2, PEER_BLOCKS = 3, PEER_KEEPALIVE = 7 };
+enum { OWN_PORT = 2, PEER_KEY = 0, PEER_ENDPOINT = 2, PEER_BLOCKS = 3, PEER_KEEPALIVE = 7 };
 
 static Slice column(Slice line, unsigned number) {
         Slice part = {"", 0};
@@ -68,16 +68,26 @@ static int plan_peer(const ClusterDocument *document, const ClusterPeer *peer, S
         if (!endpoint || !blocks)
                 return -ENOMEM;
         has_blocks = has_same_words(slice_from(blocks), column(line, PEER_BLOCKS));
-        if (has_blocks && slice_equals(column(line, PEER_ENDPOINT), slice_from(endpoint)) &&
-            slice_equals(column(line, PEER_KEEPALIVE), slice_from(KEEPALIVE_SEC)))
+        if (has_blocks && slice_equals(column(line, PEER_ENDPOINT), slice_from(endpoint)))
                 return 0;
-        if (add_words(arguments, "peer", peer->key) < 0 || add_words(arguments, "endpoint", endpoint) < 0 ||
-            add_words(arguments, "persistent-keepalive", KEEPALIVE_SEC) < 0)
+        if (add_words(arguments, "peer", peer->key) < 0 || add_words(arguments, "endpoint", endpoint) < 0)
                 return -ENOMEM;
         return has_blocks ? 0 : add_words(arguments, "allowed-ips", blocks);
 }
 
-int tunnel_plan_peers(const ClusterDocument *document, Slice dump, StringList *arguments) {
+static int plan_keepalive(const ClusterPeer *peer, Slice line, StringList *arguments) {
+        if (slice_equals(column(line, PEER_KEEPALIVE), slice_from(KEEPALIVE_SEC)))
+                return 0;
+        return add_words(arguments, "peer", peer->key) ?: add_words(arguments, "persistent-keepalive", KEEPALIVE_SEC);
+}
+
+/* Machines learn of each other at the same moment, and two handshakes that cross both fail. */
+static bool begins_handshake(const char *own_key, const ClusterPeer *peer) {
+        return strcmp(own_key, peer->key) < 0;
+}
+
+int tunnel_plan_peers(const ClusterDocument *document, const char *own_key, Slice dump, StringList *arguments,
+                      StringList *later) {
         _cleanup_free_ char *port = str_printf("%u", document->port);
         _cleanup_free_ Slice *lines = calloc(document->n_peers + 1, sizeof(*lines));
         _cleanup_map_ Map by_key = {0}; /* the element of `lines` for the first peer with that key */
@@ -89,7 +99,7 @@ int tunnel_plan_peers(const ClusterDocument *document, Slice dump, StringList *a
                 if (map_put(&by_key, slice_from(document->peers[i].key), &lines[i], NULL) < 0)
                         return -ENOMEM;
         (void)slice_split(&dump, '\n', &own);
-        (void)map_remove(&by_key, column(own, OWN_KEY));
+        (void)map_remove(&by_key, slice_from(own_key));
         if (!slice_equals(column(own, OWN_PORT), slice_from(port)) && add_words(arguments, "listen-port", port) < 0)
                 return -ENOMEM;
         while (slice_split(&dump, '\n', &line) && line.length > 0) {
@@ -102,9 +112,14 @@ int tunnel_plan_peers(const ClusterDocument *document, Slice dump, StringList *a
                          string_list_add(arguments, "remove") < 0)
                         return -ENOMEM;
         }
-        for (size_t i = 0; i < document->n_peers; i++)
-                if (map_get(&by_key, slice_from(document->peers[i].key)) == &lines[i] &&
-                    plan_peer(document, &document->peers[i], lines[i], arguments) < 0)
+        for (size_t i = 0; i < document->n_peers; i++) {
+                const ClusterPeer *peer = &document->peers[i];
+
+                if (map_get(&by_key, slice_from(peer->key)) != &lines[i])
+                        continue;
+                if (plan_peer(document, peer, lines[i], arguments) < 0 ||
+                    plan_keepalive(peer, lines[i], begins_handshake(own_key, peer) ? arguments : later) < 0)
                         return -ENOMEM;
+        }
         return 0;
 }

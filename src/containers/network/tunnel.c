@@ -23,6 +23,9 @@
 
 enum { PROGRAM_SEC = 10, ROUTES_MAX = 256 * 1024 * 1024, WG_SET_WORDS = 3 };
 
+/* How long a new peer has to begin the handshake. That is more than a round trip, and less than TCP waits for its first answer. */
+enum { PEERS_TURN_MSEC = 500 };
+
 typedef struct Watch {
         uv_poll_t poll;
         int fd;
@@ -32,7 +35,9 @@ struct Tunnel {
         const TunnelSettings *settings;
         char link[LINK_NAME_MAX + 1];
         char key[CLUSTER_KEY_LENGTH + 1];
-        Watch *watch; /* NULL: there is no wireguard-go */
+        Watch *watch;     /* NULL: there is no wireguard-go */
+        StringList later; /* the call of wg that `timer` waits for */
+        uv_timer_t timer;
 };
 
 int tunnel_new(const TunnelSettings *settings, Tunnel **ret, Error *error) {
@@ -45,6 +50,8 @@ int tunnel_new(const TunnelSettings *settings, Tunnel **ret, Error *error) {
         if (!tunnel)
                 return -ENOMEM;
         tunnel->settings = settings;
+        (void)uv_timer_init(settings->loop, &tunnel->timer);
+        tunnel->timer.data = tunnel;
         /* The control socket is named after the link, and engines in different network namespaces may share its folder. */
         (void)snprintf(tunnel->link, sizeof(tunnel->link), RULES_CLUSTER_TUNNEL "%05x",
                        (unsigned)(namespace.st_ino & 0xfffff));
@@ -213,15 +220,37 @@ static int set_route(const Tunnel *tunnel, const ClusterDocument *document, Erro
         return 0;
 }
 
-static int set_peers(const Tunnel *tunnel, const ClusterDocument *document, Error *error) {
-        _cleanup_string_list_ StringList argv = {0};
+static int begin_wg_set(const Tunnel *tunnel, StringList *argv) {
+        return string_list_add(argv, "wg") ?: string_list_add(argv, "set") ?: string_list_add(argv, tunnel->link);
+}
+
+/* A failure only delays the handshake, since the other machine repeats its own. */
+static void on_our_turn(uv_timer_t *timer) {
+        const Tunnel *tunnel = timer->data;
+
+        (void)run_wg((const char *const *)tunnel->later.items, (Slice){0}, NULL, NULL);
+}
+
+/* Takes the words of `argv`. It replaces a call that still waits, which might bring back a peer that is removed by now. */
+static void set_later(Tunnel *tunnel, StringList *argv) {
+        string_list_deinit(&tunnel->later);
+        tunnel->later = *argv;
+        *argv = (StringList){0};
+        (void)uv_timer_stop(&tunnel->timer);
+        if (tunnel->later.length == WG_SET_WORDS)
+                return;
+        uv_update_time(tunnel->settings->loop); /* the programs that we have run took time */
+        (void)uv_timer_start(&tunnel->timer, on_our_turn, PEERS_TURN_MSEC, 0);
+}
+
+static int set_peers(Tunnel *tunnel, const ClusterDocument *document, Error *error) {
+        _cleanup_string_list_ StringList argv = {0}, later = {0};
         _cleanup_buffer_ Buffer dump = BUFFER_INIT, private = BUFFER_INIT;
         int r = run_wg((const char *[]){"wg", "show", tunnel->link, "dump", NULL}, (Slice){0}, &dump, error);
 
         if (r < 0)
                 return r;
-        if (string_list_add(&argv, "wg") < 0 || string_list_add(&argv, "set") < 0 ||
-            string_list_add(&argv, tunnel->link) < 0 || !buffer_string(&dump))
+        if (begin_wg_set(tunnel, &argv) < 0 || begin_wg_set(tunnel, &later) < 0 || !buffer_string(&dump))
                 return -ENOMEM;
         /* The key is passed as input: some distributions let wg read files only in /etc/wireguard. */
         if (!memmem(buffer_string(&dump), strcspn(buffer_string(&dump), "\n"), tunnel->key, CLUSTER_KEY_LENGTH)) {
@@ -230,9 +259,12 @@ static int set_peers(const Tunnel *tunnel, const ClusterDocument *document, Erro
                 if (r < 0)
                         return r;
         }
-        r = tunnel_plan_peers(document, buffer_text(&dump), &argv);
-        if (r < 0 || argv.length == WG_SET_WORDS)
+        r = tunnel_plan_peers(document, tunnel->key, buffer_text(&dump), &argv, &later);
+        if (r < 0)
                 return r;
+        set_later(tunnel, &later);
+        if (argv.length == WG_SET_WORDS)
+                return 0;
         r = string_list_contains(&argv, "listen-port") ? check_port(document->port, error) : 0;
         return r < 0 ? r : run_wg((const char *const *)argv.items, buffer_slice(&private), NULL, error);
 }
@@ -275,15 +307,22 @@ void tunnel_remove(Tunnel *tunnel) {
         char path[sizeof(CONTROL_FOLDER "/.sock") + LINK_NAME_MAX];
 
         stop_watching(tunnel);
+        (void)uv_timer_stop(&tunnel->timer);
         (void)link_remove(tunnel->link, NULL);
         (void)snprintf(path, sizeof(path), CONTROL_FOLDER "/%s.sock", tunnel->link);
         (void)unlink(path);
 }
 
+static void on_timer_closed(uv_handle_t *handle) {
+        free(handle->data);
+}
+
 Tunnel *tunnel_free(Tunnel *tunnel) {
-        if (tunnel)
-                stop_watching(tunnel);
-        free(tunnel);
+        if (!tunnel)
+                return NULL;
+        stop_watching(tunnel);
+        string_list_deinit(&tunnel->later);
+        uv_close((uv_handle_t *)&tunnel->timer, on_timer_closed);
         return NULL;
 }
 
