@@ -181,6 +181,13 @@ def test_traffic_goes_on_without_a_majority(hosts: Hosts) -> None:
         wait_for("all is well", lambda: problems(one), lambda found: not found)
 
 
+def test_status_does_not_take_a_short_silence_for_a_blocked_port(hosts: Hosts) -> None:
+    one, _, three = hosts
+    three.ok("nft", "table inet pause { set ports { type inet_service; timeout 3s; elements = { 2372 }; }; "
+                    "chain in { type filter hook input priority 0; udp dport @ports drop; }; }")
+    assert not problems(one, "tunnel")
+
+
 def test_status_reports_a_blocked_port(hosts: Hosts) -> None:
     one, _, three = hosts
     three.ok("nft", "table inet wall { chain in { type filter hook input priority 0; udp dport 2372 drop; }; }")

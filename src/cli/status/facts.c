@@ -15,6 +15,9 @@
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
 #define USAGE_TIMEOUT (3 * USEC_PER_SEC) /* a little more than the daemon waits for a connection to another machine */
 
+/* WireGuard repeats a lost handshake after 5 to 5.33 s, and a machine waits for a silent peer for one second in each round. */
+enum { TUNNEL_ROUNDS = 6 };
+
 /* ---- the cluster ---- */
 
 static json_t *describe_status(const ClusterStatus *status) {
@@ -127,6 +130,19 @@ static json_t *ask_machines(FleetGroup *group, const char *resource, const json_
         return answers;
 }
 
+/* Silence between two running machines shows a closed port only if it outlasts WireGuard's next handshake. Only one of the two
+ * is asked again: if both sent at the same moment, their handshakes would cross and fail. */
+static void add_tunnels(FleetGroup *group, const json_t *machines, json_t *facts) {
+        (void)json_object_set_new(facts, "tunnels", ask_machines(group, "tunnel", machines));
+        for (unsigned round = 1; round < TUNNEL_ROUNDS; round++) {
+                json_auto_t *cut_off = report_list_cut_off(facts);
+
+                if (json_array_size(cut_off) == 0)
+                        return;
+                (void)json_object_update_new(json_object_get(facts, "tunnels"), ask_machines(group, "tunnel", cut_off));
+        }
+}
+
 static int connect_to_fleet(FleetGroup *group, Error *error) {
         int r = fleet_group_init(group, "faering") == 0 ? 0 : -ENOMEM;
 
@@ -176,8 +192,7 @@ static int add_fleet(json_t *facts, Error *error) {
         if (r < 0)
                 return r;
         if (json_integer_value(json_object_get(json_object_get(facts, "network"), "units")) > 0)
-                (void)json_object_set_new(facts, "tunnels",
-                                          ask_machines(&group, "tunnel", json_object_get(answer.json, "machines")));
+                add_tunnels(&group, json_object_get(answer.json, "machines"), facts);
         group.request_timeout = OVERVIEW_TIMEOUT;
         if (report_has_majority(facts) && cli_flag(answer.json, "current"))
                 (void)json_object_set_new(facts, "entrance", entrance_read(&group));

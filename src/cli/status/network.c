@@ -1,6 +1,7 @@
 /* What the report says of the cluster network: machines where it does not work, and pairs whose tunnel is blocked. */
 #include "cli/request.h"
 #include "cli/status/judge.h"
+#include "cli/status/report.h"
 
 /* The machine's own answer; NULL: it has given none. */
 static const json_t *tunnel_of(const Judge *judge, const char *id) {
@@ -46,6 +47,24 @@ static bool are_cut_off(const Judge *judge, const json_t *a, const json_t *b) {
 
         return a != b && !*problem_of(judge, a) && !*problem_of(judge, b) && finds_silent(judge, one, other) &&
                finds_silent(judge, other, one);
+}
+
+json_t *report_list_cut_off(const json_t *facts) {
+        const json_t *machines = json_object_get(json_object_get(facts, "network"), "machines");
+        const Judge judge = {.facts = facts};
+        json_auto_t *found = json_array();
+        json_t *machine;
+        size_t i;
+
+        json_array_foreach (machines, i, machine) {
+                bool is_cut_off = false;
+
+                for (size_t k = 0; k < i && !is_cut_off; k++)
+                        is_cut_off = are_cut_off(&judge, machine, json_array_get(machines, k));
+                if (is_cut_off && json_array_append(found, machine) < 0)
+                        return NULL;
+        }
+        return take_ptr(found);
 }
 
 /* Lists those that the machine does not reach, and returns their number. `names` may be NULL. */

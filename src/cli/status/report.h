@@ -24,6 +24,9 @@ bool report_has_majority(const json_t *facts);
 /* The machines of the cluster and of fleet as one list, in the order of their names. NULL without memory. */
 json_t *report_list_machines(const json_t *facts);
 
+/* Lists one machine of each pair whose tunnel would be reported as blocked. NULL without memory. */
+json_t *report_list_cut_off(const json_t *facts);
+
 /* NULL without memory. */
 json_t *report_make(const json_t *facts);
 
