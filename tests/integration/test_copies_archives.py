@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 from applications import BUSYBOX, prepare
 from hosts import Hosts, needs_hosts, wait_until
-from machines import FAERING, Machines
+from machines import Machines
 from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
@@ -176,7 +176,7 @@ def test_an_export_that_breaks_off_fails(pair: Machines):
 def test_a_terminal_is_refused(pair: Machines, verb: str):
     ours, theirs = pty.openpty()
     with open(ours, "rb"), open(theirs, "r+b", buffering=0) as terminal:
-        done = subprocess.run(["nsenter", "-a", "-r", "-t", str(pair.status()["m1"]["pid"]), FAERING, "volume", verb, "first"], stdin=terminal,
+        done = subprocess.run(["nsenter", "-a", "-r", "-t", str(pair.status()["m1"]["pid"]), "faering", "volume", verb, "first"], stdin=terminal,
                               stdout=terminal, stderr=subprocess.PIPE, text=True, timeout=60, check=False)
     assert done.returncode == 2 and "a terminal" in done.stderr
 

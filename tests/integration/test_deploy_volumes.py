@@ -2,6 +2,7 @@
 import json
 import os
 import pty
+import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -28,12 +29,14 @@ def pair_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Machines]
         prepare(machines).sh("m2", BUSYBOX)
         for name in machines.names:
             machines.sh(name, "printf 'FROM bb\\nVOLUME /own\\n' | docker build -q -t keeper -")
+            # A machine does not see a clone in the host's /tmp or /var.
+            shutil.copy(program("cli-plugins/docker-compose"), f"/proc/{machines.status()[name]['pid']}/root/var/docker-compose")
         yield machines
 
 
 def compose(app: Application, words: str, machine: str = "m1") -> str:
     app.machines.write(machine, f"{app.folder}/compose.yaml", json.dumps(app.file))
-    return app.machines.sh(machine, f"cd {app.folder}; {program('cli-plugins/docker-compose')} {words}")
+    return app.machines.sh(machine, f"cd {app.folder}; /var/docker-compose {words}")
 
 
 def refusal(done: subprocess.CompletedProcess) -> str:
