@@ -203,7 +203,7 @@ def test_remove_keeps_the_data_purge_only_the_volumes_and_the_host_can_join_agai
     assert any(host.path("/var/lib/faering/store").iterdir()) and host.path("/etc/faering/cluster/machine.pem").exists()
 
     host.sh("mkdir -p /var/lib/faering/fleet/copies/old-aside; echo aside >/var/lib/faering/fleet/copies/old-aside/copy.json")
-    assert f"faering cluster remove {host.name}" in host.apt(f"purge {' '.join(NAMES)}")
+    assert f"faering machine remove {host.name}" in host.apt(f"purge {' '.join(NAMES)}")
     assert left() == [] and not host.path("/etc/faering").exists()
     others = host.sh("find /var/lib/faering -path /var/lib/faering/containers/volumes -prune -o ! -type d -print")
     assert others == "/var/lib/faering/fleet/copies/old-aside/copy.json\n"
@@ -211,7 +211,7 @@ def test_remove_keeps_the_data_purge_only_the_volumes_and_the_host_can_join_agai
     assert host.sh("find /var/lib/faering/containers/volumes -name note -exec cat {} +") == "kept\n"
     assert host.sh("find /etc/systemd -xtype l -lname '*faering*'") == ""
 
-    first.ok("faering", "cluster", "remove", host.name)
+    first.ok("faering", "machine", "remove", host.name)
     install(host, "/new")
     join(host, first)
     host.sh("rm -r /tmp/image")
