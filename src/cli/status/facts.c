@@ -130,8 +130,8 @@ static json_t *ask_machines(FleetGroup *group, const char *resource, const json_
         return answers;
 }
 
-/* Silence between two running machines shows a closed port only if it outlasts WireGuard's next handshake. Only one of the two
- * is asked again: if both sent at the same moment, their handshakes would cross and fail. */
+/* Silence between two running machines shows a closed port only if it outlasts WireGuard's next handshake. Each silent pair
+ * names one machine to ask again: if both sent at the same moment, their handshakes would cross and fail. */
 static void add_tunnels(FleetGroup *group, const json_t *machines, json_t *facts) {
         (void)json_object_set_new(facts, "tunnels", ask_machines(group, "tunnel", machines));
         for (unsigned round = 1; round < TUNNEL_ROUNDS; round++) {
@@ -167,7 +167,7 @@ static int add_resource(FleetGroup *group, const char *target, json_t *facts, Er
         return json_object_set(facts, strrchr(target, '/') + 1, answer.json) < 0 ? -ENOMEM : 0;
 }
 
-static int add_fleet(json_t *facts, Error *error) {
+static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         _cleanup_(fleet_group_deinit) FleetGroup group = {0};
         const HttpCallSpec spec = {
                 .url = &group.endpoint, .target = "/faering/v1/overview", .head_timeout = OVERVIEW_TIMEOUT};
@@ -191,11 +191,13 @@ static int add_fleet(json_t *facts, Error *error) {
                     ?: add_resource(&group, "/faering/v1/network", facts, error);
         if (r < 0)
                 return r;
-        if (json_integer_value(json_object_get(json_object_get(facts, "network"), "units")) > 0)
+        if (probes & FACTS_TUNNELS && cli_number(json_object_get(facts, "network"), "units") > 0)
                 add_tunnels(&group, json_object_get(answer.json, "machines"), facts);
         group.request_timeout = OVERVIEW_TIMEOUT;
         if (report_has_majority(facts) && cli_flag(answer.json, "current"))
                 (void)json_object_set_new(facts, "entrance", entrance_read(&group));
+        if (!(probes & FACTS_USAGE))
+                return 0;
         return json_object_set_new(facts, "usage",
                                    ask_machines(&group, "usage", json_object_get(answer.json, "machines"))) < 0
                        ? -ENOMEM
@@ -208,7 +210,7 @@ static bool has_daemon(const json_t *host, const char *name, const char *propert
         return json_is_true(json_object_get(json_object_get(host, name), property));
 }
 
-int facts_gather(json_t *host, json_t **ret, Error *error) {
+int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
         const json_int_t now = clock_wall() / (WallUsec)USEC_PER_SEC;
         json_auto_t *facts = json_pack("{s:I, s:O*}", "now", now, "host", host);
         _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
@@ -225,7 +227,7 @@ int facts_gather(json_t *host, json_t **ret, Error *error) {
             (r >= 0 || !has_daemon(host, "fleet", "wanted")))
                 return r < 0 ? -ENOENT : -ENOMEM;
         if (host ? has_daemon(host, "fleet", "answers") : status.voters_answering > 0) {
-                if (add_fleet(facts, &trouble) < 0)
+                if (add_fleet(probes, facts, &trouble) < 0)
                         (void)json_object_set_new(facts, "fleetTrouble", json_string(trouble.text));
         }
         if (host || status.voters_answering > 0)

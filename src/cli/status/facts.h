@@ -4,8 +4,15 @@
 
 #include "base/error.h"
 
+/* The facts for which each machine is asked. A machine that is off makes them take seconds. */
+typedef enum FactsProbes {
+        FACTS_USAGE = 1 << 0,
+        FACTS_TUNNELS = 1 << 1,
+        FACTS_ALL = FACTS_USAGE | FACTS_TUNNELS,
+} FactsProbes;
+
 /*
  * `host` is of daemons_look(), or NULL with a context. The result is the caller's. A part that does not answer is a fact, too.
  * Errors come with `error`. With `host`, -ENOENT says that there is no cluster here, or none that this user may look at.
  */
-int facts_gather(json_t *host, json_t **ret, Error *error);
+int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error);

@@ -47,11 +47,11 @@ static int gather(bool has_local_machines, json_t **ret, Error *error) {
         if (r < 0)
                 return r;
         if (context)
-                return facts_gather(NULL, ret, error);
+                return facts_gather(NULL, FACTS_ALL, ret, error);
         if (has_local_machines)
                 return NO_CLUSTER_HERE;
         host = daemons_look_here();
-        r = host ? facts_gather(host, ret, error) : -ENOMEM;
+        r = host ? facts_gather(host, FACTS_ALL, ret, error) : -ENOMEM;
         return r == -ENOENT ? NO_CLUSTER_HERE : r;
 }
 
