@@ -1,5 +1,6 @@
-/* usage: what a machine has, and what its units use of it, with their containers; ?machine=ID, ?unit=NAME. */
+/* usage: what a machine has, and what its units use of it, with their containers; ?machine=ID, ?unit=NAME, ?units=false. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -59,6 +60,40 @@ static void write_unit(JsonWriter *json, const SurveyUnit *unit) {
         json_end_object(json);
 }
 
+/* See proc_stat(5). The times of guests, which follow, are part of user and nice. Stolen time counts as busy: no unit can have it. */
+static void write_cpu(JsonWriter *json) {
+        const uint64_t tick = USEC_PER_SEC / (uint64_t)max_of(sysconf(_SC_CLK_TCK), 1L);
+        uint64_t user, nice, system, idle, iowait, irq, softirq, steal;
+        FILE *file = fopen("/proc/stat", "re");
+
+        if (!file)
+                return;
+        if (fscanf(file, "cpu %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64, &user, &nice,
+                   &system, &idle, &iowait, &irq, &softirq, &steal) == 8) {
+                const uint64_t busy = user + nice + system + irq + softirq + steal;
+
+                json_field_u64(json, "cpuBusyUsec", busy * tick);
+                json_field_u64(json, "cpuTotalUsec", (busy + idle + iowait) * tick);
+        }
+        (void)fclose(file);
+}
+
+/* See proc_meminfo(5), whose kB has 1,024 bytes. */
+static void write_memory(JsonWriter *json) {
+        FILE *file = fopen("/proc/meminfo", "re");
+        char line[128];
+        uint64_t size;
+
+        if (!file)
+                return;
+        while (fgets(line, sizeof(line), file))
+                if (sscanf(line, "MemTotal: %" SCNu64, &size) == 1)
+                        json_field_u64(json, "memoryTotal", size * 1024);
+                else if (sscanf(line, "MemAvailable: %" SCNu64, &size) == 1)
+                        json_field_u64(json, "memoryAvailable", size * 1024);
+        (void)fclose(file);
+}
+
 static void write_machine(const FleetApi *api, JsonWriter *json) {
         Disks disks = {0};
         double load = 0;
@@ -69,6 +104,8 @@ static void write_machine(const FleetApi *api, JsonWriter *json) {
         json_key(json, "load");
         json_write_raw(json, slice_from(text));
         json_field_i64(json, "cpus", max_of(sysconf(_SC_NPROCESSORS_ONLN), 1L));
+        write_cpu(json);
+        write_memory(json);
         if (api->agent)
                 agent_list_disks(api->agent, &disks);
         json_key(json, "disks");
@@ -149,8 +186,8 @@ static void survey_add(Survey *survey, const char *name) {
         survey->looks += unit->look != NULL;
 }
 
-static void respond_own(FleetApi *api, HttpRequest *request) {
-        const RegistryMachine *machine = registry_machine(api->registry, api->machine);
+static void respond_own(FleetApi *api, HttpRequest *request, bool with_units) {
+        const RegistryMachine *machine = with_units ? registry_machine(api->registry, api->machine) : NULL;
         _cleanup_buffer_ Buffer only = BUFFER_INIT;
         Survey *survey = calloc(1, sizeof(*survey));
 
@@ -160,7 +197,7 @@ static void respond_own(FleetApi *api, HttpRequest *request) {
         }
         *survey = (Survey){.api = api, .request = request};
         survey->units = calloc(machine ? machine->states.length + 1 : 1, sizeof(*survey->units));
-        if (!survey->units || usage_reader_init(&survey->reader) < 0) {
+        if (!survey->units || (with_units && usage_reader_init(&survey->reader) < 0)) {
                 survey_free(survey);
                 fleet_fail(request, 500, "cannot find this machine's control groups");
                 return;
@@ -180,12 +217,17 @@ static void respond_own(FleetApi *api, HttpRequest *request) {
 }
 
 void fleet_usage_handle(FleetApi *api, HttpRequest *request, const char *path) {
+        _cleanup_buffer_ Buffer units = BUFFER_INIT;
+        bool with_units = true;
+
         if (*path)
                 fleet_fail(request, 404, "");
         else if (http_request_method(request) != HTTP_METHOD_GET)
                 fleet_fail(request, 405, "only GET supported against this resource");
+        else if (url_query_get(http_request_query(request), "units", &units) != 0 && str_parse_bool(buffer_slice(&units), &with_units) < 0)
+                fleet_fail(request, 400, "units must be true or false");
         else if (!api->supervisor)
                 fleet_fail(request, 503, "faering-fleet is starting");
         else if (!fleet_relay_if_named(api, request, "the usage data is"))
-                respond_own(api, request);
+                respond_own(api, request, with_units);
 }
