@@ -14,12 +14,17 @@ static void write_optional(JsonWriter *json, const char *key, const char *value)
                 json_field_string(json, key, value);
 }
 
-static void write_rows(JsonWriter *json, const Forecast *forecast) {
+static void write_rows(JsonWriter *json, const Forecast *forecast, bool only_homeless) {
+        size_t moved = 0;
+
         json_key(json, "units");
         json_begin_array(json);
         for (size_t i = 0; i < forecast->length; i++) {
                 const ForecastRow *row = &forecast->rows[i];
 
+                moved += !row->homeless && row->from && row->to;
+                if (only_homeless && !row->homeless)
+                        continue;
                 json_begin_object(json);
                 json_field_string(json, "unit", row->unit);
                 write_optional(json, "from", row->from);
@@ -30,33 +35,47 @@ static void write_rows(JsonWriter *json, const Forecast *forecast) {
         }
         json_end_array(json);
         json_field_u64(json, "homeless", forecast->homeless);
+        if (only_homeless)
+                json_field_u64(json, "moved", moved);
 }
 
 /* ---- whatif ---- */
 
-static int write_loss(JsonWriter *json, const Picture *picture, const StringList *machines) {
+#define FATE_NAMES "node-loss drain cordon uncordon" /* in the order of MachineFate */
+
+typedef struct Question {
+        MachineFate fate;
+        bool each; /* machine by itself */
+        bool only_homeless;
+} Question;
+
+static int write_loss(JsonWriter *json, const Picture *settled, Picture *scratch, const StringList *machines, Question question) {
         _cleanup_forecast_ Forecast forecast = {0};
-        int r = schedule_forecast_loss(picture, machines, &forecast);
+        int r = question.each ? schedule_forecast_one_loss(settled, scratch, machines->items[0], &forecast)
+                              : schedule_forecast_fate(settled, machines, question.fate, &forecast);
 
         if (r < 0)
                 return r;
         json_begin_object(json);
         json_field_strings(json, "machines", machines);
-        write_rows(json, &forecast);
+        write_rows(json, &forecast, question.only_homeless);
         json_end_object(json);
         return 0;
 }
 
-static int write_losses(JsonWriter *json, const Picture *picture, const StringList *machines, bool each) {
-        int r = 0;
+static int write_losses(JsonWriter *json, const Picture *picture, const StringList *machines, Question question) {
+        _cleanup_picture_ Picture settled = {0}, scratch = {0};
+        int r = schedule_settle(picture, &settled) ?: question.each ? picture_copy(&settled, &scratch) : 0;
 
+        if (r < 0)
+                return r;
         json_begin_object(json);
         json_key(json, "losses");
         json_begin_array(json);
-        if (!each)
-                r = write_loss(json, picture, machines);
-        for (size_t i = 0; each && r >= 0 && i < machines->length; i++)
-                r = write_loss(json, picture, &(StringList){.items = &machines->items[i], .length = 1});
+        if (!question.each)
+                r = write_loss(json, &settled, NULL, machines, question);
+        for (size_t i = 0; question.each && r >= 0 && i < machines->length; i++)
+                r = write_loss(json, &settled, &scratch, &(StringList){.items = &machines->items[i], .length = 1}, question);
         json_end_array(json);
         json_end_object(json);
         return r;
@@ -90,26 +109,33 @@ static int all_machines(const Picture *picture, StringList *machines) {
         return r;
 }
 
-/* whatif/node-loss?machine=ID&machine=ID: all of them together; whatif/any-1: each machine by itself. */
+/* whatif/node-loss?machine=ID&machine=ID: all of them together, and so with drain, cordon and uncordon;
+ * whatif/any-1: each machine by itself. */
 void fleet_whatif_handle(FleetApi *api, HttpRequest *request, const char *path) {
         _cleanup_string_list_ StringList machines = {0};
-        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        _cleanup_buffer_ Buffer body = BUFFER_INIT, only = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
         Picture *picture = api->picture(api->userdata);
         bool any = str_equals(path, "any-1");
+        int fate = any ? FATE_LOST : slice_find_word(slice_from(FATE_NAMES), ' ', slice_from(path));
+        int has_only = url_query_get(http_request_query(request), "only", &only);
         int r;
 
         if (http_request_method(request) != HTTP_METHOD_GET) {
                 fleet_fail(request, 405, "only GET supported against this resource");
                 return;
         }
-        if (!any && !str_equals(path, "node-loss")) {
-                fleet_fail(request, 404, "whatif must be node-loss or any-1");
+        if (fate < 0) {
+                fleet_fail(request, 404, "whatif must be node-loss, any-1, drain, cordon or uncordon");
+                return;
+        }
+        if (has_only != 0 && !slice_equals(buffer_slice(&only), slice_from("homeless"))) {
+                fleet_fail(request, 400, "only must be homeless");
                 return;
         }
         r = !picture ? -ENOMEM : any ? all_machines(picture, &machines) : machines_of_query(request, &machines);
         if (r >= 0)
-                r = write_losses(&json, picture, &machines, any);
+                r = write_losses(&json, picture, &machines, (Question){(MachineFate)fate, any, has_only > 0});
         if (r == -ENOENT)
                 fleet_fail(request, 404, "one of these machines is not in the cluster");
         else if (r < 0)
@@ -217,11 +243,8 @@ static int assume_homes(const Registry *registry, Picture *picture, json_t *body
 
 static int forecast_body(const Registry *registry, const Picture *picture, json_t *body, Forecast *ret, Error *error) {
         Picture before = {0}, after = {0};
-        Plan due = {0};
-        int r = picture_copy(picture, &before);
+        int r = schedule_settle(picture, &before);
 
-        if (r >= 0)
-                r = schedule_plan(&before, &due);
         if (r >= 0)
                 r = picture_copy(&before, &after);
         if (r >= 0)
@@ -232,7 +255,6 @@ static int forecast_body(const Registry *registry, const Picture *picture, json_
                 r = assume_homes(registry, &after, body);
         if (r >= 0)
                 r = schedule_forecast(&before, &after, ret);
-        plan_deinit(&due);
         picture_deinit(&before);
         picture_deinit(&after);
         return r;
@@ -285,7 +307,7 @@ void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 return;
         }
         json_begin_object(&json);
-        write_rows(&json, &forecast);
+        write_rows(&json, &forecast, false);
         json_end_object(&json);
         fleet_respond_json(request, &answer);
 }

@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "fleet/schedule/homes.h"
+#include "fleet/schedule/move.h"
 #include "fleet/schedule/teams.h"
 
 void forecast_deinit(Forecast *forecast) {
@@ -50,8 +51,8 @@ static char *reason_of(const Picture *after, const PictureUnit *unit, const Plan
         Buffer text = BUFFER_INIT;
         Decision decision;
 
-        for (size_t i = plan->length; i > 0; i--)
-                if (plan->steps[i - 1].kind == PLAN_SCHEDULE && str_equals(plan->steps[i - 1].unit, picture_unit_name(unit)))
+        for (size_t i = place_of(unit) ? plan->length : 0; i > 0; i--)
+                if (plan->steps[i - 1].kind != PLAN_UNSCHEDULE && str_equals(plan->steps[i - 1].unit, picture_unit_name(unit)))
                         return strdup(plan->steps[i - 1].reason);
         decision = schedule_decide(after, unit);
         (void)schedule_describe(&decision, &text);
@@ -125,13 +126,26 @@ static int compare_rows(const void *a, const void *b) {
         return strcmp(x->unit, y->unit) ?: strcmp(x->to ?: x->from ?: "", y->to ?: y->from ?: "");
 }
 
-int schedule_forecast(const Picture *before, Picture *after, Forecast *ret) {
-        _cleanup_plan_ Plan plan = {0};
+/* What is still on these machines when their drain has ended fits nowhere else. */
+static int add_left(const Picture *after, const StringList *drained, Forecast *forecast) {
+        for (size_t i = 0; i < after->units.length; i++) {
+                const PictureUnit *unit = after->units.items[i];
+                const PictureMachine *place = is_wanted(unit) ? place_of(unit) : NULL;
+
+                if (place && string_list_contains(drained, place->id) &&
+                    add_row(forecast, picture_unit_name(unit), place, place, true, reason_of(after, unit, &(Plan){0})) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* `plan` has led from one picture to the other. `drained` may be NULL. */
+static int compare_pictures(const Picture *before, const Picture *after, const Plan *plan, const StringList *drained, Forecast *ret) {
         _cleanup_forecast_ Forecast forecast = {0};
-        int r = schedule_plan(after, &plan);
+        int r = drained ? add_left(after, drained, &forecast) : 0;
 
         for (size_t i = 0; r >= 0 && i < after->units.length; i++)
-                r = compare_unit(before, after, after->units.items[i], &plan, &forecast);
+                r = compare_unit(before, after, after->units.items[i], plan, &forecast);
         for (size_t i = 0; r >= 0 && i < before->units.length; i++) {
                 const PictureUnit *unit = before->units.items[i];
 
@@ -147,6 +161,13 @@ int schedule_forecast(const Picture *before, Picture *after, Forecast *ret) {
         *ret = forecast;
         forecast = (Forecast){0};
         return 0;
+}
+
+int schedule_forecast(const Picture *before, Picture *after, Forecast *ret) {
+        _cleanup_plan_ Plan plan = {0};
+        int r = schedule_plan(after, &plan);
+
+        return r < 0 ? r : compare_pictures(before, after, &plan, NULL, ret);
 }
 
 int schedule_assume_home(Picture *picture, const char *volume) {
@@ -173,29 +194,113 @@ int schedule_assume_home(Picture *picture, const char *volume) {
         return machine ? picture_set_home(picture, volume, machine->id) : 0;
 }
 
-int schedule_forecast_loss(const Picture *picture, const StringList *machines, Forecast *ret) {
-        Picture before = {0}, after = {0};
-        Plan due = {0};
-        int r = 0;
+int schedule_settle(const Picture *picture, Picture *ret) {
+        _cleanup_picture_ Picture copy = {0};
+        _cleanup_plan_ Plan due = {0};
 
-        for (size_t i = 0; r >= 0 && i < machines->length; i++) {
-                const PictureMachine *machine = picture_machine(picture, machines->items[i]);
+        if (picture_copy(picture, &copy) < 0 || schedule_plan(&copy, &due) < 0)
+                return -ENOMEM;
+        *ret = copy;
+        copy = (Picture){0};
+        return 0;
+}
 
-                if (!machine || !machine->present)
-                        r = -ENOENT;
+/* Appends the steps of one pass of the scheduler. */
+static int add_pass(Picture *picture, Plan *plan) {
+        _cleanup_plan_ Plan pass = {0};
+
+        if (schedule_plan(picture, &pass) < 0 || array_reserve(&plan->steps, &plan->capacity, plan->length + pass.length) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < pass.length; i++)
+                plan->steps[plan->length++] = pass.steps[i];
+        pass.length = 0;
+        return 0;
+}
+
+static int finish_hand_overs(Picture *picture) {
+        for (size_t i = 0; picture->moving > 0 && i < picture->units.length; i++) {
+                const PictureUnit *unit = picture->units.items[i];
+
+                if (unit->source && picture_set_target(picture, picture_unit_name(unit), unit->target->id) < 0)
+                        return -ENOMEM;
         }
-        if (r >= 0)
-                r = picture_copy(picture, &before);
-        if (r >= 0)
-                r = schedule_plan(&before, &due); /* what is to happen anyway is not the loss's doing */
-        if (r >= 0)
-                r = picture_copy(&before, &after);
-        for (size_t i = 0; r >= 0 && i < machines->length; i++)
-                r = picture_remove_machine(&after, machines->items[i]);
-        if (r >= 0)
-                r = schedule_forecast(&before, &after, ret);
-        plan_deinit(&due);
-        picture_deinit(&before);
-        picture_deinit(&after);
-        return r;
+        return 0;
+}
+
+/* Plays the engine's rounds (see engine_plan_moves()). They end, because no unit comes to a machine that is being drained. */
+static int play_drains(Picture *picture, Plan *plan) {
+        for (;;) {
+                _cleanup_buffer_ Buffer reason = BUFFER_INIT;
+                PictureUnit *unit;
+                Decision decision;
+
+                if (add_pass(picture, plan) < 0 || finish_hand_overs(picture) < 0)
+                        return -ENOMEM;
+                unit = schedule_next_drained(picture, &decision);
+                if (!unit)
+                        return add_pass(picture, plan);
+                if (schedule_describe(&decision, &reason) < 0 || !buffer_string(&reason) ||
+                    schedule_move(picture, unit, decision.machine, buffer_string(&reason), plan) < 0)
+                        return -ENOMEM;
+        }
+}
+
+static int meet_fate(Picture *picture, const PictureMachine *machine, MachineFate fate) {
+        if (fate == FATE_LOST)
+                return picture_remove_machine(picture, machine->id);
+        if (fate == FATE_CORDONED && machine->only_reboots) /* a cordon does not end the drain before a reboot */
+                return 0;
+        return picture_set_traits(picture, machine->id, machine->knows_volumes, false)
+                       ?: picture_set_cordon(picture, machine->id,
+                                             fate == FATE_DRAINED ? CORDON_DRAINING : fate == FATE_CORDONED ? CORDON_CLOSED : CORDON_NONE);
+}
+
+int schedule_forecast_fate(const Picture *settled, const StringList *machines, MachineFate fate, Forecast *ret) {
+        _cleanup_picture_ Picture after = {0};
+        _cleanup_plan_ Plan plan = {0};
+        int r = picture_copy(settled, &after);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < machines->length; i++) {
+                const PictureMachine *machine = picture_machine(settled, machines->items[i]);
+
+                r = machine && machine->present ? meet_fate(&after, machine, fate) : -ENOENT;
+                if (r < 0)
+                        return r;
+        }
+        r = fate == FATE_LOST ? add_pass(&after, &plan) : play_drains(&after, &plan);
+        return r < 0 ? r : compare_pictures(settled, &after, &plan, fate == FATE_DRAINED ? machines : NULL, ret);
+}
+
+static int undo_loss(const Picture *settled, Picture *scratch, const PictureMachine *lost, const Plan *plan) {
+        if (picture_put_machine(scratch, lost->id, lost->address, lost->metadata, lost->n_metadata) < 0 ||
+            picture_set_capacity(scratch, lost->id, lost->memory, lost->cpu) < 0 ||
+            picture_set_traits(scratch, lost->id, lost->knows_volumes, lost->only_reboots) < 0 ||
+            picture_set_identity(scratch, lost->id, lost->hostname, lost->knows_keys, lost->has_secrets) < 0 ||
+            picture_set_disk_full(scratch, lost->id, lost->disk_full) < 0 || picture_set_cordon(scratch, lost->id, lost->cordon) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < plan->length; i++) {
+                const PictureUnit *unit = picture_unit(settled, plan->steps[i].unit);
+
+                if (picture_set_placement(scratch, plan->steps[i].unit, unit->target ? unit->target->id : NULL,
+                                          unit->source ? unit->source->id : NULL) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+int schedule_forecast_one_loss(const Picture *settled, Picture *scratch, const char *id, Forecast *ret) {
+        const PictureMachine *lost = picture_machine(settled, id);
+        _cleanup_forecast_ Forecast forecast = {0};
+        _cleanup_plan_ Plan plan = {0};
+
+        if (!lost || !lost->present)
+                return -ENOENT;
+        if (picture_remove_machine(scratch, id) < 0 || schedule_plan(scratch, &plan) < 0 ||
+            compare_pictures(settled, scratch, &plan, NULL, &forecast) < 0 || undo_loss(settled, scratch, lost, &plan) < 0)
+                return -ENOMEM;
+        *ret = forecast;
+        forecast = (Forecast){0};
+        return 0;
 }

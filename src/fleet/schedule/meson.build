@@ -21,5 +21,5 @@ fleet_schedule_test_dep = declare_dependency(
   dependencies: [fleet_schedule_dep],
   compile_args: ['-DTEST_SCRIPTS="@0@/tests/schedule"'.format(meson.project_source_root())])
 unit_tests += [{'folder': 'fleet/schedule', 'dependencies': [fleet_schedule_test_dep], 'names': [
-  'move', 'script', 'schedule',
+  'forecast', 'move', 'script', 'schedule',
 ]}]

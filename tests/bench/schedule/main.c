@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "fleet/schedule/schedule.h"
+#include "fleet/schedule/forecast.h"
 
 enum {
         UNITS_PER_MACHINE = 100,
@@ -116,6 +116,46 @@ static void measure(size_t units) {
         picture_deinit(&picture);
 }
 
+/* What "whatif any-1" costs the daemon's loop for 1,000 units on 30 machines. With `as_services`, they have the keys that a deploy writes. */
+static void measure_any_loss(bool as_services) {
+        enum { MACHINES = 30, UNITS = 1000, INSTANCES = 4, ROUNDS = 20 };
+        _cleanup_picture_ Picture picture = {0};
+        _cleanup_plan_ Plan plan = {0};
+        Usec best = USEC_INFINITY;
+
+        build(&picture, MACHINES, as_services ? 0 : UNITS);
+        for (size_t i = 0; i < MACHINES; i++)
+                must(picture_set_traits(&picture, picture.slots[i]->id, true, false) ?: picture_set_identity(&picture, picture.slots[i]->id, NULL, true, true));
+        for (unsigned i = 0; as_services && i < UNITS; i++) {
+                const unsigned service = i / INSTANCES;
+                _cleanup_free_ char *name = str_printf("shop.s%u@%u.service", service, i % INSTANCES);
+                _cleanup_free_ char *text = str_printf("[X-Fleet]\nAvoids=shop.s%u@*.service\nNetwork=shop s%u\nFiles=shop.s%u@1\n", service, service, service);
+                _cleanup_unitfile_ UnitFile file = {0};
+                UnitRequirements requirements;
+
+                must(name && text ? unitfile_parse(&file, slice_from(text), NULL, NULL) : -ENOMEM);
+                must(unit_requirements_read(&file, name, &requirements));
+                must(picture_put_unit(&picture, name, &requirements, UNIT_LAUNCHED, i));
+        }
+        must(schedule_plan(&picture, &plan));
+        for (int round = 0; round < ROUNDS; round++) {
+                const Usec begun = clock_monotonic();
+                Picture settled = {0}, scratch = {0};
+
+                must(schedule_settle(&picture, &settled) ?: picture_copy(&settled, &scratch));
+                for (size_t i = 0; i < MACHINES; i++) {
+                        _cleanup_forecast_ Forecast forecast = {0};
+
+                        must(schedule_forecast_one_loss(&settled, &scratch, picture.slots[i]->id, &forecast));
+                }
+                picture_deinit(&settled);
+                picture_deinit(&scratch);
+                best = min_of(best, clock_monotonic() - begun);
+        }
+        printf("whatif any-1 for %d %s (%zu unplaced) on %d machines: %.1f ms\n", UNITS, as_services ? "instances of services" : "units",
+               plan.waiting.length, MACHINES, (double)best / 1e3);
+}
+
 int main(int argc, char **argv) {
         static const size_t sizes[] = {1000, 10000, 100000, 1000000};
 
@@ -125,5 +165,7 @@ int main(int argc, char **argv) {
                 measure((size_t)strtoull(argv[i], NULL, 10));
         for (size_t i = 0; argc < 2 && i < ARRAY_SIZE(sizes); i++)
                 measure(sizes[i]);
+        measure_any_loss(false);
+        measure_any_loss(true);
         return 0;
 }

@@ -1,0 +1,135 @@
+/* Forecasts for seeded clusters with every kind of tie between units and machines. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "base/random.h"
+#include "fleet/schedule/forecast.h"
+#include "fleet/schedule/homes.h"
+
+enum { CLUSTERS = 200, MACHINES = 5, UNITS = 30 };
+
+static void add_machine(Picture *picture, unsigned number) {
+        char id[32], key[] = "zone", zone[] = {(char)('a' + number % 2), '\0'}, volume[32];
+
+        (void)snprintf(id, sizeof(id), "m%u", number);
+        (void)snprintf(volume, sizeof(volume), "data%u", number);
+        assert_int_equal(picture_put_machine(picture, id, "", &(MetadataPair){key, zone}, 1), 0);
+        assert_int_equal(picture_set_capacity(picture, id, 2000, 0), 0);
+        assert_int_equal(picture_set_traits(picture, id, true, false), 0);
+        assert_int_equal(picture_set_identity(picture, id, id, true, true), 0);
+        assert_int_equal(picture_set_home(picture, volume, id), 0);
+}
+
+static void add_unit(Random *random, Picture *picture, unsigned number) {
+        static const char *const lines[][2] = {{"#", ""},
+                                               {"#", ""},
+                                               {"Conflicts=u", "*"},
+                                               {"Avoids=u", "*"},
+                                               {"Memory=70", ""},
+                                               {"Overlap=no\n#", ""},
+                                               {"Spread=zone g", ""},
+                                               {"Together=g", ""},
+                                               {"Port=8", ""},
+                                               {"MachineOf=u", ".service"},
+                                               {"Volume=data", ""},
+                                               {"MachineName=m", ""}};
+        _cleanup_free_ char *name = str_printf("u%u.service", number);
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_unitfile_ UnitFile file = {0};
+        UnitRequirements requirements;
+
+        (void)buffer_printf(&text, "[X-Fleet]\n%s", number == UNITS - 1 ? "Global=true\n" : "");
+        for (int i = 0; i < 2 && number < UNITS - 1; i++) {
+                const char *const *line = lines[random_below(random, ARRAY_SIZE(lines))];
+
+                (void)buffer_printf(&text, "%s%u%s\n", line[0], (unsigned)random_below(random, MACHINES), line[1]);
+        }
+        assert_int_equal(unitfile_parse(&file, buffer_slice(&text), NULL, NULL), 0);
+        assert_int_equal(unit_requirements_read(&file, name, &requirements), 0);
+        assert_int_equal(picture_put_unit(picture, name, &requirements, UNIT_LAUNCHED, number), 0);
+}
+
+static void make_cluster(uint64_t seed, Picture *ret) {
+        _cleanup_picture_ Picture empty = {0}, placed = {0};
+        Random random;
+
+        random_seed(&random, seed);
+        for (unsigned i = 0; i < MACHINES; i++)
+                add_machine(&empty, i);
+        for (unsigned i = 0; i < UNITS; i++)
+                add_unit(&random, &empty, i);
+        assert_int_equal(schedule_settle(&empty, &placed), 0);
+        assert_int_equal(picture_set_cordon(&placed, "m1", seed % 3 ? CORDON_NONE : CORDON_CLOSED), 0);
+        assert_int_equal(picture_set_disk_full(&placed, "m2", seed % 5 ? NULL : "it is full"), 0);
+        assert_int_equal(schedule_settle(&placed, ret), 0);
+}
+
+static void test_a_loss_leaves_no_trace_for_the_next(void **state) {
+        (void)state;
+        for (uint64_t seed = 1; seed <= CLUSTERS; seed++) {
+                _cleanup_picture_ Picture settled = {0}, scratch = {0};
+
+                make_cluster(seed, &settled);
+                assert_int_equal(picture_copy(&settled, &scratch), 0);
+                for (size_t i = 0; i < MACHINES; i++) {
+                        const StringList lost = {.items = &settled.slots[i]->id, .length = 1};
+                        _cleanup_forecast_ Forecast slow = {0}, quick = {0};
+
+                        assert_int_equal(schedule_forecast_fate(&settled, &lost, FATE_LOST, &slow), 0);
+                        assert_int_equal(schedule_forecast_one_loss(&settled, &scratch, lost.items[0], &quick), 0);
+                        assert_int_equal(slow.length, quick.length);
+                        for (size_t k = 0; k < slow.length; k++) {
+                                assert_string_equal(slow.rows[k].unit, quick.rows[k].unit);
+                                assert_string_equal(slow.rows[k].to ?: "", quick.rows[k].to ?: "");
+                                /* Of two units that hold its ports, a reason may name either. */
+                                if (!strstr(slow.rows[k].reason, " has port "))
+                                        assert_string_equal(slow.rows[k].reason, quick.rows[k].reason);
+                        }
+                }
+        }
+}
+
+static void test_a_drain_accounts_for_each_unit_once(void **state) {
+        (void)state;
+        for (uint64_t seed = 1; seed <= CLUSTERS; seed++) {
+                _cleanup_picture_ Picture settled = {0};
+                _cleanup_forecast_ Forecast forecast = {0};
+                PictureMachine *machine;
+
+                make_cluster(seed, &settled);
+                machine = settled.slots[seed % MACHINES];
+                assert_int_equal(schedule_forecast_fate(&settled, &(StringList){.items = &machine->id, .length = 1},
+                                                        FATE_DRAINED, &forecast),
+                                 0);
+                for (size_t i = 0; i < machine->occupants.length; i++) {
+                        const PictureUnit *unit = machine->occupants.items[i];
+                        size_t count = 0;
+
+                        for (size_t k = 0; k < forecast.length; k++) {
+                                const ForecastRow *row = &forecast.rows[k];
+
+                                if (!str_equals(row->unit, picture_unit_name(unit)) ||
+                                    !str_equals(row->from ?: "", machine->id))
+                                        continue;
+                                count++;
+                                assert_true(row->homeless == (!row->to || str_equals(row->to, machine->id)));
+                                assert_true(unit->requirements->volumes.length == 0 || !row->to);
+                        }
+                        assert_int_equal(count, !unit->requirements->global);
+                }
+        }
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_a_loss_leaves_no_trace_for_the_next),
+                cmocka_unit_test(test_a_drain_accounts_for_each_unit_once),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
