@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "cli/confirm.h"
-#include "cli/fleet/look.h"
+#include "cli/fleet/dry-run.h"
 #include "cli/fleet/programs.h"
 #include "cli/fleet/started.h"
 #include "cli/fleet/volumes.h"
@@ -168,13 +168,14 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
         _cleanup_string_list_ StringList arguments = {0}, names = {0}, changed = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
-        bool replace = false, no_lint = false, unused = false, stuck = false;
+        bool replace = false, no_lint = false, unused = false, stuck = false, dry = false;
         const Option options[] = {FLEET_WAITING_OPTIONS(waiting),
                                   {"replace", 0, OPTION_SWITCH, NULL, NULL,
                                    "replace units that the cluster already has with these files", &replace, NULL},
                                   FLEET_LINT_OPTION(no_lint),
                                   {"yes", 0, OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &waiting.yes, NULL},
                                   {"sign", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused, NULL},
+                                  DRY_RUN_OPTION(!group->old && change == &change_start, dry),
                                   {0}};
         int code = parse_change(group, change->name, options, argc, argv, &arguments);
 
@@ -182,15 +183,19 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
                 fleet_complain(group, "--yes cannot be combined with --no-block: a question about a volume comes up only while waiting");
                 code = CLI_USAGE;
         }
+        if (code == 0 && dry && replace)
+                return dry_run_refuse(group, "--replace", "\"faering fleet plan --replace\" shows where the new files would run");
         look = fleet_look(group, arguments.length);
         if (code == 0 && !no_lint)
                 code = fleet_lint_before(&look, &arguments, replace, true);
+        if (code == 0 && dry)
+                return dry_run_start(&look, &arguments);
         if (code == 0)
                 code = fleet_submit_units(&look, change->name, replace, &arguments, &names);
         if (code == 0)
                 code = warn_of_units(&look, &names, !group->old && !no_lint);
         if (code == 0 && change == &change_start)
-                code = fleet_revive_units(&look, &names, &waiting, &stuck);
+                code = fleet_revive_units(&look, &names, &waiting, NULL, &stuck);
         for (size_t i = 0; code == 0 && i < names.length; i++)
                 if (string_list_add(&changed, names.items[i]) < 0)
                         code = CLI_FAILED;
@@ -220,7 +225,8 @@ static int run_known(FleetGroup *group, const ChangeVerb *change, int argc, char
         _cleanup_string_list_ StringList arguments = {0}, names = {0}, asked = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
-        const Option options[] = {FLEET_WAITING_OPTIONS(waiting), {0}};
+        bool dry = false;
+        const Option options[] = {FLEET_WAITING_OPTIONS(waiting), DRY_RUN_OPTION(!group->old && change == &change_stop, dry), {0}};
         json_t *units = json_array();
         int code = parse_change(group, change->name, options, argc, argv, &arguments), missing = 0;
 
@@ -233,7 +239,7 @@ static int run_known(FleetGroup *group, const ChangeVerb *change, int argc, char
                 if (string_list_add(&asked, names.items[i]) < 0)
                         code = CLI_FAILED;
         if (code == 0)
-                code = change_units(&look, change, &asked, &waiting);
+                code = dry ? dry_run_stop(group, &names, false) : change_units(&look, change, &asked, &waiting);
         if (code == 0 && group->old)
                 print_done(change->done, &names, units, &asked);
         json_decref(units);
@@ -339,8 +345,10 @@ int fleet_verb_restart(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0}, wanted = {0}, names = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
+        bool dry = false;
         const Option options[] = {{"block-attempts", 0, OPTION_U64, "N", NULL,
                                    "wait at most N times two seconds (0: no limit)", &waiting.attempts, NULL},
+                                  DRY_RUN_OPTION(!group->old, dry),
                                   {0}};
         json_t *units = json_array(), *unit;
         size_t i;
@@ -353,8 +361,10 @@ int fleet_verb_restart(void *userdata, int argc, char **argv) {
                 code = known_units(&look, &wanted, &names, units, &missing);
         if (code == 0)
                 code = check_stoppable(group, "restart", units);
+        if (code == 0 && dry)
+                code = dry_run_stop(group, &names, true);
         json_array_foreach (units, i, unit)
-                if (code == 0)
+                if (code == 0 && !dry)
                         code = restart_one(group, unit, &waiting);
         if (code == 0 && names.length > 0 && group->old)
                 code = fleet_check_settled(&look, &names);

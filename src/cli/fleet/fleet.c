@@ -43,7 +43,7 @@ const Verb fleet_verbs[] = {
          "lint web@.service"},
         {"plan", "FILE…", "preview where units would be placed", fleet_verb_plan,
          "plan web@1.service web@2.service"},
-        {"whatif", "node-loss MACHINE…|any-1", "show which units would move if machines failed, and which would not "
+        {"whatif", "node-loss|drain MACHINE…|any-1", "show which units would move if machines failed or were drained, and which would not "
                                                "fit", fleet_verb_whatif,
          "whatif node-loss m2"},
         {"cordon", "MACHINE…", "place no new units on machines", fleet_verb_cordon,

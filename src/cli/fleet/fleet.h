@@ -135,6 +135,9 @@ typedef struct FleetLook FleetLook; /* look.h */
  * submit, load or start; `replace`: also those whose text differs. 0 or the exit code. `names` gets the units' names. */
 int fleet_submit_units(FleetLook *look, const char *verb, bool replace, const StringList *arguments, StringList *names);
 
+/* Makes the same checks for a start, but only appends the new units to `units`, with "name" and "options". */
+int fleet_gather_units(FleetLook *look, const StringList *arguments, StringList *names, json_t *units);
+
 /* The file, or its template's file, that an argument names. *ret_found false: there is none. 0 or the exit code. */
 int fleet_read_local(FleetGroup *group, const char *argument, const char *name, UnitFile *file, bool *ret_found);
 
@@ -169,6 +172,9 @@ bool fleet_machine_is(const json_t *machine, const char *wanted);
 /* IDs of the machines that arguments name so, or by the address. 0 or the exit code. */
 int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringList *ids);
 
+/* Asks /faering/v1/whatif/QUESTION about these machines. 0 or the exit code. */
+int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *ids, CliAnswer *ret);
+
 /* A verb's arguments: one unit, or any number. 0, -1 after --help, or the exit code. */
 int fleet_parse_names(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, bool many,
                       StringList *arguments);
@@ -196,8 +202,9 @@ int fleet_wait_state(FleetLook *look, const char *name, const char *desired, con
 /* The first half of a restart: asks for "loaded", and waits until the unit has stopped. 0 or the exit code. */
 int fleet_stop_for_restart(FleetGroup *group, json_t *unit, const FleetWaiting *waiting);
 
-/* Before a start: stops those of the units that are launched and do not run. *ret_stuck is set if that cannot help one. 0 or the exit code. */
-int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWaiting *waiting, bool *ret_stuck);
+/* Before a start: stops those of the units that are launched and do not run. *ret_stuck is set if that cannot help one.
+ * With `dry`, they are only added to that list. 0 or the exit code. */
+int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWaiting *waiting, StringList *dry, bool *ret_stuck);
 
 bool fleet_unit_is_oneshot(json_t *unit);
 

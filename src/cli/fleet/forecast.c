@@ -27,7 +27,7 @@ static int print_units(const FleetGroup *group, json_t *answer, const char *noth
                 (void)table_add(&table, cli_text(unit, "unit"));
                 add_machine(&table, cli_text(unit, "from"));
                 if (json_is_true(json_object_get(unit, "homeless")))
-                        (void)table_add(&table, "no machine");
+                        (void)table_add(&table, *cli_text(unit, "to") ? "stays" : "no machine");
                 else
                         add_machine(&table, cli_text(unit, "to"));
                 (void)table_add(&table, cli_text(unit, "why"));
@@ -38,15 +38,19 @@ static int print_units(const FleetGroup *group, json_t *answer, const char *noth
 
 /* ---- whatif ---- */
 
-static char *loss_target(const StringList *ids) {
+int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *ids, CliAnswer *ret) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        int code;
 
-        (void)buffer_append_string(&target, "/faering/v1/whatif/node-loss");
+        (void)buffer_printf(&target, "/faering/v1/whatif/%s", question);
         for (size_t i = 0; i < ids->length; i++) {
                 (void)buffer_append_string(&target, i ? "&machine=" : "?machine=");
                 (void)url_encode(&target, URL_SEGMENT, slice_from(ids->items[i]));
         }
-        return buffer_steal_string(&target, NULL);
+        code = buffer_string(&target) ? fleet_request_own(group, "GET", buffer_string(&target), NULL, "losses", ret) : CLI_FAILED;
+        if (str_starts_with(cli_text(json_object_get(ret->json, "error"), "message"), "whatif must be"))
+                fleet_complain(group, "this faering-fleet is of a release that cannot preview \"%s\"; upgrade it first", question);
+        return code;
 }
 
 /* The volumes that have their home or their only copy on the lost machines. */
@@ -101,12 +105,12 @@ static void print_lost_data(const json_t *volumes) {
         }
 }
 
-static void print_losses(const FleetGroup *group, json_t *losses) {
+static void print_losses(const FleetGroup *group, json_t *losses, bool drains) {
         json_t *loss, *id;
         size_t i, j;
 
         json_array_foreach(losses, i, loss) {
-                printf("%sWithout", i ? "\n" : "");
+                printf("%s%s", i ? "\n" : "", drains ? "After draining" : "Without");
                 json_array_foreach(json_object_get(loss, "machines"), j, id)
                         printf(" %s", fleet_machine_label(json_string_value(id) ?: "").text);
                 printf(":\n");
@@ -117,30 +121,24 @@ static void print_losses(const FleetGroup *group, json_t *losses) {
 
 static int ask_whatif(FleetGroup *group, const StringList *arguments, CliAnswer *ret) {
         _cleanup_string_list_ StringList ids = {0}, names = {0};
-        _cleanup_free_ char *target = NULL;
-        int code = 0;
 
         if (arguments->length == 1 && str_equals(arguments->items[0], "any-1"))
                 return fleet_request_own(group, "GET", "/faering/v1/whatif/any-1", NULL, "losses", ret);
-        if (arguments->length < 2 || !str_equals(arguments->items[0], "node-loss")) {
-                fleet_complain(group, "whatif needs \"node-loss MACHINE…\" or \"any-1\"");
+        if (arguments->length < 2 || (!str_equals(arguments->items[0], "node-loss") && !str_equals(arguments->items[0], "drain"))) {
+                fleet_complain(group, "whatif needs \"node-loss MACHINE…\", \"drain MACHINE…\" or \"any-1\"");
                 return CLI_USAGE;
         }
         for (size_t i = 1; i < arguments->length; i++)
                 if (string_list_add(&names, arguments->items[i]) < 0)
                         return CLI_FAILED;
-        code = fleet_find_machines(group, &names, &ids);
-        target = loss_target(&ids);
-        if (code == 0)
-                code = target ? fleet_request_own(group, "GET", target, NULL, "losses", ret) : CLI_FAILED;
-        return code;
+        return fleet_find_machines(group, &names, &ids) ?: fleet_ask_whatif(group, arguments->items[0], &ids, ret);
 }
 
 int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, told = {0};
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        bool as_json = false, has_data = false;
+        bool as_json = false, has_data = false, drains;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
         json_t *losses, *loss;
         size_t i;
@@ -152,7 +150,8 @@ int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         if (code != 0)
                 return code;
         losses = json_object_get(answer.json, "losses");
-        code = add_lost_data(group, losses, &has_data);
+        drains = str_equals(arguments.items[0], "drain");
+        code = drains ? 0 : add_lost_data(group, losses, &has_data);
         if (code != 0)
                 return code;
         if (has_data) {
@@ -162,7 +161,7 @@ int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         if (as_json)
                 fleet_print_answer(&answer);
         else
-                print_losses(group, losses);
+                print_losses(group, losses, drains);
         json_array_foreach(losses, i, loss)
                 if (fleet_warn_of_listed(group, json_object_get(loss, "units"), &told) != 0 ||
                     json_integer_value(json_object_get(loss, "homeless")) > 0)

@@ -4,6 +4,8 @@ cli_sources += files(
   'context.c',
   'copies.c',
   'drain-data.c',
+  'dry-run-units.c',
+  'dry-run.c',
   'fleet.c',
   'forecast.c',
   'foreign.c',

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "cli/fleet/drain-data.h"
+#include "cli/fleet/dry-run.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 
@@ -79,9 +80,12 @@ static int set_state(FleetGroup *group, const char *id, const char *state) {
 
 static int mark_machines(FleetGroup *group, const char *verb, const char *state, const char *done, int argc, char **argv) {
         _cleanup_string_list_ StringList ids = {0};
-        const Option options[] = {{0}};
+        bool dry = false;
+        const Option options[] = {DRY_RUN_OPTION(!group->old, dry), {0}};
         int code = parse_machines(group, verb, options, argc, argv, &ids);
 
+        if (code == 0 && dry)
+                return dry_run_machines(group, verb, state, &ids);
         for (size_t i = 0; code == 0 && i < ids.length; i++) {
                 code = set_state(group, ids.items[i], state);
                 if (code == 0)
@@ -252,12 +256,13 @@ int fleet_verb_drain(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_free_ char *target = NULL;
-        bool no_block = false, with_data = false;
+        bool no_block = false, with_data = false, dry = false;
         const Option options[] = {
                 {"no-block", 0, OPTION_SWITCH, NULL, NULL, "do not wait for the units to move", &no_block, NULL},
                 {"with-data", 0, OPTION_SWITCH, NULL, NULL, "move the volumes too, so that the machine can be retired", &with_data, NULL},
                 {"to", 0, OPTION_STRING, "MACHINE", NULL, "where --with-data moves them (default: the voter with the most free space)",
                  &target, NULL},
+                DRY_RUN_OPTION(!group->old, dry),
                 {0}};
         int code = parse_machines(group, "drain", options, argc, argv, &ids);
 
@@ -268,7 +273,15 @@ int fleet_verb_drain(void *userdata, int argc, char **argv) {
                                                 : "--to names the machine for the volumes, and needs --with-data");
                 return CLI_USAGE;
         }
-        return with_data ? drain_with_data(group, &ids, target) : drain_units(group, &ids, no_block);
+        if (dry && with_data)
+                return dry_run_refuse(group, "--with-data", "each volume's machine is chosen only when the one before it has moved");
+        if (dry)
+                return dry_run_machines(group, "drain", "draining", &ids);
+        if (with_data)
+                return drain_with_data(group, &ids, target);
+        for (size_t i = 1; code == 0 && i < ids.length; i++) /* or the first machine's units could move to these */
+                code = cordon_if_active(group, ids.items[i]);
+        return code ?: drain_units(group, &ids, no_block);
 }
 
 /* ---- rebalance ---- */

@@ -44,7 +44,7 @@ static void tell_trouble(const FleetGroup *group, const char *name, const json_t
 }
 
 /* *ret_stuck: it does not run everywhere, and this command cannot change that. */
-static int revive(FleetLook *look, json_t *unit, const FleetWaiting *waiting, bool *ret_stuck) {
+static int revive(FleetLook *look, json_t *unit, const FleetWaiting *waiting, StringList *dry, bool *ret_stuck) {
         const char *name = cli_text(unit, "name");
         FleetGroup *group = look->group;
         json_auto_t *answer = NULL;
@@ -64,6 +64,8 @@ static int revive(FleetLook *look, json_t *unit, const FleetWaiting *waiting, bo
                 *ret_stuck = true;
                 return 0;
         }
+        if (dry)
+                return string_list_add(dry, name) < 0 ? CLI_FAILED : 0;
         tell_trouble(group, name, survey.example, "starting it again");
         if (!fleet_unit_is_global(unit))
                 return fleet_stop_for_restart(group, unit, waiting);
@@ -72,7 +74,8 @@ static int revive(FleetLook *look, json_t *unit, const FleetWaiting *waiting, bo
                        ?: fleet_wait_unloaded(look, name, waiting);
 }
 
-int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWaiting *waiting, bool *ret_stuck) {
+int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWaiting *waiting, StringList *dry,
+                       bool *ret_stuck) {
         bool looked = false;
 
         for (size_t i = 0; i < names->length; i++) {
@@ -90,7 +93,7 @@ int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWait
                     (str_equals(cli_text(state, "systemdActiveState"), "active") && !fleet_unit_is_global(unit)))
                         continue;
                 looked = true;
-                code = revive(look, unit, waiting, ret_stuck);
+                code = revive(look, unit, waiting, dry, ret_stuck);
                 if (code != 0)
                         return code;
         }

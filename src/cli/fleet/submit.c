@@ -42,6 +42,7 @@ typedef struct Submission {
         FleetBatch *batch;   /* what is to be sent */
         StringList *pending; /* the units of it */
         size_t *told;        /* how many of these are there, and were told */
+        json_t *gathered;    /* if not NULL, the units go here and nothing is sent */
 } Submission;
 
 void fleet_write_options(const UnitFile *file, JsonWriter *json) {
@@ -74,7 +75,11 @@ static int submit_file(const Submission *submission, const char *name, const Uni
 
         if (code != 0)
                 return code;
-        if (write_body(file, name, &body) < 0 || !buffer_string(&body) || string_list_add(submission->pending, name) < 0)
+        if (write_body(file, name, &body) < 0 || !buffer_string(&body))
+                return CLI_FAILED;
+        if (submission->gathered)
+                return json_array_append_new(submission->gathered, json_loads(buffer_string(&body), 0, NULL)) < 0 ? CLI_FAILED : 0;
+        if (string_list_add(submission->pending, name) < 0)
                 return CLI_FAILED;
         return fleet_batch_add(submission->batch, name, buffer_string(&body));
 }
@@ -321,12 +326,12 @@ static int submit_one(const Submission *submission, const char *argument, const 
         return code;
 }
 
-int fleet_submit_units(FleetLook *look, const char *verb, bool replace, const StringList *arguments, StringList *names) {
+static int submit_units(FleetLook *look, const char *verb, bool replace, const StringList *arguments, StringList *names, json_t *gathered) {
         FleetGroup *group = look->group;
         _cleanup_string_list_ StringList pending = {0};
         _cleanup_fleet_batch_ FleetBatch *batch = fleet_batch_new(group, "Error creating units", "PUT");
         size_t told = 0;
-        const Submission submission = {group, look, verb, replace, batch, &pending, &told};
+        const Submission submission = {group, look, verb, replace, batch, &pending, &told, gathered};
         int code = batch ? 0 : CLI_FAILED, sent;
 
         for (size_t i = 0; code == 0 && i < arguments->length; i++) {
@@ -347,6 +352,14 @@ int fleet_submit_units(FleetLook *look, const char *verb, bool replace, const St
         /* as fleetctl, which went from one to the next: those in front of a faulty one are submitted all the same */
         sent = batch ? submit_noted(&submission) : CLI_FAILED;
         return code != 0 ? code : sent;
+}
+
+int fleet_submit_units(FleetLook *look, const char *verb, bool replace, const StringList *arguments, StringList *names) {
+        return submit_units(look, verb, replace, arguments, names, NULL);
+}
+
+int fleet_gather_units(FleetLook *look, const StringList *arguments, StringList *names, json_t *units) {
+        return submit_units(look, "start", false, arguments, names, units);
 }
 
 int fleet_verb_submit(void *userdata, int argc, char **argv) {

@@ -1,0 +1,151 @@
+/* The sentences that all dry runs share, and the dry runs of drain, cordon and uncordon. */
+#include "cli/fleet/dry-run.h"
+
+#include "cli/fleet/names.h"
+#include "cli/fleet/volumes.h"
+
+void dry_run_say(DryRun *run, const char *format, ...) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        _cleanup_free_ char *named = NULL;
+        va_list args;
+
+        va_start(args, format);
+        (void)buffer_vprintf(&text, format, args);
+        va_end(args);
+        named = buffer_string(&text) ? machine_names_apply(fleet_names(), buffer_string(&text)) : NULL;
+        for (char *at = named; at && *at; at++) /* reasons quote unit files */
+                if ((unsigned char)*at < ' ' || *at == '\x7f')
+                        *at = '?';
+        printf("%s.\n", named ?: "Out of memory");
+        run->changes++;
+}
+
+/* A sentence about the chosen machine leaves out why the others were not chosen; "explain" has that. */
+static const char *shorten_choice(const char *why, Buffer *to) {
+        const char *others = strstr(why, "; not ");
+
+        if (str_starts_with(why, "least loaded of 1 eligible"))
+                return "no other machine can take it";
+        if (!str_starts_with(why, "least loaded"))
+                return why;
+        (void)buffer_printf(to, "that is the %.*s", (int)(others ? (size_t)(others - why) : strlen(why)), why);
+        return buffer_string(to) ?: why;
+}
+
+void dry_run_say_row(DryRun *run, const json_t *row, bool runs) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+        const char *unit = cli_text(row, "unit"), *why = shorten_choice(cli_text(row, "why"), &text);
+        const char *from = cli_text(row, "from"), *to = cli_text(row, "to");
+
+        if (*from && str_equals(from, to))
+                dry_run_say(run, "%s would stay on %s, as it fits nowhere else: %s", unit, from, why);
+        else if (*from && *to)
+                dry_run_say(run, "%s would move from %s to %s: %s", unit, from, to, why);
+        else if (*to)
+                dry_run_say(run, "%s would %s on %s: %s", unit, runs ? "start" : "be loaded", to, why);
+        else if (*from)
+                dry_run_say(run, "%s would %s on %s: %s", unit, runs ? "stop" : "be unloaded", from, why);
+        else
+                dry_run_say(run, "%s would wait: %s", unit, why);
+}
+
+int dry_run_say_rows(DryRun *run, const json_t *rows, const json_t *told) {
+        const json_t *row;
+        size_t i;
+
+        json_array_foreach (rows, i, row) {
+                const char *name = cli_text(row, "unit");
+                const bool moves = *cli_text(row, "from") && *cli_text(row, "to");
+                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_buffer_ Buffer target = BUFFER_INIT;
+                const json_t *entry;
+                int code;
+
+                if (json_object_get(told, name))
+                        continue;
+                (void)buffer_append_string(&target, "/faering/v1/instances?prefix=");
+                if (url_encode(&target, URL_SEGMENT, slice_from(name)) < 0 || !buffer_string(&target))
+                        return CLI_FAILED;
+                code = moves ? 0 : fleet_request_own(run->group, "GET", buffer_string(&target), NULL, "units", &answer);
+                if (code != 0)
+                        return code;
+                entry = json_array_get(json_object_get(answer.json, "units"), 0); /* they are sorted by name */
+                dry_run_say_row(run, row,
+                                str_equals(cli_text(entry, "desired"), "launched") && !cli_flag(entry, "done"));
+        }
+        return 0;
+}
+
+void dry_run_say_in_place(DryRun *run, const json_t *entry, const char *verb) {
+        const char *unit = cli_text(entry, "name");
+
+        if (*cli_text(entry, "waiting"))
+                dry_run_say(run, "%s would wait: %s", unit, cli_text(entry, "waiting"));
+        else if (*cli_text(entry, "machine"))
+                dry_run_say(run, "%s would %s on %s", unit, verb, cli_text(entry, "machine"));
+        else
+                dry_run_say(run, "%s would %s once it has a machine", unit, verb);
+}
+
+void dry_run_say_stop(DryRun *run, const json_t *entry) {
+        const char *unit = cli_text(entry, "name"), *machine = cli_text(entry, "machine");
+
+        if (!str_equals(cli_text(entry, "desired"), "launched"))
+                return;
+        if (*machine && !cli_flag(entry, "present"))
+                dry_run_say(run, "%s would stop on %s when that machine is back", unit, machine);
+        else if (cli_flag(entry, "done"))
+                dry_run_say(run, "%s would count as stopped: it has finished already", unit);
+        else if (!*machine || *cli_text(entry, "waiting"))
+                dry_run_say(run, "%s would no longer wait to start", unit);
+        else
+                dry_run_say(run, "%s would stop on %s", unit, machine);
+}
+
+void dry_run_end(const DryRun *run) {
+        if (run->changes == 0)
+                printf("Nothing would change.\n");
+}
+
+int dry_run_refuse(const FleetGroup *group, const char *option, const char *advice) {
+        fleet_complain(group, "--dry-run cannot be combined with %s: %s", option, advice);
+        return CLI_USAGE;
+}
+
+static void say_state(DryRun *run, const json_t *machine, const char *state) {
+        const char *id = cli_text(machine, "id"), *before = cli_text(machine, "state");
+        const bool reboots = cli_flag(machine, "rebooting"); /* then it is "draining", whatever people have ordered */
+
+        if (str_equals(before, state) && !reboots)
+                return;
+        if (str_equals(state, "active"))
+                dry_run_say(run, "%s would accept new units again", id);
+        else if (str_equals(state, "draining"))
+                dry_run_say(run, "%s would be drained, and get no new units", id);
+        else if (str_equals(before, "draining") && !reboots)
+                dry_run_say(run, "%s would no longer be drained, but get no new units", id);
+        else
+                dry_run_say(run, "%s would get no new units", id);
+}
+
+int dry_run_machines(FleetGroup *group, const char *verb, const char *state, const StringList *ids) {
+        _cleanup_cli_answer_ CliAnswer machines = {0}, answer = {0};
+        _cleanup_string_list_ StringList warned = {0};
+        DryRun run = {.group = group};
+        json_t *machine, *rows;
+        size_t i;
+        int code = fleet_ask_whatif(group, verb, ids, &answer)
+                           ?: fleet_request_own(group, "GET", "/faering/v1/machines", NULL, "machines", &machines);
+
+        if (code != 0)
+                return code;
+        json_array_foreach (json_object_get(machines.json, "machines"), i, machine)
+                if (string_list_contains(ids, cli_text(machine, "id")))
+                        say_state(&run, machine, state);
+        rows = json_object_get(json_array_get(json_object_get(answer.json, "losses"), 0), "units");
+        code = dry_run_say_rows(&run, rows, NULL);
+        if (code != 0)
+                return code;
+        dry_run_end(&run);
+        return fleet_warn_of_listed(group, rows, &warned);
+}
