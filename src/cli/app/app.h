@@ -32,6 +32,7 @@ typedef struct App {
         json_t *planned; /* unit → the ID of the machine that the plan has named; NULL before the plan */
         json_t *routes;  /* all that the cluster publishes; NULL before the plan */
         json_t *on_bridge, *off_bridge; /* of AppKnown; NULL before neighbours.h has read them */
+        bool lacks_bundles;             /* a comparison has said that it could not read them */
         AppLock lock;
 } App;
 
@@ -165,6 +166,9 @@ typedef struct AppChange {
 /* Brings the units in line with the version, in the order of their dependencies, and waits until they work. */
 int app_apply(App *app, AppChange *change);
 
+/* Only says what app_apply() would do. */
+int app_preview(App *app, AppChange *change);
+
 /* Whether the service's units must go before those of the version come, so that it is not replaced one by one. */
 bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service);
 
@@ -180,6 +184,9 @@ bool app_keeps_version(const App *app, json_int_t number);
 
 /* Sets `planned`, and fails if a unit of the version could run nowhere. *ret_differs: any unit would change. */
 int app_forecast(App *app, const json_t *version, bool *ret_differs);
+
+/* The scheduler's rows for a start of these services, which the caller releases. It refuses no unit for want of a machine. */
+int app_forecast_rows(App *app, const json_t *version, const StringList *only, json_t **ret);
 
 /* The ID of the machine that is planned for the volume's users, or else for any unit. NULL: none would run. Borrowed. */
 const char *app_planned_home(const App *app, const json_t *version, const char *volume);
@@ -201,6 +208,9 @@ json_t *app_list_published(const App *app, const json_t *version);
 
 /* ---- plan.c ---- */
 
+/* Fails if the cluster cannot run the version. *ret_differs: any unit would change. */
+int app_check_plan(App *app, const json_t *version, bool *ret_differs);
+
 /*
  * Prints what a switch to the version would do, and fails if the cluster cannot run it. `bundles` has the entries of the
  * bundles that are not stored yet, by service; it may be NULL. *ret_changes: there is anything to confirm.
@@ -221,6 +231,8 @@ void app_describe_copies(const App *app, const json_t *version);
 
 /* Copies the data of the services that the switch to the version replaces or removes; all data if it runs a job. */
 int app_copy_before(App *app, const json_t *version);
+/* Only says whose data that would copy. */
+int app_preview_copy(App *app, const json_t *version);
 #define APP_NO_COPY_OPTION(no_copy)                                                                                    \
         {"no-copy", 0, OPTION_SWITCH, NULL, NULL, "do not copy the data before services are replaced", &(no_copy), NULL}
 

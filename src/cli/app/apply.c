@@ -10,6 +10,7 @@
 #include "base/array.h"
 #include "cli/app/app.h"
 #include "cli/app/upload.h"
+#include "cli/fleet/dry-run.h"
 #include "cli/fleet/log-tail.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
@@ -318,16 +319,22 @@ static bool is_on_trial(const json_t *entry) {
         return str_equals(cli_text(json_object_get(entry, "trial"), "state"), "running");
 }
 
+static bool must_restart(const Applying *run, const Step *step) {
+        const json_t *entry = entry_of(run, step);
+        const InstanceState state = instance_judge(entry, step->kind).state;
+
+        return str_equals(cli_text(entry, "hash"), step->hash) && str_equals(step->desired, "launched") &&
+               (state == INSTANCE_FAILED || (state != INSTANCE_STOPPED && run->change->restarts &&
+                                             string_list_contains(run->change->restarts, step->service)));
+}
+
 /* `is_busy`: another instance of the service is under way. */
 static int begin(Applying *run, Step *step, bool is_busy) {
         const json_t *entry = entry_of(run, step);
         const InstanceState state = instance_judge(entry, step->kind).state;
         const bool is_same = str_equals(cli_text(entry, "hash"), step->hash),
                    is_launched = str_equals(step->desired, "launched");
-        const bool restarts =
-                is_same && is_launched &&
-                (state == INSTANCE_FAILED || (state != INSTANCE_STOPPED && run->change->restarts &&
-                                              string_list_contains(run->change->restarts, step->service)));
+        const bool restarts = must_restart(run, step);
 
         if (run->change->work && !json_object_get(run->change->work, step->service) && is_same &&
             state == INSTANCE_STOPPED) {
@@ -598,4 +605,60 @@ int app_apply(App *app, AppChange *change) {
         if (code != 0)
                 return code;
         return is_well ? CLI_OK : CLI_FAILED;
+}
+
+/* ---- the dry run ---- */
+
+/* Says what begin() would do. */
+static void preview_step(const Applying *run, const Step *step, const json_t *rows, DryRun *dry) {
+        const json_t *entry = entry_of(run, step), *row;
+        const bool is_done = cli_flag(entry, "done"), restarts = must_restart(run, step);
+        const bool runs = str_equals(step->desired, "launched") && (!is_done || restarts);
+        size_t i;
+
+        json_array_foreach (rows, i, row)
+                if (str_equals(cli_text(row, "unit"), step->unit.text)) {
+                        dry_run_say_row(dry, row, runs);
+                        return;
+                }
+        if (restarts)
+                dry_run_say_in_place(dry, entry, is_done ? "run again" : "restart");
+        else if (!str_equals(cli_text(entry, "hash"), step->hash))
+                dry_run_say_in_place(dry, entry, "be replaced");
+        else if (!is_done && (!str_equals(cli_text(entry, "desired"), step->desired) || *cli_text(entry, "waiting")))
+                dry_run_say_in_place(dry, entry, runs ? "start" : "be loaded");
+}
+
+int app_preview(App *app, AppChange *change) {
+        _cleanup_(applying_deinit) Applying run = {.app = app, .change = change};
+        json_auto_t *rows = NULL, *told = json_object();
+        DryRun dry = {.group = app->group};
+        const json_t *entry;
+        const char *unit;
+        int code = list_steps(&run) ?: app_forecast_rows(app, change->version, change->only, &rows);
+
+        if (code != 0)
+                return code;
+        for (size_t i = 0; i < run.length; i++) {
+                preview_step(&run, &run.steps[i], rows, &dry);
+                if (json_object_set(told, run.steps[i].unit.text, json_true()) < 0)
+                        return app_out_of_memory(app);
+        }
+        json_object_foreach (app->units, unit, entry) {
+                const AppName service = app_service_of(app, unit, NULL);
+                const json_t *volumes = json_object_get(app_service(change->version, service.text), "volumes");
+                const char *machine = cli_text(entry, "machine");
+
+                if (json_object_get(told, unit) || !app_is_instance(app, unit) ||
+                    (change->only && !string_list_contains(change->only, service.text)))
+                        continue;
+                dry_run_say(&dry, "%s would be removed%s%s%s", unit, *machine ? " from " : "", machine,
+                            json_array_size(volumes) > 0 ? "; its data is kept" : "");
+                if (json_object_set(told, unit, json_true()) < 0)
+                        return app_out_of_memory(app);
+        }
+        code = dry_run_say_rows(&dry, rows, told);
+        if (code == 0)
+                dry_run_end(&dry);
+        return code;
 }

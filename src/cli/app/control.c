@@ -1,10 +1,12 @@
 /* "faering app stop", "start", "restart" and "scale". They work on the version that runs, and need no Compose file. */
 #include "cli/app/app.h"
 #include "cli/app/verbs.h"
+#include "cli/fleet/dry-run.h"
 
 typedef struct Control {
         StringList arguments, services;
         App app;
+        bool dry;
 } Control;
 
 static void control_deinit(Control *control) {
@@ -19,7 +21,9 @@ static int control_open(Control *control, FleetGroup *group, const char *verb, i
         const StringList *arguments = &control->arguments;
         App *app = &control->app;
         const json_t *order;
-        int code = app_open_named(app, group, verb, NULL, argc, argv, SIZE_MAX, &control->arguments);
+        const Option options[] = {DRY_RUN_OPTION(true, control->dry), {0}};
+        int code = app_parse(group, verb, options, argc, argv, scales ? 2 : 1, SIZE_MAX, &control->arguments)
+                           ?: app_open(app, group, arguments->items[0], !control->dry);
 
         if (code != 0)
                 return code;
@@ -65,7 +69,7 @@ static int start(Control *control, const StringList *restarts) {
                        ?: app_check_present(&control->app, change.version, &control->services);
         if (code != 0)
                 return code;
-        return app_apply(&control->app, &change);
+        return control->dry ? app_preview(&control->app, &change) : app_apply(&control->app, &change);
 }
 
 int app_verb_start(void *group, int argc, char **argv) {
@@ -130,13 +134,30 @@ int app_verb_scale(void *group, int argc, char **argv) {
                 return CLI_FAILED;
         }
         version = json_incref(control.app.current);
-        code = app_show_plan(&control.app, version, NULL, &changes);
+        change.version = version;
+        code = control.dry ? app_check_plan(&control.app, version, &changes)
+                           : app_show_plan(&control.app, version, NULL, &changes);
         if (code != 0)
                 return code;
         code = app_add_dependencies(&control.app, version, &control.services);
         if (code != 0)
                 return code;
-        return app_switch(&control.app, version, &change);
+        return control.dry ? app_preview(&control.app, &change) : app_switch(&control.app, version, &change);
+}
+
+static int preview_stop(const App *app, const StringList *units) {
+        DryRun dry = {.group = app->group};
+
+        for (size_t i = 0; i < units->length; i++) {
+                const json_t *entry = json_object_get(app->units, units->items[i]);
+
+                if (str_equals(cli_text(entry, "desired"), "launched"))
+                        dry_run_say_stop(&dry, entry);
+                else if (!instance_has_stopped(entry)) /* its timer has started it */
+                        dry_run_say_in_place(&dry, entry, "stop");
+        }
+        dry_run_end(&dry);
+        return CLI_OK;
 }
 
 int app_verb_stop(void *group, int argc, char **argv) {
@@ -153,6 +174,8 @@ int app_verb_stop(void *group, int argc, char **argv) {
                      string_list_contains(&control.services, app_service_of(&control.app, unit, NULL).text)) &&
                     string_list_add(&units, unit) < 0)
                         return app_out_of_memory(&control.app);
+        if (control.dry)
+                return preview_stop(&control.app, &units);
         code = app_stop_units(&control.app, &units, false);
         for (size_t i = 0; code == 0 && i < control.services.length; i++)
                 printf("  %s is stopped\n", control.services.items[i]);

@@ -190,6 +190,19 @@ static int list_endangered(App *app, const json_t *from, const json_t *to, json_
         return 0;
 }
 
+int app_preview_copy(App *app, const json_t *version) {
+        json_auto_t *all = NULL, *volumes = json_array(), *names = json_array();
+        const int code = list_endangered(app, app->current, version, &all, volumes)
+                                 ?: list_endangered(app, app->pending, version, &all, volumes);
+
+        for (size_t i = 0; i < json_array_size(volumes); i++)
+                if (app_list_add(names, cli_text(json_array_get(volumes, i), "name")) < 0)
+                        return app_out_of_memory(app);
+        for (size_t i = 0; i < json_array_size(names); i++)
+                printf("The volume %s would be copied first.\n", app_item(names, i));
+        return code;
+}
+
 int app_copy_before(App *app, const json_t *version) {
         json_auto_t *all = NULL, *volumes = json_array(), *seen = json_array();
         const json_t *volume;

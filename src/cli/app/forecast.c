@@ -7,16 +7,21 @@
 typedef struct Forecast {
         App *app;
         const json_t *version;
-        json_t *units;   /* name → its part of the question, in the order of the services */
-        json_t *destroy; /* the names of the units that go, also those that come again */
-        json_t *homes;   /* new volume → the ID of its machine */
-        bool differs;    /* the cluster has other units, or with another text */
+        const StringList *only; /* the services to ask about; NULL: all */
+        json_t *units;          /* name → its part of the question, in the order of the services */
+        json_t *destroy;        /* the names of the units that go, also those that come again */
+        json_t *homes;          /* new volume → the ID of its machine */
+        bool differs;           /* the cluster has other units, or with another text */
 } Forecast;
 
 static void forecast_deinit(Forecast *forecast) {
         json_decref(forecast->units);
         json_decref(forecast->destroy);
         json_decref(forecast->homes);
+}
+
+static bool is_asked(const Forecast *forecast, const char *service) {
+        return !forecast->only || string_list_contains(forecast->only, service);
 }
 
 static int add_units(Forecast *forecast, const char *service, bool is_timer) {
@@ -30,7 +35,7 @@ static int add_units(Forecast *forecast, const char *service, bool is_timer) {
         const int code = app_text_of(app, forecast->version, service, is_timer, &text)
                                  ?: app_parse_unit(app, text, &options, hash);
 
-        if (code != 0)
+        if (code != 0 || !is_asked(forecast, service))
                 return code;
         for (unsigned number = 1; number <= app_replicas(app, forecast->version, service); number++) {
                 const AppName unit = app_unit_name(app->name, service, number, is_timer ? "timer" : "service");
@@ -69,7 +74,8 @@ static int list_units(Forecast *forecast) {
                         return code;
         }
         json_object_foreach (forecast->app->units, unit, entry) {
-                if (json_object_get(forecast->units, unit) || !app_is_instance(forecast->app, unit))
+                if (json_object_get(forecast->units, unit) || !app_is_instance(forecast->app, unit) ||
+                    !is_asked(forecast, app_service_of(forecast->app, unit, NULL).text))
                         continue;
                 forecast->differs = true;
                 if (app_list_add(forecast->destroy, unit) < 0)
@@ -222,6 +228,23 @@ int app_forecast(App *app, const json_t *version, bool *ret_differs) {
                 return 0;
         code = choose_homes(&forecast) ?: ask(&forecast, NULL, &answer);
         return code ?: read_rows(&forecast, json_object_get(answer.json, "units"));
+}
+
+int app_forecast_rows(App *app, const json_t *version, const StringList *only, json_t **ret) {
+        _cleanup_(forecast_deinit) Forecast forecast = {.app = app,
+                                                        .version = version,
+                                                        .only = only,
+                                                        .units = json_object(),
+                                                        .destroy = json_array(),
+                                                        .homes = json_object()};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        int code = list_units(&forecast);
+
+        if (code != 0)
+                return code;
+        code = forecast.differs ? choose_homes(&forecast) ?: ask(&forecast, NULL, &answer) : 0;
+        *ret = json_incref(json_object_get(answer.json, "units"));
+        return code;
 }
 
 const char *app_planned_home(const App *app, const json_t *version, const char *volume) {

@@ -288,15 +288,20 @@ static int read_neighbours(App *app) {
         return app->on_bridge ? 0 : app_read_heads(app->group, &heads) ?: neighbours_read(app, heads);
 }
 
+int app_check_plan(App *app, const json_t *version, bool *ret_differs) {
+        const int code = app_check_present(app, version, NULL) ?: check_needs(app, version) ?: read_neighbours(app);
+
+        if (code != 0)
+                return code;
+        return app_check_published(app, version) ?: app_forecast(app, version, ret_differs);
+}
+
 int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *ret_changes) {
         const size_t count = json_array_size(json_object_get(version, "order"));
         Rows rows = {0};
         bool differs = false;
-        int code = app_check_present(app, version, NULL) ?: check_needs(app, version) ?: read_neighbours(app);
+        int code = app_check_plan(app, version, &differs);
 
-        if (code != 0)
-                return code;
-        code = app_check_published(app, version) ?: app_forecast(app, version, &differs);
         if (code != 0)
                 return code;
         table_init(&rows.table, COLUMNS);

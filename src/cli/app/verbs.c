@@ -67,8 +67,7 @@ int app_parse(FleetGroup *group, const char *verb, const Option *options, int ar
 int app_open_named(App *app, FleetGroup *group, const char *verb, const Option *options, int argc, char **argv,
                    size_t most, StringList *arguments) {
         const bool only_reads = slice_find_word(slice_from("diff logs ps versions"), ' ', slice_from(verb)) >= 0;
-        const int code =
-                app_parse(group, verb, options, argc, argv, str_equals(verb, "scale") ? 2 : 1, most, arguments);
+        const int code = app_parse(group, verb, options, argc, argv, 1, most, arguments);
 
         return code ?: app_open(app, group, arguments->items[0], !only_reads);
 }

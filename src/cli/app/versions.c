@@ -2,6 +2,7 @@
 #include "cli/app/app.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
+#include "cli/fleet/dry-run.h"
 
 /* Sets an array of phrases for each service that differs. `from` may be NULL. */
 static int compare_versions(App *app, const json_t *from, const json_t *to, bool in_detail, json_t *changes) {
@@ -145,9 +146,10 @@ static int choose_target(App *app, const char *named, json_t **ret) {
 
 int app_verb_rollback(void *group, int argc, char **argv) {
         AppChange change = {0};
-        bool no_copy = false;
+        bool no_copy = false, dry = false;
         const Option options[] = {APP_NO_COPY_OPTION(no_copy),
                                   {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &change.yes, NULL},
+                                  DRY_RUN_OPTION(true, dry),
                                   {0}};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *question = NULL;
@@ -155,7 +157,8 @@ int app_verb_rollback(void *group, int argc, char **argv) {
         _cleanup_app_ App app = {0};
         Error error = {.text = "out of memory"};
         bool changes = false;
-        int code = app_open_named(&app, group, "rollback", options, argc, argv, 2, &arguments);
+        int code = app_parse(group, "rollback", options, argc, argv, 1, 2, &arguments)
+                           ?: app_open(&app, group, arguments.items[0], !dry);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -165,6 +168,15 @@ int app_verb_rollback(void *group, int argc, char **argv) {
         code = app_show_plan(&app, version, NULL, &changes);
         if (code != 0)
                 return max_of(code, 0);
+        if (dry) {
+                DryRun run = {.group = group};
+
+                if (changes || version != app.current || app.pending)
+                        dry_run_say(&run, "%s would run version %lld", app.name,
+                                    (long long)app_number(version, "number"));
+                dry_run_end(&run);
+                return no_copy ? 0 : app_preview_copy(&app, version);
+        }
         question = str_printf("Go back to version %lld?", (long long)app_number(version, "number"));
         if (!question || (changes && cli_ask(question, change.yes, &error) < 0)) {
                 fleet_complain(group, "%s", error.text);
