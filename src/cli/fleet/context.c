@@ -27,5 +27,19 @@ int fleet_follow_context(FleetGroup *group, const Verb *verb, int argc, char **a
                 return r == -EINVAL ? CLI_USAGE : CLI_FAILED;
         }
         http_client_set_server_name(group->http, AUTHORITY_VOTER_HOST);
+        group->has_context = true;
         return CLI_OK;
+}
+
+bool fleet_reach_again(FleetGroup *group) {
+        _cleanup_(cli_tls_deinit) CliTls same_files = {0};
+        _cleanup_free_ char *url = NULL;
+        Error error = ERROR_NONE;
+
+        if (!group->has_context || context_point(CONTEXT_FLEET, false, &same_files, &url, &error) <= 0 ||
+            str_equals(url, group->endpoint_text) || url_parse(url, 0, &group->endpoint, &error) < 0)
+                return false;
+        free(group->endpoint_text);
+        group->endpoint_text = take_ptr(url);
+        return true;
 }

@@ -27,6 +27,7 @@ typedef struct FleetGroup {
         bool knows_volumes;   /* the daemon was asked, and does */
         bool knows_keys;      /* likewise of the keys of applications */
         bool old;             /* speaks as fleetctl */
+        bool has_context;     /* the endpoint is a voter of the selected context */
         uv_loop_t loop;
         HttpClient *http;
         Url endpoint;

@@ -4,72 +4,18 @@
 #include <time.h>
 
 #include "base/array.h"
-#include "cli/fleet/fleet.h"
+#include "cli/fleet/journal.h"
 #include "cli/fleet/names.h"
 
 enum {
         LINES_DEFAULT = 10,
-        STREAMS_MAX = 256,
         EARLIER_MAX = 128, /* streams; beyond, only the machines are read where units are now */
         HELD_MAX = 200000, /* lines that wait for their turn */
         WINDOW_MSEC = 200, /* while following: lines that come together are put in order */
         CONNECT_MSEC = 3000,
         HEAD_MSEC = 10000,    /* the daemon asked another machine's, which has less */
         SILENCE_MSEC = 15000, /* it says so when there is nothing to say */
-        MOVES_MSEC = 2000,
         EARLIER_MSEC = 1000, /* machines where the unit may have been are not waited for longer */
-};
-
-typedef struct Journal Journal;
-
-/* What one unit writes on one machine. */
-typedef struct JournalStream {
-        Journal *journal;
-        char *unit;
-        char *machine; /* told with each line: of a global unit; NULL: wherever it is */
-        char *target;
-        char *at;      /* the machine that is read, of a unit that is followed where it goes; NULL: one that stays */
-        json_int_t last; /* time of its newest line */
-        json_int_t skip; /* lines that are not newer are not wanted */
-        HttpCall *call;  /* NULL: it is over */
-        Buffer line;
-        bool done;
-        bool failed;
-        struct JournalStream *current; /* of one that reads a machine where the unit may have been before: that of where it is now */
-        bool has_earlier;              /* there are such */
-        bool former;                   /* the unit is on no machine now, and each is asked whether it has a log */
-        bool found;                    /* of the first of these: one has */
-        size_t shown;                  /* then: lines of the unit that were printed */
-} JournalStream;
-
-typedef struct JournalLine {
-        JournalStream *stream;
-        json_t *json;
-        json_int_t time;
-        size_t number; /* in the order of coming */
-        bool surplus;
-} JournalLine;
-
-/* journalctl's names for them */
-typedef enum JournalForm {
-        JOURNAL_SHORT,
-        JOURNAL_ISO,
-        JOURNAL_CAT,
-        JOURNAL_JSON,
-} JournalForm;
-
-struct Journal {
-        FleetGroup *group;
-        JournalForm form;
-        uint64_t lines;
-        bool follow;
-        const char *machine; /* the beginning of the ID that was asked for; NULL: all of the unit's */
-        JournalStream *streams;
-        size_t n_streams;
-        JournalLine *held;
-        size_t n_held, capacity, numbered;
-        uv_timer_t window;
-        uv_timer_t moves; /* when to look whether units have moved */
 };
 
 /* ---- lines ---- */
@@ -82,18 +28,28 @@ static int compare_lines(const void *a, const void *b) {
         return x->number < y->number ? -1 : x->number > y->number;
 }
 
+/* It may hold NUL. */
+static Slice text_of(const JournalLine *line) {
+        return (Slice){cli_text(line->json, "text"), json_string_length(json_object_get(line->json, "text"))};
+}
+
+static void print_text(const JournalLine *line) {
+        (void)fwrite(text_of(line).data, 1, text_of(line).length, stdout);
+        printf("\n");
+}
+
 static void print_json(const JournalLine *line) {
-        const char *machine = line->stream->machine ?: line->stream->at;
+        const char *machine = line->stream->machine;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         JsonWriter json = json_writer(&text);
 
         json_begin_object(&json);
         json_field_i64(&json, "time", line->time); /* microseconds */
         json_field_string(&json, "unit", line->stream->unit);
-        if (machine)
-                json_field_string(&json, "machine", machine);
+        json_field_string(&json, "machine", machine);
+        json_field_string(&json, "machineName", fleet_machine_label(machine).text);
         json_field_i64(&json, "pid", json_integer_value(json_object_get(line->json, "pid")));
-        json_field_string(&json, "text", cli_text(line->json, "text"));
+        json_field_slice(&json, "text", text_of(line));
         json_end_object(&json);
         printf("%s\n", buffer_string(&text) ?: "");
 }
@@ -108,20 +64,21 @@ static void print_line(JournalForm form, const JournalLine *line) {
                 if (form == JOURNAL_JSON)
                         print_json(line);
                 else
-                        printf("%s\n", cli_text(line->json, "text"));
+                        print_text(line);
                 return;
         }
         if (localtime_r(&seconds, &parts))
                 (void)strftime(at, sizeof(at), form == JOURNAL_ISO ? "%Y-%m-%dT%H:%M:%S%z" : "%b %d %H:%M:%S", &parts);
         printf("%s %s", at, line->stream->unit);
-        if (line->stream->machine)
+        if (line->stream->names_machine)
                 printf(" on %s", fleet_machine_label(line->stream->machine).text);
         if (pid > 0) /* otherwise it is the supervisor that says it */
                 printf("[%" JSON_INTEGER_FORMAT "]", pid);
-        printf(": %s\n", cli_text(line->json, "text"));
+        printf(": ");
+        print_text(line);
 }
 
-static int set_form(void *target, const char *value, Error *error) {
+int journal_set_form(void *target, const char *value, Error *error) {
         static const char *const forms[] = {[JOURNAL_SHORT] = "short", [JOURNAL_ISO] = "short-iso", [JOURNAL_CAT] = "cat", [JOURNAL_JSON] = "json"};
 
         for (size_t i = 0; i < ARRAY_SIZE(forms); i++)
@@ -164,11 +121,16 @@ static void hold_line(JournalStream *stream, json_t *json) {
         Journal *journal = stream->journal;
         json_int_t time = json_integer_value(json_object_get(json, "time"));
 
+        if (stream->resumes && time > stream->skip)
+                fleet_complain(journal->group, "lines of %s on %s may be missing: its log was out of reach for a while", stream->unit,
+                               fleet_machine_label(stream->machine).text);
+        stream->resumes = false;
         if (stream->skip > 0 && time <= stream->skip) {
                 json_decref(json);
                 return;
         }
-        stream->last = max_of(stream->last, time);
+        stream->skip = 0; /* the machine's clock may be set back */
+        stream->last = time;
 
         if (array_reserve(&journal->held, &journal->capacity, journal->n_held + 1) < 0) {
                 json_decref(json);
@@ -184,6 +146,15 @@ static void hold_line(JournalStream *stream, json_t *json) {
 
 /* ---- streams ---- */
 
+static void on_head(HttpCall *call) {
+        JournalStream *stream = http_call_userdata(call);
+
+        if (http_call_status(call) != 200)
+                return;
+        stream->failed = false;
+        (stream->current ?: stream)->found = true;
+}
+
 static void on_body(HttpCall *call, Slice bytes) {
         JournalStream *stream = http_call_userdata(call);
 
@@ -198,9 +169,12 @@ static void on_body(HttpCall *call, Slice bytes) {
                         (void)buffer_append_byte(&stream->line, bytes.data[i]);
                         continue;
                 }
-                line = buffer_length(&stream->line)
-                               ? json_loadb(buffer_data(&stream->line), buffer_length(&stream->line), 0, NULL)
-                               : NULL;
+                if (buffer_length(&stream->line) == 0) { /* the daemon's sign of life */
+                        stream->has_settled = true;
+                        cli_flush(); /* ends the program if nobody reads any more */
+                        continue;
+                }
+                line = json_loadb(buffer_data(&stream->line), buffer_length(&stream->line), JSON_ALLOW_NUL, NULL);
                 if (line)
                         hold_line(stream, line);
                 buffer_clear(&stream->line);
@@ -212,94 +186,129 @@ static void complain(const JournalStream *stream, const char *why) {
         FleetGroup *group = stream->journal->group;
 
         print_held(stream->journal);
-        if (stream->machine)
+        if (stream->names_machine)
                 fleet_complain(group, "cannot read the log of %s on machine %.8s...: "
                                       "%s", stream->unit, stream->machine, why);
         else
                 fleet_complain(group, "cannot read the log of %s: %s", stream->unit, why);
 }
 
-static void on_done(HttpCall *call, int r, const Error *error) {
-        JournalStream *stream = http_call_userdata(call);
-        json_t *body;
-        const char *message;
+/* Says so once the last machine has denied to have a log of the unit. */
+static void check_found(JournalStream *first) {
+        Journal *journal = first->journal;
 
-        stream->call = NULL;
-        stream->done = true;
-        stream->failed = r < 0 || http_call_status(call) != 200;
-        if (stream->former && !stream->failed)
-                (stream->current ?: stream)->found = true;
-        if (stream->current || stream->former) /* it was never there, or its daemon tells nobody */
-                stream->failed = false;
-        if (!stream->failed)
+        for (size_t i = 0; i < journal->n_streams; i++)
+                if (!journal->streams[i]->done && (journal->streams[i]->current ?: journal->streams[i]) == first)
+                        return;
+        if (first->found)
                 return;
-        body = r < 0 ? NULL
-                     : json_loadb(buffer_length(&stream->line) ? buffer_data(&stream->line) : "",
-                                  buffer_length(&stream->line), 0, NULL);
-        message = cli_text(json_object_get(body, "error"), "message");
-        complain(stream, r < 0 ? error->text : *message ? message : "no log found");
-        json_decref(body);
+        fleet_complain_no_unit(journal->group, first->unit, "does not exist.");
+        journal->has_unknown = true;
 }
 
-static const HttpCallOps stream_ops = {.body = on_body, .done = on_done};
+static void end_stream(JournalStream *stream) {
+        stream->journal->n_open -= stream->call != NULL;
+        stream->call = NULL;
+        stream->done = true;
+        stream->due = 0;
+        buffer_clear(&stream->line);
+        if (stream->former)
+                check_found(stream->current ?: stream);
+}
 
-static int start_stream(JournalStream *stream) {
-        FleetGroup *group = stream->journal->group;
-        const HttpCallSpec spec = {
-                .url = &group->endpoint,
-                .target = stream->target,
+void journal_close_stream(JournalStream *stream) {
+        if (stream->call)
+                http_call_cancel(stream->call);
+        end_stream(stream);
+}
+
+static void on_done(HttpCall *call, int r, const Error *error) {
+        JournalStream *stream = http_call_userdata(call);
+        const unsigned status = r < 0 ? 0 : http_call_status(call);
+        json_auto_t *body = r < 0 ? NULL : json_loads(buffer_string(&stream->line) ?: "", 0, NULL);
+        const char *message = cli_text(json_object_get(body, "error"), "message");
+        _cleanup_free_ char *away = NULL;
+
+        end_stream(stream);
+        stream->is_hopeless = status == 400 || status == 403 || strstr(message, "--serve-logs");
+        /* With `current` or `former`, the unit was never there, or that daemon tells nobody. A failure that lasts is told once. */
+        if (status == 200 || stream->current || stream->former || stream->failed)
+                return;
+        stream->failed = true;
+        if (!stream->journal->machine && str_starts_with(message, "no machine has an ID"))
+                away = str_printf("the log is on machine %s, which is away", stream->machine);
+        complain(stream, r < 0 ? error->text : away ?: *message ? message : "no log found");
+}
+
+static const HttpCallOps stream_ops = {.head = on_head, .body = on_body, .done = on_done};
+
+static int open_stream(JournalStream *stream) {
+        Journal *journal = stream->journal;
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        HttpCallSpec spec = {
+                .url = &journal->group->endpoint,
                 .connect_timeout = CONNECT_MSEC * USEC_PER_MSEC,
                 .head_timeout = HEAD_MSEC * USEC_PER_MSEC,
                 .idle_timeout = SILENCE_MSEC * USEC_PER_MSEC,
         };
 
-        return http_client_call(group->http, &spec, &stream_ops, stream, &stream->call) < 0 ? CLI_FAILED : 0;
+        (void)buffer_append_string(&target, "/faering/v1/logs/");
+        (void)url_encode(&target, URL_SEGMENT, slice_from(stream->unit));
+        (void)buffer_printf(&target, "?lines=%" PRIu64 "%s&machine=", stream->lines, journal->follow ? "&follow=true" : "");
+        (void)url_encode(&target, URL_SEGMENT, slice_from(stream->machine));
+        spec.target = buffer_string(&target);
+        if (!spec.target || http_client_call(journal->group->http, &spec, &stream_ops, stream, &stream->call) < 0)
+                return CLI_FAILED;
+        journal->n_open++;
+        return 0;
 }
 
-/* "…/logs/NAME?lines=N&follow=true&machine=ID" */
-static char *stream_target(const Journal *journal, const char *unit, const char *machine) {
-        _cleanup_free_ char *base = fleet_unit_target("/faering/v1/logs", unit);
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+int journal_open_streams(Journal *journal) {
+        _cleanup_buffer_ Buffer left_out = BUFFER_INIT;
 
-        if (!base)
+        for (size_t i = 0; i < journal->n_streams; i++) {
+                JournalStream *stream = journal->streams[i];
+
+                if (stream->done || stream->call)
+                        continue;
+                if (journal->n_open < JOURNAL_STREAMS_MAX && open_stream(stream) != 0)
+                        return CLI_FAILED;
+                if (!stream->call && journal->follow && !stream->is_left_out)
+                        (void)buffer_printf(&left_out, "%s%s on %s", buffer_length(&left_out) > 0 ? ", " : "", stream->unit,
+                                            fleet_machine_label(stream->machine).text);
+                stream->is_left_out = !stream->call;
+        }
+        if (buffer_length(&left_out) > 0)
+                fleet_complain(journal->group, "too many logs at once (limit: %d); name fewer units. These are followed only when "
+                                               "others end: %s", JOURNAL_STREAMS_MAX, buffer_string(&left_out) ?: "");
+        return 0;
+}
+
+JournalStream *journal_add_stream(Journal *journal, const char *unit, const char *machine, bool names_machine) {
+        JournalStream *stream;
+
+        if (array_reserve(&journal->streams, &journal->capacity_streams, journal->n_streams + 1) < 0 || !(stream = malloc(sizeof(*stream))))
                 return NULL;
-        (void)buffer_printf(&target, "%s?lines=%" PRIu64 "%s", base, journal->lines,
-                            journal->follow ? "&follow=true" : "");
-        if (machine) {
-                (void)buffer_append_string(&target, "&machine=");
-                (void)url_encode(&target, URL_SEGMENT, slice_from(machine));
-        }
-        return buffer_steal_string(&target, NULL);
-}
-
-/* `machine`: that is asked; `told`: it stands in each line. */
-static int add_stream(Journal *journal, const char *unit, const char *machine, bool told) {
-        JournalStream *stream = &journal->streams[journal->n_streams];
-
-        if (journal->n_streams == STREAMS_MAX) {
-                fleet_complain(journal->group, "too many logs at once (limit: %d); name fewer units", STREAMS_MAX);
-                return CLI_USAGE;
-        }
         *stream = (JournalStream){
-                .journal = journal, .unit = strdup(unit), .target = stream_target(journal, unit, machine)};
-        journal->n_streams++;
-        if (told)
-                stream->machine = strdup(machine);
-        return stream->unit && stream->target && (!told || stream->machine) ? 0 : CLI_FAILED;
+                .journal = journal, .unit = strdup(unit), .machine = strdup(machine), .names_machine = names_machine, .lines = journal->lines};
+        journal->streams[journal->n_streams++] = stream;
+        return stream->unit && stream->machine ? stream : NULL;
 }
 
 /* A unit that was destroyed or unloaded may have left its log on any machine. `exists`: it is no error if none has one. */
 static int add_former(Journal *journal, const char *name, bool exists) {
-        JournalStream *first = &journal->streams[journal->n_streams];
+        JournalStream *first = NULL;
         json_auto_t *machines = NULL;
         int code = fleet_list(journal->group, "machines", "machines", &machines);
 
-        for (size_t i = 0; code == 0 && i < json_array_size(machines) && (i == 0 || journal->n_streams < EARLIER_MAX); i++) {
-                code = add_stream(journal, name, cli_text(json_array_get(machines, i), "id"), true);
-                if (code != 0)
-                        return code;
-                journal->streams[journal->n_streams - 1].former = true;
-                journal->streams[journal->n_streams - 1].current = i > 0 ? first : NULL;
+        for (size_t i = 0; i < json_array_size(machines) && (i == 0 || journal->n_streams < EARLIER_MAX); i++) {
+                JournalStream *stream = journal_add_stream(journal, name, cli_text(json_array_get(machines, i), "id"), true);
+
+                if (!stream)
+                        return CLI_FAILED;
+                stream->former = true;
+                stream->current = first;
+                first = first ?: stream;
                 first->has_earlier = !journal->follow;
                 first->found = exists;
         }
@@ -314,8 +323,8 @@ static int add_global(Journal *journal, const char *unit) {
         size_t i;
 
         json_array_foreach (json_object_get(answer.json, "states"), i, state)
-                if (code == 0)
-                        code = add_stream(journal, unit, cli_text(state, "machine"), true);
+                if (!journal_add_stream(journal, unit, cli_text(state, "machine"), true))
+                        return CLI_FAILED;
         if (code != 0 || json_array_size(json_object_get(answer.json, "states")) > 0)
                 return code;
         (void)fprintf(stderr, "%s is not running on any machine\n", unit);
@@ -323,35 +332,74 @@ static int add_global(Journal *journal, const char *unit) {
 }
 
 /* What it wrote before it moved: why it has ended there is what people look for. */
-static int add_earlier(Journal *journal, const char *name, const char *machine) {
-        JournalStream *current = &journal->streams[journal->n_streams - 1];
-        json_t *machines = NULL, *other;
-        size_t i;
-        int code = fleet_list(journal->group, "machines", "machines", &machines);
+static int add_earlier(Journal *journal, JournalStream *current) {
+        json_auto_t *machines = NULL;
+        int code = journal->n_streams < EARLIER_MAX ? fleet_list(journal->group, "machines", "machines", &machines) : 0;
 
-        json_array_foreach(machines, i, other) {
-                const char *id = cli_text(other, "id");
+        for (size_t i = 0; i < json_array_size(machines) && journal->n_streams < EARLIER_MAX; i++) {
+                const char *id = cli_text(json_array_get(machines, i), "id");
+                JournalStream *stream;
 
-                if (code != 0 || str_equals(id, machine) || journal->n_streams >= EARLIER_MAX)
+                if (str_equals(id, current->machine))
                         continue;
-                code = add_stream(journal, name, id, true);
-                journal->streams[journal->n_streams - 1].current = current;
+                stream = journal_add_stream(journal, current->unit, id, true);
+                if (!stream)
+                        return CLI_FAILED;
+                stream->current = current;
                 current->has_earlier = true;
         }
-        json_decref(machines);
         return code;
 }
 
-/* Wherever it is now, and goes. */
-static int add_mobile(Journal *journal, const char *name, const char *machine) {
-        int code = add_stream(journal, name, NULL, false);
+/* The whole ID for a name, or for the beginning of one ID. What is neither is left for the daemon to refuse. */
+static const char *find_machine(const char *wanted) {
+        const StringList *ids = &fleet_names()->ids;
+        const char *found = NULL;
 
-        if (code == 0)
-                journal->streams[journal->n_streams - 1].at = strdup(machine);
-        return code == 0 && *machine && !journal->follow ? add_earlier(journal, name, machine) : code;
+        for (size_t i = 0; i < ids->length; i++)
+                if (str_starts_with(ids->items[i], wanted))
+                        found = found ? wanted : ids->items[i];
+        return machine_names_find_id(fleet_names(), wanted) ?: found ?: wanted;
 }
 
-static int add_unit(Journal *journal, const char *argument) {
+/* `unit` is NULL if the cluster lacks it. */
+static int add_unit(Journal *journal, const char *name, json_t *unit) {
+        const char *machine = journal->machine ? find_machine(journal->machine) : cli_text(unit, "machineID");
+        const bool is_global = unit && fleet_unit_is_global(unit);
+        JournalStream *stream;
+
+        if (json_object_get(journal->named, name))
+                return 0;
+        if (unit && json_object_set_new(journal->named, name, json_boolean(is_global)) < 0)
+                return CLI_FAILED;
+        if (!journal->machine && (is_global || !*machine))
+                return is_global ? add_global(journal, name) : add_former(journal, name, unit);
+        stream = journal_add_stream(journal, name, machine, false);
+        if (!stream)
+                return CLI_FAILED;
+        stream->former = !unit;
+        return journal->machine || journal->follow ? 0 : add_earlier(journal, stream);
+}
+
+/* The cluster can have instances without their template. */
+static int add_instances(Journal *journal, const char *name, json_t *template) {
+        json_auto_t *units = NULL;
+        int code = fleet_list(journal->group, "units", "units", &units);
+
+        for (size_t i = 0; code == 0 && i < json_array_size(units); i++) {
+                json_t *unit = json_array_get(units, i);
+
+                if (!fleet_is_instance_of(cli_text(unit, "name"), name))
+                        continue;
+                template = template ?: unit;
+                code = add_unit(journal, cli_text(unit, "name"), unit);
+        }
+        if (code != 0 || !template)
+                return code ?: add_unit(journal, name, NULL);
+        return json_object_set_new(journal->named, name, json_boolean(fleet_unit_is_global(template))) < 0 ? CLI_FAILED : 0;
+}
+
+static int add_argument(Journal *journal, const char *argument) {
         _cleanup_free_ char *name = NULL;
         json_auto_t *unit = NULL;
         Error error = ERROR_NONE;
@@ -364,70 +412,14 @@ static int add_unit(Journal *journal, const char *argument) {
         code = fleet_get_unit(journal->group, name, &unit);
         if (code != 0)
                 return code;
-        if (journal->machine) {
-                code = add_stream(journal, name, journal->machine, false);
-                if (code == 0)
-                        journal->streams[journal->n_streams - 1].former = !unit;
-                return code;
-        }
-        if (unit && fleet_unit_is_global(unit))
-                return add_global(journal, name);
-        if (!unit || (!*cli_text(unit, "machineID") && !journal->follow))
-                return add_former(journal, name, unit);
-        return add_mobile(journal, name, cli_text(unit, "machineID"));
-}
-
-/* ---- units that move while they are followed ---- */
-
-static void on_looked(HttpCall *call, int r, const Error *error) {
-        JournalStream *stream = http_call_userdata(call);
-        Slice body = http_call_body(call);
-        json_t *unit = r < 0 ? NULL : json_loadb(body.length ? body.data : "", body.length, 0, NULL);
-        const char *machine = cli_text(unit, "machineID");
-        char *copy;
-
-        (void)error; /* looked at again in a while */
-        if (*machine && !str_equals(machine, stream->at) && (copy = strdup(machine))) {
-                free(stream->at);
-                stream->at = copy;
-                if (stream->call)
-                        http_call_cancel(stream->call);
-                stream->call = NULL;
-                buffer_clear(&stream->line);
-                stream->skip = stream->last; /* what an earlier stay has left there is old */
-                stream->failed = start_stream(stream) != 0;
-                stream->done = stream->failed;
-        }
-        json_decref(unit);
-}
-
-static const HttpCallOps look_ops = {.done = on_looked};
-
-static void on_moves(uv_timer_t *timer) {
-        Journal *journal = timer->data;
-        FleetGroup *group = journal->group;
-
-        cli_flush(); /* also when nothing is written: perhaps nobody reads any more */
-        for (size_t i = 0; i < journal->n_streams; i++) {
-                JournalStream *stream = &journal->streams[i];
-                _cleanup_free_ char *target = stream->at ? fleet_unit_target("/fleet/v1/units", stream->unit) : NULL;
-                const HttpCallSpec spec = {
-                        .url = &group->endpoint,
-                        .target = target,
-                        .connect_timeout = CONNECT_MSEC * USEC_PER_MSEC,
-                        .head_timeout = MOVES_MSEC * USEC_PER_MSEC,
-                };
-
-                if (target)
-                        (void)http_client_call(group->http, &spec, &look_ops, stream, NULL);
-        }
+        return unit_name_split(slice_from(name)).kind == UNIT_NAME_TEMPLATE ? add_instances(journal, name, unit) : add_unit(journal, name, unit);
 }
 
 /* ---- all ---- */
 
 static bool is_over(const Journal *journal, bool earlier_too) {
         for (size_t i = 0; i < journal->n_streams; i++)
-                if (!journal->streams[i].done && (earlier_too || !journal->streams[i].current || journal->streams[i].former))
+                if (!journal->streams[i]->done && (earlier_too || !journal->streams[i]->current || journal->streams[i]->former))
                         return false;
         return true;
 }
@@ -435,77 +427,62 @@ static bool is_over(const Journal *journal, bool earlier_too) {
 static void on_late(uv_timer_t *timer) {
         Journal *journal = timer->data;
 
-        for (size_t i = 0; i < journal->n_streams; i++) {
-                JournalStream *stream = &journal->streams[i];
-
-                if (!stream->current || stream->done)
-                        continue;
-                if (stream->call)
-                        http_call_cancel(stream->call);
-                stream->call = NULL;
-                stream->done = true;
-        }
+        for (size_t i = 0; i < journal->n_streams; i++)
+                if (journal->streams[i]->current && !journal->streams[i]->done)
+                        journal_close_stream(journal->streams[i]);
 }
 
-static int run(Journal *journal) {
-        int code = 0;
-
-        for (size_t i = 0; code == 0 && i < journal->n_streams; i++)
-                code = start_stream(&journal->streams[i]);
-        if (journal->follow)
-                (void)uv_timer_start(&journal->moves, on_moves, MOVES_MSEC, MOVES_MSEC);
-        while (code == 0 && !is_over(journal, true)) {
-                if (!journal->follow && is_over(journal, false) && !uv_is_active((uv_handle_t *)&journal->moves))
-                        (void)uv_timer_start(&journal->moves, on_late, EARLIER_MSEC, 0);
+static int read_to_end(Journal *journal) {
+        while (!is_over(journal, true)) {
+                if (journal_open_streams(journal) != 0)
+                        return CLI_FAILED;
+                if (is_over(journal, false) && !uv_is_active((uv_handle_t *)&journal->alarm))
+                        (void)uv_timer_start(&journal->alarm, on_late, EARLIER_MSEC, 0);
                 (void)uv_run(&journal->group->loop, UV_RUN_ONCE);
         }
-        print_held(journal);
-        for (size_t i = 0; i < journal->n_streams; i++) {
-                const JournalStream *stream = &journal->streams[i];
-                bool unknown = stream->former && !stream->current && !stream->found;
-
-                if (unknown)
-                        fleet_complain_no_unit(journal->group, stream->unit, "does not exist.");
-                if (unknown || stream->failed)
-                        code = CLI_FAILED;
-        }
-        return code;
+        return 0;
 }
 
-static void journal_deinit(Journal *journal) {
+static void stream_free(JournalStream *stream) {
+        if (stream->call)
+                http_call_cancel(stream->call);
+        free(stream->unit);
+        free(stream->machine);
+        buffer_deinit(&stream->line);
+        free(stream);
+}
+
+int journal_print(Journal *journal, const StringList *units) {
+        int code = 0;
+
+        journal->named = json_object();
+        (void)uv_timer_init(&journal->group->loop, &journal->window);
+        (void)uv_timer_init(&journal->group->loop, &journal->alarm);
+        journal->window.data = journal->alarm.data = journal;
+        for (size_t i = 0; code == 0 && i < units->length; i++)
+                code = add_argument(journal, units->items[i]);
+        if (code == 0)
+                code = journal->follow && !journal->machine && (journal->wants || json_object_size(journal->named) > 0)
+                               ? journal_follow(journal)
+                               : read_to_end(journal);
+        print_held(journal);
         for (size_t i = 0; i < journal->n_streams; i++) {
-                free(journal->streams[i].unit);
-                free(journal->streams[i].machine);
-                free(journal->streams[i].target);
-                free(journal->streams[i].at);
-                buffer_deinit(&journal->streams[i].line);
+                if (journal->has_unknown || journal->streams[i]->failed)
+                        code = CLI_FAILED;
+                stream_free(journal->streams[i]);
         }
         free(journal->streams);
         free(journal->held);
-}
-
-static int print_journal(Journal *journal, const StringList *arguments) {
-        int code = 0;
-
-        journal->streams = calloc(STREAMS_MAX, sizeof(*journal->streams));
-        if (!journal->streams)
-                return CLI_FAILED;
-        (void)uv_timer_init(&journal->group->loop, &journal->window);
-        (void)uv_timer_init(&journal->group->loop, &journal->moves);
-        journal->window.data = journal->moves.data = journal;
-        for (size_t i = 0; code == 0 && i < arguments->length; i++)
-                code = add_unit(journal, arguments->items[i]);
-        if (code == 0)
-                code = run(journal);
+        json_decref(journal->named);
         uv_close((uv_handle_t *)&journal->window, NULL);
-        uv_close((uv_handle_t *)&journal->moves, NULL);
+        uv_close((uv_handle_t *)&journal->alarm, NULL);
         (void)uv_run(&journal->group->loop, UV_RUN_NOWAIT);
         return code;
 }
 
 int fleet_verb_journal(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
-        _cleanup_(journal_deinit) Journal journal = {.group = group, .lines = LINES_DEFAULT};
+        Journal journal = {.group = group, .lines = LINES_DEFAULT};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *machine = NULL;
         uint64_t unused = 0;
@@ -519,7 +496,7 @@ int fleet_verb_journal(void *userdata, int argc, char **argv) {
                 {"machine", 'm', OPTION_STRING, "ID", NULL, "only the log from this machine (default: all)",
                  &machine, NULL},
                 {"output", 'o', OPTION_CALL, "FORM", NULL, "output format: short, short-iso, cat or "
-                                                           "json", &journal.form, set_form},
+                                                           "json", &journal.form, journal_set_form},
                 {"ssh-port", 0, OPTION_U64, NULL, NULL, NULL, &unused, NULL},
                 {"sudo", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused_switch, NULL},
                 {0},
@@ -529,5 +506,5 @@ int fleet_verb_journal(void *userdata, int argc, char **argv) {
         if (code != 0)
                 return code < 0 ? CLI_OK : code;
         journal.machine = machine;
-        return print_journal(&journal, &arguments);
+        return journal_print(&journal, &arguments);
 }

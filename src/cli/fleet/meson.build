@@ -9,6 +9,7 @@ cli_sources += files(
   'fleet.c',
   'forecast.c',
   'foreign.c',
+  'journal-follow.c',
   'journal.c',
   'lint.c',
   'list.c',

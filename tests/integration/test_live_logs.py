@@ -1,0 +1,150 @@
+"""`journal -f -o json` and `app logs -f -o json`, as a program reads them."""
+import contextlib
+import json
+import os
+import subprocess
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from applications import Application, prepare, service
+from fleets import BUILD, EXPIRY_SECONDS, Fleet, wait_for
+from machines import Machines
+from relay import Relay
+
+FOLLOW = ["-f", "-n", "200", "-o", "json"]
+SERVES = ("--serve-logs", "http://127.0.0.1:{port}")
+
+
+class Output:
+    """What a follower has written so far."""
+
+    def __init__(self, folder: Path):
+        self.out, self.err = folder / "follower.out", folder / "follower.err"
+
+    def lines(self) -> list[dict]:
+        return [json.loads(line.decode()) for line in self.out.read_bytes().split(b"\n")[:-1]]
+
+    def wait(self, **wanted: str) -> None:
+        wait_for(f"a line with {wanted}", lambda: any(wanted.items() <= line.items() for line in self.lines()) or self.err.read_text(),
+                 lambda found: found is True, EXPIRY_SECONDS)
+
+    def complaint(self, text: str) -> str:
+        return wait_for(text, self.err.read_text, lambda told: text in told and told.endswith("\n"))
+
+
+@contextlib.contextmanager
+def following(folder: Path, command: list[str]) -> Iterator[Output]:
+    output = Output(folder)
+    with output.out.open("w") as out, output.err.open("w") as err, \
+            subprocess.Popen([*command, *FOLLOW], stdin=subprocess.DEVNULL, stdout=out, stderr=err) as process:
+        try:
+            yield output
+            assert process.poll() is None
+        finally:
+            process.kill()
+
+
+def journal(socket: Path, *units: str) -> list[str]:
+    return [str(BUILD / "src/cli/faering"), "fleet", "--endpoint", f"unix://{socket}", "journal", *units]
+
+
+def write(folder: Path, name: str, script: str, fleet: str = "") -> str:
+    (folder / name).write_text(f"[Service]\nExecStart=/bin/sh -c '{script}; exec sleep 1000'\n[X-Fleet]\n{fleet}\n")
+    return str(folder / name)
+
+
+@pytest.fixture(scope="module", name="fleet")
+def fleet_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Fleet]:
+    with Fleet(tmp_path_factory.mktemp("live-logs"), count=2, extra=SERVES) as made:
+        yield made
+
+
+def test_any_bytes_come_as_json(fleet: Fleet, tmp_path: Path) -> None:
+    one, two = fleet.machines
+    (tmp_path / "bytes").write_bytes(b'a\0b\n\xff\xed\xa0\x80"\\\x1b[2J\xe2\x80\xa8\n' + b"x" * 1_000_000 + b"\nend\n")
+    one.ok("start", write(tmp_path, "bytes.service", f"cat {tmp_path}/bytes", "MachineMetadata=number=2"))
+    with following(tmp_path, journal(one.socket, "bytes", "none")) as output:
+        output.wait(text="end", machine=two.id, unit="bytes.service")
+        texts = [line["text"] for line in output.lines()]
+        assert texts[:2] == ["a\0b", "\ufffd" * 4 + '"\\\x1b[2J\u2028'] and "".join(texts[2:-1]) == "x" * 1_000_000
+        output.complaint("none.service")
+
+
+def test_following_outlasts_more_output_than_the_daemon_holds(fleet: Fleet, tmp_path: Path) -> None:
+    one = fleet.machines[0]
+    one.ok("submit", write(tmp_path, "flood.service", "head -c 8000000 /dev/zero; echo; echo end"))
+    with following(tmp_path, journal(one.socket, "flood")) as output:
+        one.ok("start", "flood")
+        output.wait(text="end")
+
+
+def test_a_broken_stream_goes_on_where_it_was(fleet: Fleet, tmp_path: Path) -> None:
+    one, two = fleet.machines
+    count = "for i in $(seq 9999); do echo $i; sleep 0.1; done"
+    one.ok("start", write(tmp_path, "count.service", count, "MachineMetadata=number=2"))
+    with following(tmp_path, journal(one.socket, "count")) as output:
+        output.wait(text="3")
+        for machine in (two, one):
+            machine.kill()
+            output.complaint("cannot read the log of count.service")
+            machine.start()
+            output.wait(text=str(len(output.lines()) + 20))
+        numbers = [int(line["text"]) for line in output.lines() if line["pid"]]
+        assert numbers == list(range(1, len(numbers) + 1))
+    one.ok("destroy", "count")
+
+
+def test_a_template_stands_for_its_instances_and_nothing_is_polled(tmp_path: Path) -> None:
+    with Fleet(tmp_path, count=1) as quiet:
+        one = quiet.machines[0]
+        one.ok("submit", write(tmp_path, "web@.service", "echo hello %i"))
+        one.ok("start", "web@1")
+        with Relay(tmp_path / "relay", one.socket) as relay, following(tmp_path, journal(relay.path, "web@")) as output:
+            output.wait(text="hello 1")
+            one.ok("start", "web@2")
+            output.wait(text="hello 2")
+
+            def is_silent() -> bool:
+                before = relay.requests()
+                time.sleep(3)
+                return relay.requests() == before
+
+            wait_for("it asks nothing", is_silent)
+        assert one.ok("journal", "-o", "cat", "web@", "web@1") == "hello 1\nhello 2\n"
+
+
+def test_logs_beyond_the_limit_are_named_and_wait_their_turn(tmp_path: Path) -> None:
+    with Fleet(tmp_path, count=1, supervisor="fake") as large:
+        one = large.machines[0]
+        one.ok("submit", write(tmp_path, "web@.service", "true"))
+        one.ok("start", *(f"web@{number:03}" for number in range(1, 259)))
+        one.ok("journal", "web@")
+        with Relay(tmp_path / "relay", one.socket) as relay, following(tmp_path, journal(relay.path, "web@")) as output:
+            told = output.complaint("limit: 256").splitlines()[0]
+            assert told.count("web@") == 2 and "web@257.service" in told and "web@258.service" in told
+            one.ok("destroy", "web@001", "web@002")
+            wait_for("the last is read", lambda: any("/logs/" in line and "258.service" in line for line in relay.requests()))
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+def test_an_application_is_followed_through_scale_deploy_and_a_pulled_plug(tmp_path: Path) -> None:
+    with Machines(tmp_path) as three:
+        app = Application(prepare(three), "shop", {"web": service("echo first")})
+        three.sh("m1", "faering machine cordon m1 m3")
+        app.deploy()
+        with following(tmp_path, three.command("exec", "m1", "--", "faering", "app", "logs", "shop")) as output:
+            output.wait(unit="shop-web@1.service", machineName="m2", text="first")
+            Application(three, "shop-not", {"web": service("echo foreign")}).deploy()
+            app.app("scale", "web=2")
+            output.wait(unit="shop-web@2.service", text="first")
+            app.services.update(web=service("echo second"), more=service("echo more"))
+            app.deploy()
+            output.wait(text="more")
+            output.wait(unit="shop-web@2.service", text="second")
+            three.sh("m1", "faering machine uncordon m3")
+            three.pull_plug("m2")
+            output.wait(unit="shop-web@1.service", machineName="m3", text="second")
+            texts = [line["text"] for line in output.lines()]
+            assert texts.count("first") == 2 and "foreign" not in texts
