@@ -108,7 +108,7 @@ AppName app_service_of(const App *app, const char *unit, unsigned *ret_number);
 /* Whether the unit is an instance of a service. The one-off units of "app run" have higher numbers. */
 bool app_is_instance(const App *app, const char *unit);
 
-/* Asks the engines which containers run. A read-only context reaches no engine, and finds none. */
+/* Asks the engines which containers run. It has null for a machine whose engine is out of reach, as all are for a read-only context. */
 json_t *app_running_containers(const App *app);
 
 /* The ports that the instance's container has got, borrowed from `running`. NULL: it does not run. */

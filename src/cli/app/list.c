@@ -95,6 +95,24 @@ static json_t *describe_instance(const App *app, const char *unit, const json_t 
                          app_running_ports(app, service.text, number, running) ?: json_object_get(record, "ports") ?: json_null());
 }
 
+static void note_unasked(const App *app, const json_t *rows, const json_t *running) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        json_auto_t *machines = json_array();
+        const json_t *row;
+        size_t i;
+
+        json_array_foreach (rows, i, row)
+                if (str_equals(cli_text(row, "state"), "running") &&
+                    json_is_null(json_object_get(running, cli_text(row, "machineID"))))
+                        (void)app_list_add(machines, cli_text(row, "machineID"));
+        app_name_machines(machines, &names);
+        if (json_array_size(machines) > 0)
+                fleet_complain(app->group,
+                               "only fixed ports are shown for %s, where the container engine cannot be asked. That "
+                               "needs full access on a voter",
+                               buffer_string(&names) ?: "");
+}
+
 int app_verb_ps(void *group, int argc, char **argv) {
         static const char *const columns[] = {"SERVICE", "service", "INSTANCE", "instance", "MACHINE", "machine",
                                               "ADDRESS", "address", "STATE",    "state",    "AGE",     "since",
@@ -117,6 +135,7 @@ int app_verb_ps(void *group, int argc, char **argv) {
                 if (str_ends_with(unit, ".service") && app_is_instance(&app, unit) &&
                     json_array_append_new(rows, describe_instance(&app, unit, entry, running)) < 0)
                         return app_out_of_memory(&app);
+        note_unasked(&app, rows, running);
         published = app_list_published(&app, app_latest(&app));
         add_published(rows, published);
         code = app_print_rows(rows, as_json, columns);

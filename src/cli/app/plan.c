@@ -13,7 +13,19 @@ int app_compare(App *app, const json_t *from, const json_t *to, const json_t *fi
 
         if (code != 0)
                 return code;
-        return app_diff((AppSide){from, old}, (AppSide){to, new}, phrases) < 0 ? app_out_of_memory(app) : 0;
+        if (app_diff((AppSide){from, old}, (AppSide){to, new}, phrases) < 0)
+                return app_out_of_memory(app);
+        if (is_same || (old && new))
+                return 0;
+        if (!app->lacks_bundles)
+                fleet_complain(app->group,
+                               "the variables, settings and files that differ are not named, because the sealed files "
+                               "of %s cannot be read. That needs full access on a voter",
+                               app->name);
+        app->lacks_bundles = true;
+        if (!app_list_has(phrases, "settings or files") && app_list_add(phrases, "perhaps settings or files") < 0)
+                return app_out_of_memory(app);
+        return 0;
 }
 
 /* ---- the rows ---- */
