@@ -86,7 +86,7 @@ static int reconcile_loaded(const ReconcileDesired *desired, const ReconcileCurr
                 r = add_task(plan, TASK_UNLOAD, current->name, "it has failed, and is to start again");
                 return r < 0 ? r : load(desired, "it has failed, and is to start again", plan);
         }
-        if (desired->state == UNIT_LAUNCHED && !is_started(current) && !starting)
+        if (desired->state == UNIT_LAUNCHED && !current->start_asked && !starting)
                 return add_task(plan, TASK_START, current->name, "its desired state is launched");
         /* what its socket, timer or path has started runs on */
         if (desired->state == UNIT_LOADED && (current->start_asked || starting))

@@ -44,8 +44,8 @@ static void test_one_unit(void **state) {
         assert_one(UNIT_LOADED, ACTIVE_ACTIVE, false, TASK_NONE, ""); /* its timer has started it */
         assert_one(UNIT_LAUNCHED, ACTIVE_INACTIVE, false, TASK_NONE, "start a");
         assert_one(UNIT_LAUNCHED, ACTIVE_ACTIVE, true, TASK_NONE, "");
-        /* found running after the agent was started anew */
-        assert_one(UNIT_LAUNCHED, ACTIVE_ACTIVE, false, TASK_NONE, "");
+        /* another unit has started it; without a start of its own it would never count as launched, nor be stopped */
+        assert_one(UNIT_LAUNCHED, ACTIVE_ACTIVE, false, TASK_NONE, "start a");
 }
 
 static void test_a_unit_that_ended_is_not_started_again(void **state) {
