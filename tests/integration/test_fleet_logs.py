@@ -38,15 +38,13 @@ def test_following_goes_on_across_machines(fleet, tmp_path):
     one = fleet.machines[0]
     wait_for("its first line is there", lambda: one.ok("journal", "talk"), lambda text: "first" in text)
     with subprocess.Popen([str(BUILD / "src/cli/faering"), "fleet", "--endpoint", f"unix://{one.socket}", "journal", "-f", "talk"],
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as follower:
+                          stdout=subprocess.PIPE, text=True) as follower:
         try:
             assert follower.stdout.readline().rstrip().endswith(": first")
             (tmp_path / "go").touch()
             assert follower.stdout.readline().rstrip().endswith(": second")
             fleet.machines[1].kill()
-            assert "cannot read the log of talk.service" in follower.stderr.readline()
-            one.kill()
-            assert follower.wait(timeout=30) == 1  # its own daemon has died, too: no hang, no pretended end
+            assert follower.wait(timeout=10) == 1  # the other daemon has died: no hang, no pretended end
         finally:
             follower.kill()
 

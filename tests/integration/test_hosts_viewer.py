@@ -89,7 +89,7 @@ def test_logs_go_on_through_another_voter(hosts: Hosts, tmp_path: Path) -> None:
         voter.sh(r"printf 'a\377b\n' >/root/said")
     voters[0].write("/root/say.service", "[Service]\nExecStart=/usr/bin/tail -f /root/said\n[X-Fleet]\nGlobal=true\n")
     voters[0].ok("faering", "fleet", "start", "/root/say.service")
-    with following(tmp_path, laptop.command(*as_keyholder("faering", "--context=viewer", "fleet", "journal", "say"))) as output:
+    with following(tmp_path, laptop.command(*as_keyholder("faering", "--context=viewer", "fleet", "journal", "--retry", "say"))) as output:
         for voter in voters:
             output.wait(text="a\ufffdb", machineName=voter.name)
         (asked,) = (voter for voter in voters if f"{voter.address}:" in laptop.sh("ss -Htn state established"))

@@ -75,7 +75,7 @@ def test_any_bytes_come_as_json(fleet: Fleet, tmp_path: Path) -> None:
 def test_following_outlasts_more_output_than_the_daemon_holds(fleet: Fleet, tmp_path: Path) -> None:
     one = fleet.machines[0]
     one.ok("submit", write(tmp_path, "flood.service", "head -c 8000000 /dev/zero; echo; echo end"))
-    with following(tmp_path, journal(one.socket, "flood")) as output:
+    with following(tmp_path, journal(one.socket, "--retry", "flood")) as output:
         one.ok("start", "flood")
         output.wait(text="end")
 
@@ -84,7 +84,7 @@ def test_a_broken_stream_goes_on_where_it_was(fleet: Fleet, tmp_path: Path) -> N
     one, two = fleet.machines
     count = "for i in $(seq 9999); do echo $i; sleep 0.1; done"
     one.ok("start", write(tmp_path, "count.service", count, "MachineMetadata=number=2"))
-    with following(tmp_path, journal(one.socket, "count")) as output:
+    with following(tmp_path, journal(one.socket, "--retry", "count")) as output:
         output.wait(text="3")
         for machine in (two, one):
             machine.kill()

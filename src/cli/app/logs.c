@@ -49,7 +49,8 @@ static int list_units(Selection *selection, StringList *units) {
 int app_verb_logs(void *group, int argc, char **argv) {
         _cleanup_app_ App app = {0};
         Selection selection = {.app = &app};
-        Journal journal = {.group = group, .lines = LINES_DEFAULT, .wants = is_selected, .userdata = &selection};
+        Journal journal = {
+                .group = group, .lines = LINES_DEFAULT, .retries = true, .wants = is_selected, .userdata = &selection};
         const Option options[] = {
                 {"follow", 'f', OPTION_SWITCH, NULL, NULL, "follow the logs until interrupted", &journal.follow, NULL},
                 {"lines", 'n', OPTION_U64, "N", NULL, "show the last N lines of each instance (default: 1000)",

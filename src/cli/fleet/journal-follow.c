@@ -156,14 +156,14 @@ static Usec tend_streams(const Follower *follower, Usec now) {
         return next;
 }
 
-/* Scripts rely on a fleetctl that ends when its logs break off. */
+/* Scripts rely on a command that ends when its logs break off. */
 static bool is_over(const Journal *journal) {
         bool has_failed = false;
 
         for (size_t i = 0; i < journal->n_streams; i++) {
                 const JournalStream *stream = journal->streams[i];
 
-                if (!stream->done || (!stream->is_hopeless && !journal->group->old))
+                if (!stream->done || (!stream->is_hopeless && journal->retries))
                         return false;
                 has_failed |= stream->failed;
         }

@@ -492,6 +492,7 @@ int fleet_verb_journal(void *userdata, int argc, char **argv) {
                                                       "10)", &journal.lines, NULL},
                 {"follow", 'f', OPTION_SWITCH, NULL, NULL, "follow the logs until interrupted", &journal.follow,
                  NULL},
+                {"retry", 0, OPTION_SWITCH, NULL, NULL, group->old ? NULL : "follow, and go on even when all logs have broken off", &journal.retries, NULL},
                 {"f", 0, OPTION_SWITCH, NULL, NULL, NULL, &journal.follow, NULL},
                 {"machine", 'm', OPTION_STRING, "ID", NULL, "only the log from this machine (default: all)",
                  &machine, NULL},
@@ -505,6 +506,7 @@ int fleet_verb_journal(void *userdata, int argc, char **argv) {
 
         if (code != 0)
                 return code < 0 ? CLI_OK : code;
+        journal.follow |= journal.retries;
         journal.machine = machine;
         return journal_print(&journal, &arguments);
 }

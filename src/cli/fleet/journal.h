@@ -57,6 +57,7 @@ struct Journal {
         JournalForm form;
         uint64_t lines;
         bool follow;
+        bool retries;        /* following goes on even when all logs have broken off */
         const char *machine; /* the only one to read; NULL: all of the unit's */
         /* May be NULL. Says whether to follow a unit that was not named, whenever the cluster has changed. */
         bool (*wants)(void *userdata, const char *unit);
