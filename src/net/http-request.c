@@ -93,6 +93,15 @@ int http_request_addresses(const HttpRequest *request, struct sockaddr_storage *
         return 0;
 }
 
+int http_request_peer_credentials(const HttpRequest *request, struct ucred *ret) {
+        const Stream *stream = request_connection(request)->stream;
+        uv_os_fd_t fd;
+
+        if (stream->uv.handle.type != UV_NAMED_PIPE || uv_fileno(&stream->uv.handle, &fd) < 0)
+                return -EAFNOSUPPORT;
+        return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, ret, &(socklen_t){sizeof(*ret)}) < 0 ? -errno : 0;
+}
+
 unsigned *http_request_connection_note(HttpRequest *request) {
         return &request_connection(request)->note;
 }

@@ -153,6 +153,9 @@ bool http_request_peer_is_revoked(const HttpRequest *request);
 /* Both ends of its TCP connection. -EAFNOSUPPORT: it came over a unix socket; -ENOTCONN: the peer has reset the connection. */
 int http_request_addresses(const HttpRequest *request, struct sockaddr_storage *ret_own, struct sockaddr_storage *ret_peer);
 
+/* The process that has connected to a unix socket. -EAFNOSUPPORT: the request came over TCP. */
+int http_request_peer_credentials(const HttpRequest *request, struct ucred *ret);
+
 /* A number for the handlers' own use, that lasts as long as the connection; 0 at first. */
 unsigned *http_request_connection_note(HttpRequest *request);
 
