@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "fleet/copying-jobs.h"
+#include "fleet/registry/recorder.h"
 #include "fleet/schedule/homes.h"
 
 #define THINNING_KEY "thinning"
@@ -168,6 +169,33 @@ static Usec pause_after_failure(const Task *task) {
         return min_of((RETRY_MSEC * USEC_PER_MSEC) << doublings, RETRY_SEC_MAX * USEC_PER_SEC);
 }
 
+/* The engine records the copies that somebody has ordered. */
+static void record_scheduled(const Task *task) {
+        const Copying *copying = task->copying;
+        const char *problem = field_text(task->news, "problem"), *copy = field_text(task->news, "copy"), *volume;
+        json_t *generation;
+
+        json_object_foreach (json_object_get(task->job, "volumes"), volume, generation) {
+                const ApplicationName application =
+                        recorder_application_of_volume(copying->registry, &copying->cluster->picture, volume);
+                Event event = {.type = "volume", .subject = volume, .application = application.text};
+
+                if (*problem) {
+                        event.phrase = "failed to be copied";
+                        event.reason = problem;
+                        recorder_add_failure(copying->registry, &event);
+                } else if (*copy) {
+                        event.action = "copied";
+                        event.reason = "its scheduled copy was due";
+                        event.machine = copying->machine;
+                        event.other = field_text(task->news, "holder");
+                        recorder_commit(copying->registry, recorder_draft(copying->registry, SHELF_COPIES, &event,
+                                                                          "was copied from %s to %s as %s",
+                                                                          event.machine, event.other, copy));
+                }
+        }
+}
+
 /* The attempt has ended, and the round knows the time. */
 static void conclude(Task *task) {
         Copying *copying = task->copying;
@@ -194,6 +222,8 @@ static void conclude(Task *task) {
                                   field_text(task->news, "copy"), field_text(task->news, "holder"));
         if (note)
                 copying->events->note(copying->userdata, note);
+        if (!task->asked && !task->cancelled)
+                record_scheduled(task);
         if (!str_equals(task->key, THINNING_KEY))
                 compose_report(task);
 }

@@ -1,5 +1,6 @@
 #pragma once
 /* What the engine's files share. */
+#include "fleet/copy/transfer.h"
 #include "fleet/engine.h"
 
 enum {
@@ -63,6 +64,12 @@ struct Engine {
         Usec trials_next;        /* when a trial, or the proof of a move, has to be looked at; 0: none has */
         bool proving;            /* a move waits for the states of its units */
         EngineFigures figures;
+
+        struct {
+                json_t *places, *undos, *transfers; /* by name; each may be NULL */
+        } expected;               /* see engine-events.c */
+        Usec presence_next;       /* when to compare the machines with their last events */
+        uint64_t recording_began; /* machines that registered up to this index are older than the events */
 };
 
 /* What is written of a step or beside them: one of engine->writing. */
@@ -100,3 +107,16 @@ int engine_tend_network(Engine *engine, const Picture *picture);
 /* engine-failures.c: keeps units off machines that they have failed on. */
 void engine_ban_failing(Engine *engine, Picture *picture);
 int engine_ban(Engine *engine, Picture *picture, const RegistryUnit *unit, const char *machine, const char *reason);
+
+/* A machine that seems gone is not judged before this time. */
+Usec engine_hold_of(const Engine *engine, const char *id);
+
+/* engine-events.c: a write was sent that may be worth an event. `transfer` is as it was before. */
+void engine_expect_step(Engine *engine, const PlanStep *step);
+void engine_expect_undo(Engine *engine, const char *unit);
+void engine_expect_transfer(Engine *engine, const Transfer *transfer);
+/* The mirror shows the outcome of all those writes. */
+void engine_record_expected(Engine *engine);
+void engine_forget_expected(Engine *engine);
+/* Records which machines have come and gone. */
+void engine_record_machines(Engine *engine);

@@ -71,8 +71,10 @@ static int undo(Engine *engine, const RegistryRuns *runs, const RegistryUnit *un
 
         if (!str_equals(unit->hash, trial->to) || str_equals(trial->from, trial->to))
                 return conclude(engine, runs, trial->machine, TRIAL_UNDONE, trial->why);
-        if (registry_text(engine->registry, trial->from))
+        if (registry_text(engine->registry, trial->from)) {
+                engine_expect_undo(engine, unit->name);
                 return swap_text(engine, unit, trial->from);
+        }
         why = str_printf("%s; the store no longer has the earlier unit file, so the new one stays", trial->why);
         return why ? conclude(engine, runs, trial->machine, TRIAL_UNDONE, why) : -ENOMEM;
 }

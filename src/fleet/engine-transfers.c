@@ -47,6 +47,7 @@ static int tend_transfer(Engine *engine, const Picture *picture, RegistryTransfe
         if (action.kind == ACTION_WAIT)
                 return 0;
         note_step(engine, &known, &action.next);
+        engine_expect_transfer(engine, &transfer->record);
         return engine_count_write(engine,
                                   registry_put_transfer(engine->registry, &action.next, engine_step_done, engine));
 }

@@ -30,6 +30,7 @@ Engine *engine_free(Engine *engine) {
                 return NULL;
         plan_deinit(&engine->plan);
         string_list_deinit(&engine->suspects);
+        engine_forget_expected(engine);
         free(engine->moving);
         free(engine);
         return NULL;
@@ -65,7 +66,7 @@ static void engine_note_contact(Engine *engine, bool answered) {
         engine->troubled = !answered;
 }
 
-static Usec engine_hold_of(const Engine *engine, const char *id) {
+Usec engine_hold_of(const Engine *engine, const char *id) {
         const RegistryMachine *machine = registry_machine(engine->registry, id);
 
         if (!machine || !machine->record.id) /* it was gone when the mirror was read */
@@ -157,6 +158,7 @@ static void on_lease(void *userdata, const StoreReply *reply) {
                         engine->events->note(engine->userdata, "this machine now schedules the cluster's units "
                                                                "(engine leader)");
                         engine->dirty = engine->suspect_all = engine->finishes = true;
+                        engine->presence_next = 0;
                         engine->events->wake(engine->userdata);
                 }
                 return;
@@ -301,6 +303,7 @@ static void engine_make_plan(Engine *engine) {
         Picture *picture = cluster_picture(engine->cluster);
         int r;
 
+        engine_record_expected(engine);
         plan_deinit(&engine->plan);
         engine->next_step = 0;
         engine->failed = false;
@@ -340,6 +343,7 @@ static bool engine_carry_out(Engine *engine, const PlanStep *step) {
         else
                 engine->figures.placed++;
         engine_note_step(engine, step);
+        engine_expect_step(engine, step);
         return true;
 }
 
@@ -414,6 +418,11 @@ static void engine_sweep(Engine *engine) {
 }
 
 void engine_touch(Engine *engine) {
+        const char *leader = registry_leader(engine->registry);
+
+        if (!engine->lease_index && leader && !str_equals(leader, engine->config.machine))
+                engine_record_expected(engine); /* later changes are the new leader's */
+        engine->presence_next = 0;
         engine->dirty = true;
         if (!engine->lease_index && (lease_is_free(engine) || lease_is_outdated(engine) || lease_may_be_own(engine)))
                 engine->lease_next = 0;
@@ -458,6 +467,8 @@ void engine_run(Engine *engine, Usec now) {
                 engine->trials_next = 0;
                 engine->dirty = true;
         }
+        if (engine_sees(engine))
+                engine_record_machines(engine);
         if (engine->dirty && engine->writing == 0 && engine_sees(engine) && engine->next_step == engine->plan.length)
                 engine_make_plan(engine);
         engine_go_on(engine);
@@ -474,6 +485,8 @@ Usec engine_next(const Engine *engine) {
                 next = min_of(next, engine->lease_from);
         if (engine->lease_index && engine->dirty && engine->pulse_hold_until > engine->now)
                 next = min_of(next, engine->pulse_hold_until);
+        if (engine->lease_index && engine->presence_next > engine->now)
+                next = min_of(next, engine->presence_next);
         if (engine->trials_next && engine_leads(engine, engine->now))
                 next = min_of(next, engine->trials_next);
         if (engine->lease_index && engine->moving)

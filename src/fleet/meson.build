@@ -1,6 +1,7 @@
 subdir('unit')
 subdir('volume')
 subdir('copy')
+subdir('event')
 subdir('schedule')
 subdir('registry')
 subdir('network')
@@ -14,6 +15,7 @@ fleet_sources = files(
   'copying-jobs.c',
   'copying.c',
   'dump.c',
+  'engine-events.c',
   'engine-failures.c',
   'engine-metrics.c',
   'engine-move.c',

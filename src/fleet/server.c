@@ -25,6 +25,7 @@
 #include "fleet/listeners.h"
 #include "fleet/presence.h"
 #include "fleet/registry/names.h"
+#include "fleet/registry/recorder.h"
 #include "storeclient/http-storeclient.h"
 
 enum {
@@ -73,6 +74,7 @@ struct FleetServer {
         bool awake;           /* something has changed in this turn */
         bool handles_open, stopping, closing;
         bool telling;         /* stopping: all units have ended, the store is told */
+        bool unregistered;    /* stopping: only the last events are still to be written */
 };
 
 static void server_run(FleetServer *server);
@@ -206,6 +208,20 @@ static bool runs_entrance(void *userdata, bool is_here) {
         return runs_global(userdata, ENTRANCE_UNIT, is_here);
 }
 
+static WallUsec read_wall(void *userdata) {
+        (void)userdata;
+        return clock_wall();
+}
+
+static Usec read_clock(void *userdata) {
+        (void)userdata;
+        return clock_monotonic();
+}
+
+static void on_event_readable(void *userdata) {
+        fleet_api_changed(&((FleetServer *)userdata)->api, "");
+}
+
 /* ---- the API ---- */
 
 static Picture *api_picture(void *userdata) {
@@ -252,6 +268,7 @@ static bool server_runs_agent(const FleetServer *server) {
 static Usec server_next(const FleetServer *server) {
         Usec next = min_of(engine_next(server->engine), presence_next(server->presence));
 
+        next = min_of(next, recorder_next(server->registry));
         if (!server_runs_agent(server))
                 return next;
         next = min_of(next, copying_next(server->copying));
@@ -300,7 +317,12 @@ static void server_run(FleetServer *server) {
                         copying_run(server->copying, now);
                         entrance_run(server->entrance, engine_leads(server->engine, now), now);
                 }
+                if (server->closing)
+                        return;
+                recorder_run(server->registry, engine_leads(server->engine, now));
                 server_note_leave(server);
+                if (server->unregistered && recorder_flush(server->registry))
+                        server_close(server);
         }
         if (!server->closing)
                 server_arm(server, now);
@@ -501,6 +523,16 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         if (r < 0)
                 return r;
         (void)uv_check_start(&server->check, on_check);
+        recorder_enable(server->registry, &(RecorderConfig){
+                .machine = server->settings->machine.id,
+                .is_worker = server->api_tls && tls_context_is_of_worker(server->api_tls),
+                .wall = read_wall,
+                .now = read_clock,
+                .wake = on_wake,
+                .readable = on_event_readable,
+                .note = on_note,
+                .userdata = server,
+        });
         agent_start(server->agent, supervisor);
         registry_start(server->registry);
         return 0;
@@ -551,8 +583,12 @@ static void server_close(FleetServer *server) {
 }
 
 static void on_unregistered(void *userdata, const StoreReply *reply) {
-        (void)reply; /* if the store did not hear of it, the registration runs out by itself */
-        server_close(userdata);
+        FleetServer *server = userdata;
+
+        server->unregistered = true;
+        /* if the store did not hear of it, the registration runs out by itself */
+        if (reply->r < 0 || server->closing || recorder_flush(server->registry))
+                server_close(server);
 }
 
 /* Nothing runs here any more: the lease goes first, then the machine, and when the store has taken that, the program. */
@@ -595,7 +631,8 @@ void fleet_server_stop(FleetServer *server) {
 static void on_yield_step(uv_timer_t *timer) {
         FleetServer *server = timer->data;
 
-        if (http_server_busy(server->http) > 0 && ++server->yield_steps < YIELD_MSEC / YIELD_STEP_MSEC)
+        if ((!recorder_flush(server->registry) || http_server_busy(server->http) > 0) &&
+            ++server->yield_steps < YIELD_MSEC / YIELD_STEP_MSEC)
                 return;
         (void)uv_timer_stop(timer);
         server->yielded(server->yielded_data);

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "fleet/agent/agent-internal.h"
+#include "fleet/registry/recorder.h"
 
 enum { FORGET_SEC = 1 };
 
@@ -47,6 +48,7 @@ void agent_follow_health(AgentUnit *unit) {
         unit->watched = active;
         health_forget(agent->health, unit->name);
         unit->health = HEALTH_NONE;
+        unit->illness_recorded = false;
         free(unit->health_text);
         unit->health_text = NULL;
         if (active)
@@ -59,6 +61,7 @@ static void on_health(void *userdata, const char *name, HealthState state, const
 
         if (!unit)
                 return;
+        unit->illness_recorded &= state == HEALTH_FAILING;
         unit->health = state;
         free(unit->health_text);
         unit->health_text = *why ? strdup(why) : NULL;
@@ -72,6 +75,12 @@ static void on_health_failed(void *userdata, const char *name) {
 
         if (!unit)
                 return;
+        if (!unit->illness_recorded) {
+                _cleanup_free_ char *why = str_printf("it is unhealthy: %s", unit->health_text ?: "its check fails");
+
+                agent_record_failure(unit, why);
+                unit->illness_recorded = true;
+        }
         agent_count_failure(unit);
         agent_touch_state(unit);
 }
@@ -99,6 +108,14 @@ static bool unit_failures_within(const AgentUnit *unit, Usec *ret) {
                 return false;
         *ret = requirements.failures_within;
         return true;
+}
+
+void agent_record_failure(AgentUnit *unit, const char *why) {
+        const Event event = {.type = "unit", .subject = unit->name, .phrase = "failed", .reason = why ?: "its log may say why"};
+        const RegistryUnit *wanted = registry_unit(unit->agent->registry, unit->name);
+
+        if (wanted && wanted->desired != UNIT_INACTIVE) /* otherwise it is on its way out */
+                recorder_add_failure(unit->agent->registry, &event);
 }
 
 void agent_count_failure(AgentUnit *unit) {

@@ -48,6 +48,7 @@ typedef struct AgentUnit {
         char *failure;        /* text of the last task that failed, or NULL */
         Failures failures;    /* since it was loaded */
         bool watched;         /* its health is */
+        bool illness_recorded; /* there is an event since its check last passed */
         HealthState health;
         char *health_text;    /* why it is not well, or NULL */
         StringList volumes;   /* of the text that was loaded, which the store may no longer have */
@@ -208,6 +209,9 @@ void agent_tend_disks(Agent *agent);
 
 /* agent-health.c: begins or ends the unit's check, as the unit is active or not. */
 void agent_follow_health(AgentUnit *unit);
+
+/* Makes an event of a failure. `why` is NULL if it is not known. */
+void agent_record_failure(AgentUnit *unit, const char *why);
 
 /* Remembers a failure if the unit asks for it (MoveAfterFailures=). */
 void agent_count_failure(AgentUnit *unit);

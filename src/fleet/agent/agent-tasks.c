@@ -55,6 +55,7 @@ static void agent_note_failure(AgentUnit *unit, TaskKind kind, int r, const Erro
                 unit->state.active = "inactive";
                 unit->state.sub = "dead";
                 unit->start_asked = true;
+                agent_record_failure(unit, "its unit file cannot be loaded"); /* the error may quote the file */
         }
         if (away && kind == TASK_LOAD)
                 unit->loaded = false;

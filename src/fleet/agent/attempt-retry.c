@@ -3,6 +3,7 @@
  * its Restart= does not hammer the registry, and starts it after a delay. To the cluster it is failed meanwhile.
  */
 #include <assert.h>
+#include <errno.h>
 #include <sys/wait.h>
 #include <time.h>
 
@@ -164,6 +165,7 @@ static void wait_and_retry(Attempt *attempt, SetbackKind kind, const char *detai
         attempt->phase = RETRY_WAITING;
         attempt_plan(attempt, &attempt->again, delay);
         agent_note(agent, "%s has failed: %s", unit->name, attempt->text ?: "");
+        agent_record_failure(unit, attempt->cause);
         touched_add(&agent->touched, unit->name);
         agent_touch_state(unit);
 }
@@ -195,6 +197,7 @@ static void on_log_end(void *userdata, int r, const Error *error) {
         if (r < 0)
                 agent_note(attempt->unit->agent, "cannot find out why %s has failed: %s", attempt->unit->name,
                            error->text);
+        agent_record_failure(attempt->unit, attempt->unit->ended);
         if (attempt->read_at) /* it has failed again meanwhile */
                 attempt_plan(attempt, &attempt->read_at, 0);
         /* The journal dates a line when it stores it, so after a quick restart the words may lie in the next attempt. */
@@ -283,6 +286,8 @@ static void note_end(AgentUnit *unit, const SupervisorState *state, bool failed)
                 unit->ended = describe_end(state);
         }
         attempt = failed && docker_run_has_failed(state) ? attempt_make(unit, true) : unit->attempt;
+        if (failed && !attempt) /* otherwise its log may have a better reason */
+                agent_record_failure(unit, unit->ended);
         if (!attempt || attempt->phase != RETRY_NONE)
                 return;
         if (failed)
@@ -346,6 +351,8 @@ void agent_attempt_started(AgentUnit *unit, int r) {
         } else if (attempt && attempt->use.requires_engine && !host->engine_is_up(host)) {
                 attempt_miss_engine(attempt);
                 return;
+        } else if (r != -ECANCELED) {
+                agent_record_failure(unit, unit->failure);
         }
         if (attempt)
                 forget_setbacks(attempt);
@@ -362,9 +369,14 @@ void agent_attempt_adopt(AgentUnit *unit) {
         unit->has_begun = true;
         unit->ended = *state->record.ended ? strdup(state->record.ended) : NULL;
         attempt = attempt_make(unit, state->record.retries > 0);
+        kept_state_fill(&unit->state, &now);
+        if (!attempt && str_equals(now.active, "failed") && !str_equals(state->record.active, "failed")) {
+                _cleanup_free_ char *why = describe_end(&now);
+
+                agent_record_failure(unit, why); /* it failed while no agent was there */
+        }
         if (!attempt)
                 return;
-        kept_state_fill(&unit->state, &now);
         attempt->begun = now.since;
         attempt->failed = (unsigned)min_of(state->record.retries, (uint64_t)INT32_MAX);
         if (is_under_way(now.active, now.sub)) {

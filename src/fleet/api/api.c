@@ -253,6 +253,7 @@ static const Route routes[] = {
         {"/faering/v1", "instances", fleet_instances_handle, false, false},
         {"/faering/v1", "transfers", fleet_transfers_handle, false, false},
         {"/faering/v1", "trials", fleet_trials_handle, false, false},
+        {"/faering/v1", "events", fleet_events_handle, false, false},
         {"/faering/v1", "explain", fleet_explain_handle, false, false},
         {"/faering/v1", "files", fleet_files_handle, false, false},
         {"/faering/v1", "files-key", fleet_files_key_handle, false, false},
@@ -314,7 +315,7 @@ static bool changes_nothing(const Route *route, const HttpRequest *request) {
 
 /* What watches over the cluster is answered also while the store is away. */
 static bool needs_store(const char *path) {
-        static const char others[] = "/metrics /faering/v1/names /faering/v1/overview /faering/v1/usage";
+        static const char others[] = "/metrics /faering/v1/events /faering/v1/names /faering/v1/overview /faering/v1/usage";
 
         return slice_find_word(slice_from(others), ' ', slice_from(path)) < 0;
 }

@@ -1,6 +1,7 @@
 fleet_api_sources = files(
   'api.c',
   'applications.c',
+  'asker.c',
   'body-limits.c',
   'changes.c',
   'conditions.c',
@@ -10,6 +11,7 @@ fleet_api_sources = files(
   'discovery.c',
   'engine-tunnel.c',
   'entrance.c',
+  'events.c',
   'explain.c',
   'forecast.c',
   'instances.c',

@@ -2,7 +2,9 @@
 #include <errno.h>
 #include <jansson.h>
 
+#include "fleet/api/asker.h"
 #include "fleet/api/handlers.h"
+#include "fleet/registry/recorder.h"
 #include "fleet/schedule/homes.h"
 #include "fleet/schedule/move.h"
 
@@ -111,6 +113,7 @@ typedef struct Orders {
         uint64_t written; /* the highest index */
         Buffer body;      /* the answer; empty: 204 */
         Error failure;    /* of a write; "": none has failed */
+        json_t *events;   /* drafts that are recorded if none has */
 } Orders;
 
 static void orders_gone(HttpRequest *request) {
@@ -122,7 +125,7 @@ static Orders *orders_new(FleetApi *api, HttpRequest *request) {
 
         if (!orders)
                 return NULL;
-        *orders = (Orders){.api = api, .request = request, .pending = 1};
+        *orders = (Orders){.api = api, .request = request, .pending = 1, .events = json_array()};
         http_request_set_data(request, orders);
         http_request_set_gone(request, orders_gone, false);
         return orders;
@@ -147,6 +150,9 @@ static void on_orders_mirrored(void *userdata, int r) {
 static void orders_release(Orders *orders) {
         if (--orders->pending > 0)
                 return;
+        for (size_t i = 0; !*orders->failure.text && i < json_array_size(orders->events); i++)
+                recorder_commit(orders->api->registry, json_incref(json_array_get(orders->events, i)));
+        json_decref(orders->events);
         if (!*orders->failure.text && registry_reach(orders->api->registry, orders->written, on_orders_mirrored, orders) >= 0)
                 return;
         if (orders->request) {
@@ -175,6 +181,14 @@ static void orders_count(Orders *orders, int r) {
                 orders->pending++;
 }
 
+static void describe_cordon(Orders *orders, const char *id, PictureCordon cordon, const char *reason) {
+        static const char *const actions[] = {[CORDON_NONE] = "uncordoned", [CORDON_CLOSED] = "cordoned", [CORDON_DRAINING] = "drained"};
+        const Asker asker = fleet_asker(orders->request);
+        const Event event = {.type = "machine", .subject = id, .action = actions[cordon], .reason = reason, .by = asker.text, .machine = id};
+
+        (void)json_array_append_new(orders->events, recorder_draft(orders->api->registry, SHELF_CHANGES, &event, "was %s", event.action));
+}
+
 /* People set "state". A machine's update agent sets "rebooting", so it never removes a cordon of theirs. */
 static void put_cordon(FleetApi *api, HttpRequest *request, const PictureMachine *machine) {
         Slice text = http_request_body(request);
@@ -194,6 +208,12 @@ static void put_cordon(FleetApi *api, HttpRequest *request, const PictureMachine
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
+        if (state && known && (cordon != known->cordon || (cordon == CORDON_NONE && known->rebooting)))
+                describe_cordon(orders, machine->id, cordon, NULL);
+        else if (!state && known && json_is_true(rebooting) && !known->rebooting)
+                describe_cordon(orders, machine->id, CORDON_DRAINING, "it is about to reboot for an update");
+        else if (!state && known && json_is_false(rebooting) && known->rebooting && known->cordon == CORDON_NONE)
+                describe_cordon(orders, machine->id, CORDON_NONE, "its turn to reboot is over");
         if (state)
                 orders_count(orders, registry_set_cordon(api->registry, machine->id, cordon, on_order_written, orders));
         /* uncordon also removes what an agent has left behind */
@@ -258,6 +278,7 @@ static int plan_rebalance(const Picture *picture, Moves *ret) {
 
 static void order_moves(FleetApi *api, HttpRequest *request, const Moves *moves) {
         Orders *orders = orders_new(api, request);
+        const Asker asker = fleet_asker(request);
 
         if (!orders) {
                 fleet_fail(request, 500, "out of memory");
@@ -266,7 +287,11 @@ static void order_moves(FleetApi *api, HttpRequest *request, const Moves *moves)
         write_moves(&orders->body, moves);
         for (size_t i = 0; i < moves->length; i++) {
                 const MoveRecord record = {moves->items[i].from, moves->items[i].to, moves->items[i].reason};
+                const Event event = {.type = "unit", .subject = moves->items[i].unit, .action = "rebalanced", .by = asker.text,
+                                     .machine = record.from, .other = record.to};
 
+                (void)json_array_append_new(orders->events, recorder_draft(api->registry, SHELF_UNITS, &event, "is to move from %s to %s",
+                                                                           record.from, record.to));
                 orders_count(orders, registry_put_move(api->registry, moves->items[i].unit, &record, on_order_written, orders));
         }
         orders_release(orders);

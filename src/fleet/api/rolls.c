@@ -231,6 +231,7 @@ static int prepare_record(RollWrite *write, const RegistryUnit *unit) {
 }
 
 static int prepare_put(RollWrite *write, const RegistryUnit *unit, json_t *body, Error *error) {
+        const RegistryRoll *before = registry_roll(write->base.api->registry, write->base.name);
         bool was_global = false, is_global = false;
         int r = read_text(write, json_object_get(body, "options"), error);
 
@@ -248,6 +249,9 @@ static int prepare_put(RollWrite *write, const RegistryUnit *unit, json_t *body,
                         "an update cannot change Global=: destroy the unit and start the new one");
         if (!is_global && write->record.machines.length > 0)
                 return error_set(error, -EINVAL, "machines can be given only for a global unit");
+        /* a global unit is put once more for each machine */
+        if (!str_equals(write->hash, before && registry_roll_holds(before, unit) && is_global ? before->record.to : unit->hash))
+                fleet_write_describe(&write->base, (Event){.action = "updated", .phrase = "was updated"}, NULL);
         write_step(write, STEP_TEXT);
         write_step(write, STEP_RECORD);
         if (!is_global)
@@ -291,6 +295,16 @@ static int keep_record(RollWrite *write, const RollRecord *record) {
         return write->record.from && write->record.to ? 0 : -ENOMEM;
 }
 
+/* ?reason= says why the client takes the update back. */
+static void describe_return(RollWrite *write) {
+        Event event = {.action = "rolled-back", .phrase = "was rolled back to its earlier unit file"};
+        _cleanup_buffer_ Buffer reason = BUFFER_INIT;
+
+        if (url_query_get(http_request_query(write->base.request), "reason", &reason) > 0 && buffer_length(&reason) > 0)
+                event.reason = buffer_string(&reason);
+        fleet_write_describe(&write->base, event, NULL);
+}
+
 static void delete_roll(FleetApi *api, HttpRequest *request, const char *name) {
         const RegistryRoll *roll = registry_roll(api->registry, name);
         const RegistryUnit *unit = registry_unit(api->registry, name);
@@ -307,6 +321,8 @@ static void delete_roll(FleetApi *api, HttpRequest *request, const char *name) {
         write = write_new(api, request, name);
         if (!write)
                 return;
+        if (back && unit && registry_roll_holds(roll, unit) && !str_equals(roll->record.from, roll->record.to))
+                describe_return(write);
         hash = back ? roll->record.from : roll->record.to;
         if (unit && registry_roll_holds(roll, unit) && !str_equals(unit->hash, hash)) {
                 write->hash = strdup(hash);

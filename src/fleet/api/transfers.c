@@ -230,6 +230,7 @@ static void order_transfer(FleetApi *api, HttpRequest *request) {
         json_auto_t *body = json_loadb(text.data, text.length, 0, NULL);
         const Picture *picture = api->picture(api->userdata);
         _cleanup_(transfer_deinit) Transfer transfer = {0};
+        const Asker asker = fleet_asker(request);
         _cleanup_buffer_ Buffer misfit = BUFFER_INIT;
         Error error = ERROR_NONE;
         TransferOrder order = {0};
@@ -240,6 +241,7 @@ static void order_transfer(FleetApi *api, HttpRequest *request) {
                 return;
         }
         r = registry_plan_transfer(api->registry, picture, &order, &transfer, &error);
+        transfer.by = asker.text;
         if (r < 0)
                 refuse(request, r, &error);
         else if (r > 0)

@@ -181,6 +181,7 @@ static void put_trial(FleetApi *api, HttpRequest *request, const char *name) {
 
         if (!write)
                 return;
+        fleet_write_describe(&write->base, (Event){.action = "updated", .phrase = "was updated"}, NULL);
         r = check_unit(api, name, &error) ?: read_body(write, http_request_body(request), &error);
         if (r < 0)
                 refuse(write, r, &error);
@@ -243,6 +244,9 @@ void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 fleet_fail(request, 404, pictured ? "the unit does not have Once=" : "unit does not exist");
         else if (registry_done(api->registry, path)->unreadable)
                 fleet_fail(request, 409, "a later release wrote the unit's record in done/; upgrade this machine");
-        else if ((write = write_new(api, request, path)))
+        else if ((write = write_new(api, request, path))) {
+                fleet_write_describe(&write->base, (Event){.action = "restarted", .phrase = "is to run once more"},
+                                     NULL);
                 check_sent(write, registry_undo_done(api->registry, path, unit->hash, on_undone, write));
+        }
 }

@@ -225,7 +225,30 @@ static void write_settle(UnitWrite *write) {
         write_end(write);
 }
 
+/* A request that changes nothing is not an event. */
+static void write_describe(UnitWrite *write) {
+        const RegistryUnit *unit = fleet_find_unit(write->base.api, write->base.name);
+        const UnitState before = unit ? unit->desired : UNIT_INACTIVE;
+        Event event = {0};
+
+        if (write->replace)
+                event = (Event){.action = "updated",
+                                .phrase = before == write->desired          ? "was updated"
+                                          : write->desired == UNIT_LAUNCHED ? "was updated and started"
+                                          : before == UNIT_LAUNCHED         ? "was updated and stopped"
+                                                                            : "was updated"};
+        else if (before == write->desired)
+                return;
+        else if (write->desired == UNIT_LAUNCHED)
+                event = (Event){.action = "started", .phrase = "was started"};
+        else if (before == UNIT_LAUNCHED)
+                event = (Event){.action = "stopped", .phrase = "was stopped"};
+        if (event.action)
+                fleet_write_describe(&write->base, event, write->text);
+}
+
 static void write_desired(UnitWrite *write) {
+        write_describe(write);
         write_try(write, registry_set_desired(write->base.api->registry, write->base.name, write->desired, on_written, write));
 }
 
@@ -477,6 +500,7 @@ static void delete_unit(FleetApi *api, HttpRequest *request, const char *name) {
         if (!write)
                 return;
         fleet_old_client_changes(api, request, name, false);
+        fleet_write_describe(&write->base, (Event){.action = "removed", .phrase = "was removed"}, NULL);
         write_try(write, registry_destroy_unit(api->registry, name, on_destroyed, write));
         write_settle(write);
 }

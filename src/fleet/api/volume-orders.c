@@ -123,6 +123,25 @@ static bool refuse_if_used(FleetApi *api, HttpRequest *request, const char *name
         return !picture;
 }
 
+static void describe_order(FleetWrite *write, VolumeOrder order, const char *machine) {
+        FleetApi *api = write->api;
+        const ApplicationName application =
+                recorder_application_of_volume(api->registry, api->picture(api->userdata), write->name);
+        const Asker asker = fleet_asker(write->request);
+        const Event event = {.type = "volume",
+                             .subject = write->name,
+                             .action = order == VOLUME_ORDER_ABANDON  ? "abandoned"
+                                       : order == VOLUME_ORDER_ADOPT  ? "adopted"
+                                       : order == VOLUME_ORDER_REMOVE ? "removed"
+                                                                      : NULL,
+                             .by = asker.text,
+                             .machine = machine,
+                             .application = application.text};
+
+        if (event.action)
+                write->event = recorder_draft(api->registry, SHELF_CHANGES, &event, "was %s", event.action);
+}
+
 static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, const json_t *body) {
         const RegistryVolume fresh = {.name = (char *)(uintptr_t)text_of(body, "name"),
                                       .record = {VOLUME_REMOVED, "", 0, ""}};
@@ -157,8 +176,10 @@ static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, c
                 return;
         }
         write = write_new(api, request, known->name);
-        if (write)
-                check_sent(write, registry_put_volume(api->registry, known->name, &next, on_written, write));
+        if (!write)
+                return;
+        describe_order(write, order, order == VOLUME_ORDER_ADOPT ? next.machine : known->record.machine);
+        check_sent(write, registry_put_volume(api->registry, known->name, &next, on_written, write));
 }
 
 void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {

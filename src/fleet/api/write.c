@@ -18,6 +18,19 @@ int fleet_write_begin(FleetWrite *write, FleetApi *api, HttpRequest *request, co
         return 0;
 }
 
+void fleet_write_describe(FleetWrite *write, Event event, const char *unit_text) {
+        const RegistryUnit *unit = registry_unit(write->api->registry, write->name);
+        const ApplicationName application = recorder_application_of(unit_text);
+        const Asker asker = fleet_asker(write->request);
+
+        event.type = "unit";
+        event.subject = write->name;
+        event.by = asker.text;
+        event.machine = unit ? unit->machine : NULL;
+        event.application = unit_text ? application.text : NULL;
+        write->event = recorder_draft(write->api->registry, SHELF_UNITS, &event, "%s", event.phrase);
+}
+
 void fleet_write_note(FleetWrite *write, const StoreReply *reply) {
         if (reply->r >= 0 && reply->node)
                 write->index = max_of(write->index, reply->node->modified);
@@ -29,6 +42,7 @@ static HttpRequest *write_release(FleetWrite *write) {
 
         if (request)
                 http_request_set_gone(request, NULL, false);
+        json_decref(write->event);
         free(write->name);
         write->release(write);
         return request;
@@ -36,8 +50,11 @@ static HttpRequest *write_release(FleetWrite *write) {
 
 void fleet_write_end(FleetWrite *write, const StoreReply *failure) {
         unsigned status = write->status;
-        HttpRequest *request = write_release(write);
+        HttpRequest *request;
 
+        if (write->event && (!failure || failure->r >= 0))
+                recorder_commit(write->api->registry, take_ptr(write->event));
+        request = write_release(write);
         if (request && (!failure || fleet_check_reply(request, failure)))
                 fleet_respond_empty(request, status);
 }

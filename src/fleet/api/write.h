@@ -3,7 +3,9 @@
  * A request that writes to the store: its client may go while the store is asked, and is answered once a reading would show what was
  * written.
  */
+#include "fleet/api/asker.h"
 #include "fleet/api/handlers.h"
+#include "fleet/registry/recorder.h"
 
 typedef struct FleetWrite FleetWrite;
 struct FleetWrite {
@@ -12,11 +14,15 @@ struct FleetWrite {
         char *name;           /* of the unit */
         unsigned status;      /* of the answer when all is well */
         uint64_t index;       /* of the newest write */
+        json_t *event;        /* a draft that is recorded if all is well; may be NULL */
         void (*release)(FleetWrite *write); /* frees the struct that this one is part of */
 };
 
 /* Fills `write`, which is zeroed but for `release`, and has the request from now on. -ENOMEM: it has not. */
 int fleet_write_begin(FleetWrite *write, FleetApi *api, HttpRequest *request, const char *name, unsigned status);
+
+/* Says what the write does to its unit, as an event of the client's. `unit_text` is NULL unless the unit is new. */
+void fleet_write_describe(FleetWrite *write, Event event, const char *unit_text);
 
 /* Remembers how far the mirror must have come. */
 void fleet_write_note(FleetWrite *write, const StoreReply *reply);

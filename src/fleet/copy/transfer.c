@@ -60,6 +60,7 @@ int transfer_read(const char *text, Transfer *ret) {
                 .epoch = field_text(json, "epoch"),
                 .attempts = (unsigned)min_of(field_amount(json, "attempts"), (uint64_t)ATTEMPTS_MAX),
                 .problem = field_text(json, "problem"),
+                .by = field_text(json, "by"),
                 .volumes = json_object_get(json, "volumes"),
         };
 
@@ -91,6 +92,7 @@ int transfer_write(const Transfer *transfer, Buffer *to) {
         json_field_string(&json, "epoch", transfer->epoch);
         json_field_u64(&json, "attempts", transfer->attempts);
         json_field_string(&json, "problem", transfer->problem);
+        json_field_string(&json, "by", transfer->by ?: "");
         json_key(&json, "volumes");
         json_write_raw(&json, slice_from(volumes));
         json_end_object(&json);

@@ -49,6 +49,7 @@ typedef struct Transfer {
         const char *epoch;
         unsigned attempts; /* in which a move has stopped its units in vain */
         const char *problem;
+        const char *by;  /* who ordered it; NULL is written as "" */
         json_t *volumes; /* name → its record before the transfer; empty objects while it is queued */
 } Transfer;
 

@@ -84,6 +84,7 @@ static int registry_take_event(Registry *registry, const StoreReply *reply) {
                 .modified = reply->node->modified,
         };
 
+        registry->deleting = registry->loaded && str_equals(reply->action, "delete");
         return registry->loaded ? mirror_event(registry, &event, false) : backlog_add(&registry->backlog, &event);
 }
 

@@ -3,6 +3,7 @@
 #include "base/list.h"
 #include "fleet/registry/backlog.h"
 #include "fleet/registry/network.h"
+#include "fleet/registry/recorder-internal.h"
 #include "fleet/registry/registry.h"
 #include "fleet/volume/records.h"
 
@@ -29,6 +30,8 @@ struct Registry {
         Map volumes;  /* name → RegistryVolume */
         Map transfers, copies, jobs; /* see copies.h */
         RegistryNetwork network;
+        Recorder recorder;
+        bool deleting; /* the event that is being mirrored is a deletion, and not an expiry */
         Census census;
         uint64_t census_index; /* of its last write; 0: there is none */
         char *epoch;           /* NULL: the store was never rewound */

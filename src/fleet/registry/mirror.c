@@ -102,6 +102,7 @@ static int mirror_machine(Registry *registry, const char *id, const char *value,
         machine->record = record;
         registry_machine_note_keys(machine, true, machine->has_pulse);
         machine->registered = created;
+        machine->signed_off = false;
         mirror_tell(registry, quiet, REGISTRY_MACHINE, id);
         return 0;
 }
@@ -350,6 +351,9 @@ int mirror_node(Registry *registry, const char *text, const char *value, uint64_
 
         if (!key_split(registry, text, &key))
                 return 0;
+        r = value ? mirror_event_key(registry, part, key.length, value, created, quiet) : 0;
+        if (r != 0)
+                return min_of(r, 0);
         if (key.length >= 2 && str_equals(part[0], "machines") && !mirror_list_machine(registry, part[1]))
                 return -ENOMEM;
         r = value ? mirror_volume_key(registry, part, key.length, value, modified, quiet)
@@ -395,6 +399,7 @@ static void machine_gone(Registry *registry, const char *id, const char *what, c
                 return;
         registry->volume_changes++;
         machine->listed = machine->listed && what;
+        machine->signed_off |= what && str_equals(what, "object") && registry->deleting;
         registry_machine_note_keys(machine, machine->has_key && what && !str_equals(what, "object"),
                                    machine->has_pulse && what && !str_equals(what, "pulse"));
         if (!what || str_equals(what, "rebooting"))
@@ -457,7 +462,7 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
         _cleanup_(key_parts_deinit) KeyParts key;
         char **part = key.parts;
 
-        if (!key_split(registry, text, &key))
+        if (!key_split(registry, text, &key) || mirror_event_key(registry, part, key.length, NULL, 0, quiet) > 0)
                 return 0;
         if (mirror_volume_key(registry, part, key.length, NULL, 0, quiet) < 0 ||
             mirror_copy_key(registry, part, key.length, NULL, 0, 0, quiet) < 0 ||
@@ -490,6 +495,7 @@ int mirror_gone(Registry *registry, const char *text, bool quiet) {
 
 void mirror_clear(Registry *registry) {
         mirror_clear_orders(registry);
+        mirror_clear_events(registry);
         mirror_clear_rolls(registry);
         mirror_clear_runs(registry);
         mirror_clear_disks(registry);

@@ -15,6 +15,7 @@ int registry_new(StoreClient *client, const char *prefix, const RegistryTimer *t
         registry->network.plan = address_plan_default;
         list_init(&registry->reaches);
         list_init(&registry->lacking);
+        recorder_init(registry);
         registry->prefix =
                 str_printf("%s%s%s", prefix[0] == '/' ? "" : "/", prefix, str_ends_with(prefix, "/") ? "" : "/");
         if (!registry->prefix) {
@@ -72,6 +73,7 @@ Registry *registry_free(Registry *registry) {
         registry->timer->stop(registry->timer_data);
         registry_settle_reaches(registry, UINT64_MAX, -ECANCELED);
         mirror_clear(registry);
+        recorder_deinit(registry);
         free(registry->prefix);
         free(registry);
         return NULL;

@@ -38,6 +38,7 @@ typedef struct RegistryMachine {
         char *id;
         bool present;            /* it has its key, and its pulse if its record promises one */
         bool has_key, has_pulse;
+        bool signed_off;         /* this mirror saw its key being deleted, as its daemon does when it ends */
         MachineRecord record;    /* as it said itself */
         MetadataPair *changed;   /* by people; an empty value hides the key */
         size_t n_changed;

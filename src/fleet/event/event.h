@@ -1,0 +1,43 @@
+#pragma once
+/* One thing that has happened in the cluster, and its two forms: a row in the store, and an object of the API. Pure. */
+#include <jansson.h>
+
+#include "base/json-write.h"
+#include "base/machine-names.h"
+
+#define EVENT_BY_FLEET "fleet"
+#define EVENT_ON_REQUEST "on request" /* the reason of what a person has ordered */
+
+/* Each shelf has its own limit, so that frequent events push out only their own kind. */
+typedef enum EventShelf {
+        SHELF_UNITS,
+        SHELF_CHANGES, /* of applications, machines and volumes */
+        SHELF_FAILURES,
+        SHELF_COPIES, /* those of a schedule */
+        SHELF_PRESENCE,
+        EVENT_SHELVES,
+} EventShelf;
+
+/* All is borrowed. A writer may leave texts NULL, and names machines by their IDs. */
+typedef struct Event {
+        WallUsec time;
+        const char *type, *subject, *action;
+        const char *phrase;  /* what follows the subject in the sentence: "was moved from m1 to m2" */
+        const char *reason;  /* NULL: EVENT_ON_REQUEST */
+        const char *by;      /* NULL: EVENT_BY_FLEET */
+        const char *machine; /* where it happened */
+        const char *other;   /* a second machine that it concerns */
+        const char *application;
+} Event;
+
+/* With `names`, these replace the IDs of machines. The caller releases the row. NULL without memory. */
+json_t *event_to_row(const Event *event, const MachineNames *names);
+
+/* The event borrows from the row, and none of its texts is NULL. -EBADMSG. */
+int event_from_row(const json_t *row, Event *ret);
+
+/* Whether `name` is the subject, its template or application, or one of the machines. ".service" may be left out. */
+bool event_concerns(const Event *event, const char *name);
+
+/* Writes an event of event_from_row() as the API has it. */
+void event_write(JsonWriter *json, const Event *event, const char *id);
