@@ -10,6 +10,7 @@
 #include "cli/containers/containers.h"
 #include "cli/context/context.h"
 #include "cli/entrance/entrance.h"
+#include "cli/events/events.h"
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/host/host.h"
@@ -41,8 +42,9 @@ static int backup_main(const char *program, int argc, char **argv) {
 
 /* What people do most comes first, in the help and in hints. */
 static const TopCommand commands[] = {
-        {"status", PROGRAM, NULL, "show whether everything is all right, and what to do if not",
+        {"status", PROGRAM, NULL, "show whether everything is all right; see also events",
          status_main, NULL, false},
+        {"events", "faering events", NULL, NULL, events_main, NULL, false},
         {"deploy", "faering deploy", NULL, "run a Compose file on the cluster",
          deploy_main, NULL, false},
         {"app", "faering app", NULL, "manage what was deployed; for its HTTPS, see also entrance",

@@ -14,6 +14,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
 
         if (!text)
                 return 0;
+        if (moment_parse_start(text, now, &when, NULL) >= 0)
+                assert(when >= 0 && when <= now);
         if (moment_parse(text, now, &when, &error) < 0)
                 assert(*error.text);
         else

@@ -118,7 +118,7 @@ static time_t local_time(struct tm parts) {
         return mktime(&parts);
 }
 
-static bool read_calendar(const char *at, time_t now, time_t *ret) {
+static bool read_calendar(const char *at, time_t now, bool day_ends, time_t *ret) {
         bool has_day = true;
         struct tm parts;
         int offset;
@@ -135,7 +135,7 @@ static bool read_calendar(const char *at, time_t now, time_t *ret) {
                 parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
                 *ret = local_time(parts);
                 parts.tm_mday++;
-                if (*ret <= now)
+                if (day_ends && *ret <= now)
                         *ret = min_of(local_time(parts) - 1, now);
                 return true;
         }
@@ -163,7 +163,7 @@ int moment_parse(const char *text, time_t now, time_t *ret, Error *error) {
                 *ret = now + NO_LIMIT;
                 return 0;
         }
-        if (!read_ago(text, now, ret) && !read_calendar(text, now, ret))
+        if (!read_ago(text, now, ret) && !read_calendar(text, now, true, ret))
                 return error_set(error, -EINVAL,
                                  "\"%.100s\" is neither a time nor the ID of a copy. Write it as \"2026-12-26 14:00\", "
                                  "\"14:00\", \"yesterday\", \"2h ago\" or \"latest\"",
@@ -173,5 +173,19 @@ int moment_parse(const char *text, time_t now, time_t *ret, Error *error) {
                                  "\"%.100s\" is in the future. Times without a zone are local; \"latest\" means the "
                                  "newest copy",
                                  text);
+        return 0;
+}
+
+int moment_parse_start(const char *text, time_t now, time_t *ret, Error *error) {
+        time_t start = now;
+
+        if (!str_equals(text, "now") && !read_ago(text, now, &start) && !read_calendar(text, now, false, &start))
+                return error_set(error, -EINVAL,
+                                 "\"%.100s\" is not a time. Write it as \"2026-12-26 14:00\", \"14:00\", \"yesterday\" "
+                                 "or \"2h\"",
+                                 text);
+        if (start > now)
+                return error_set(error, -EINVAL, "\"%.100s\" is in the future. Times without a zone are local", text);
+        *ret = max_of(start, (time_t)0);
         return 0;
 }

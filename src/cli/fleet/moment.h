@@ -15,3 +15,6 @@
  * -EINVAL with `error`, also for a time that has not come yet.
  */
 int moment_parse(const char *text, time_t now, time_t *ret, Error *error);
+
+/* The same for the start of a span of time: a day stands for its beginning, and "now" for `now`. */
+int moment_parse_start(const char *text, time_t now, time_t *ret, Error *error);

@@ -1,0 +1,250 @@
+/*
+ * Prints the cluster's events, and follows them. The cursor is an index of the store, which means the same on every machine.
+ * So after a restart of the daemon, or on another voter, the output goes on exactly where it was.
+ */
+#include "cli/events/events.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "cli/context/saved.h"
+#include "cli/events/line.h"
+#include "cli/fleet/fleet.h"
+#include "cli/fleet/moment.h"
+
+#define NOT_GIVEN UINT64_MAX
+
+enum {
+        LINES_DEFAULT = 50,
+        WAIT_SEC = 20,    /* of one request for changes; a daemon that is silent for longer has gone */
+        PATIENCE_SEC = 5, /* beyond that */
+        RETRY_SEC = 1,    /* while the daemon or the store is away */
+};
+
+static int run(void *group, int argc, char **argv);
+
+static const Verb verbs[] = {
+        {"events", "[NAME]", "show what has happened, or only to one unit, application, machine or volume", run,
+         "events --since 2h m2"},
+        {0},
+};
+
+typedef struct Reader {
+        FleetGroup *group;
+        const char *name;
+        uint64_t limit;
+        time_t since;
+        bool as_json, has_context, has_warned;
+        long long cursor;
+        json_t *epoch;  /* of the store, for which the cursor counts; NULL: not known */
+        time_t reached; /* the time of the newest event that was printed, or at which the reading began */
+        size_t printed;
+} Reader;
+
+static void reader_deinit(Reader *reader) {
+        json_decref(reader->epoch);
+}
+
+/* -EAGAIN with `error`: the daemon or the store is away. Any other refusal is told, and gives the exit code. */
+static int ask(Reader *reader, const char *target, Usec timeout, const char *key, CliAnswer *answer, Error *error) {
+        FleetGroup *group = reader->group;
+        const HttpCallSpec spec = {
+                .url = &group->endpoint, .target = target, .head_timeout = timeout, .idle_timeout = timeout};
+
+        if (cli_request(&group->loop, group->http, &spec, answer, error) < 0)
+                return -EAGAIN;
+        if (answer->status == 503)
+                return error_set(error, -EAGAIN, "it is not in touch with the store, or is too busy");
+        if (answer->status == 404)
+                return error_set(error, -EAGAIN, "it now runs a release without events");
+        if (answer->status != 200)
+                return fleet_complain_answer(group, NULL, answer);
+        return json_object_get(answer->json, key) ? 0 : fleet_complain_foreign(group, answer);
+}
+
+/* NULL after it was told that there is no memory. */
+static char *make_target(const Reader *reader) {
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+
+        (void)buffer_printf(&target, "/faering/v1/events?limit=%llu&since=%lld&after=%lld&name=",
+                            (unsigned long long)min_of(reader->limit, (uint64_t)UINT32_MAX), (long long)reader->since,
+                            reader->cursor);
+        (void)url_encode(&target, URL_SEGMENT, slice_from(reader->name));
+        if (buffer_string(&target))
+                return buffer_steal_string(&target, NULL);
+        fleet_complain(reader->group, "out of memory");
+        return NULL;
+}
+
+static void print_answer(Reader *reader, const json_t *answer) {
+        const json_t *event;
+        size_t i;
+
+        json_array_foreach (json_object_get(answer, "events"), i, event) {
+                const EventLine line = event_line(event);
+
+                if (reader->as_json)
+                        (void)json_dumpf(event, stdout, JSON_COMPACT | JSON_ENSURE_ASCII);
+                else
+                        printf("%s%s", line.lead, line.text);
+                printf("\n");
+                reader->reached = max_of(reader->reached, (time_t)cli_number(event, "time"));
+                reader->printed++;
+        }
+        cli_flush();
+        reader->cursor = cli_number(answer, "cursor");
+        reader->epoch = reader->epoch ?: json_incref(json_object_get(answer, "epoch"));
+        if (cli_flag(answer, "unreadable") && !reader->has_warned)
+                fleet_complain(reader->group,
+                               "some events are left out, because they are not in format 1: a later release "
+                               "wrote them, or they are damaged");
+        reader->has_warned |= cli_flag(answer, "unreadable");
+}
+
+/* Waits for a change after *number, and prints what is new. Returns as ask() does. */
+static int follow_once(Reader *reader, long long *number, Error *error) {
+        _cleanup_cli_answer_ CliAnswer changes = {0}, answer = {0};
+        _cleanup_free_ char *target = make_target(reader);
+        const json_t *epoch;
+        char waiting[128];
+        int r;
+
+        if (!target)
+                return CLI_FAILED;
+        (void)snprintf(waiting, sizeof(waiting), "/faering/v1/changes?since=%lld&wait=%d", *number, WAIT_SEC);
+        r = ask(reader, waiting, (WAIT_SEC + PATIENCE_SEC) * USEC_PER_SEC, "number", &changes, error);
+        if (r != 0)
+                return r;
+        /* also with the same number, which a daemon that has restarted may have reached again */
+        r = ask(reader, target, reader->group->request_timeout, "events", &answer, error);
+        if (r != 0)
+                return r;
+        *number = cli_number(changes.json, "number");
+        epoch = json_object_get(answer.json, "epoch");
+        if (!epoch || !reader->epoch || json_equal(epoch, reader->epoch)) {
+                print_answer(reader, answer.json);
+                return 0;
+        }
+        /* A store that was recovered or restored uses its indexes again, so only the time tells what is new. */
+        json_decref(take_ptr(reader->epoch));
+        reader->since = reader->reached + 1;
+        reader->cursor = *number = 0;
+        return 0;
+}
+
+/* If no voter answers, the endpoint stays. */
+static int choose_voter(FleetGroup *group) {
+        _cleanup_(cli_tls_deinit) CliTls unused = {0};
+        _cleanup_free_ char *url = NULL;
+        Error error = ERROR_NONE;
+        const int r = context_point(CONTEXT_FLEET, false, &unused, &url, &error);
+
+        if (r == -EHOSTUNREACH || (r > 0 && url_parse(url, 0, &group->endpoint, &error) >= 0))
+                return 0;
+        fleet_complain(group, "%s", error.text);
+        return CLI_FAILED;
+}
+
+/* ssh removes its control socket when it ends, and then no daemon will answer again. */
+static bool has_lost_tunnel(const FleetGroup *group) {
+        _cleanup_free_ char *control = group->tunnel_folder ? str_printf("%s/control", group->tunnel_folder) : NULL;
+
+        return control && access(control, F_OK) < 0;
+}
+
+static int follow(Reader *reader) {
+        FleetGroup *group = reader->group;
+        long long number = 0;
+        bool is_away = false;
+
+        reader->limit = NOT_GIVEN;
+        for (;;) {
+                Error error = ERROR_NONE;
+                const int r = follow_once(reader, &number, &error);
+
+                if (r > 0)
+                        return r;
+                if (r < 0 && has_lost_tunnel(group)) {
+                        fleet_complain(group, "the tunnel has closed; run the command again with --since");
+                        return CLI_FAILED;
+                }
+                if (r < 0 && !is_away)
+                        fleet_complain(group, "waiting for faering-fleet: %s", error.text);
+                else if (r == 0 && is_away)
+                        fleet_complain(group, "faering-fleet answers again");
+                is_away = r < 0;
+                if (!is_away)
+                        continue;
+                number = 0;
+                (void)sleep(RETRY_SEC);
+                if (reader->has_context && choose_voter(group) != 0)
+                        return CLI_FAILED;
+                uv_update_time(&group->loop);
+        }
+}
+
+static int set_since(void *target, const char *value, Error *error) {
+        return moment_parse_start(value, time(NULL), target, error);
+}
+
+/* An endpoint or a tunnel counts before a context, which then has not provided the certificate. */
+static bool uses_context(const FleetGroup *group) {
+        Context *context = NULL;
+
+        return group->tls.cert_file && context_selected(&context, NULL) >= 0 && context &&
+               str_starts_with(group->tls.cert_file, context->folder);
+}
+
+static int run(void *group, int argc, char **argv) {
+        _cleanup_(reader_deinit)
+                Reader reader = {.group = group, .limit = NOT_GIVEN, .since = -1, .reached = time(NULL)};
+        bool follows = false;
+        const Option options[] = {
+                {"since", 0, OPTION_CALL, "TIME", NULL, "show all from this time on, such as 2h, 14:00 or yesterday",
+                 &reader.since, set_since},
+                {"lines", 'n', OPTION_U64, "N", NULL, "show only the last N (default: 50, unless --since is given)",
+                 &reader.limit, NULL},
+                {"follow", 'f', OPTION_SWITCH, NULL, NULL, "go on printing new events", &follows, NULL},
+                VERB_FORM_OPTION(reader.as_json),
+                {0},
+        };
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_free_ char *target = NULL;
+        int code;
+
+        if (verb_parse(verbs, "faering", options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
+                return code;
+        reader.name = arguments.length > 0 ? arguments.items[0] : "";
+        if (arguments.length > 1 ||
+            (arguments.length == 1 && (!*reader.name || strlen(reader.name) >= EVENT_TEXT_MAX))) {
+                fleet_complain(
+                        group,
+                        "give one name of a unit, an application, a machine or a volume, or none for all events");
+                return CLI_USAGE;
+        }
+        if (reader.limit == NOT_GIVEN && reader.since < 0)
+                reader.limit = LINES_DEFAULT;
+        reader.since = max_of(reader.since, (time_t)0);
+        reader.has_context = uses_context(group);
+        target = make_target(&reader);
+        code = target ? fleet_request_own(group, "GET", target, NULL, "events", &answer) : CLI_FAILED;
+        if (code != 0)
+                return code;
+        print_answer(&reader, answer.json);
+        if (reader.printed == 0 && reader.limit > 0 && !reader.as_json)
+                fleet_complain(group, "no events are recorded%s%s", *reader.name ? " for that name" : "",
+                               reader.since > 0 ? " since that time" : "");
+        return follows ? follow(&reader) : CLI_OK;
+}
+
+/* It is the only verb of its group, and so gets fleet's options. */
+int events_main(const char *program, int argc, char **argv) {
+        _cleanup_free_ char **words = calloc((size_t)argc + 2, sizeof(*words));
+
+        if (!words)
+                return CLI_FAILED;
+        words[0] = argv[0];
+        memcpy(words + 1, argv, (size_t)argc * sizeof(*words));
+        return fleet_group_main_of(verbs, "", program, argc + 1, words);
+}
