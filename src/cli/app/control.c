@@ -1,5 +1,6 @@
 /* "faering app stop", "start", "restart" and "scale". They work on the version that runs, and need no Compose file. */
 #include "cli/app/app.h"
+#include "cli/app/event.h"
 #include "cli/app/verbs.h"
 #include "cli/fleet/dry-run.h"
 
@@ -69,7 +70,10 @@ static int start(Control *control, const StringList *restarts) {
                        ?: app_check_present(&control->app, change.version, &control->services);
         if (code != 0)
                 return code;
-        return control->dry ? app_preview(&control->app, &change) : app_apply(&control->app, &change);
+        if (control->dry)
+                return app_preview(&control->app, &change);
+        code = app_apply(&control->app, &change);
+        return app_record_control(&control->app, restarts ? "restarted" : "started", &control->arguments, code);
 }
 
 int app_verb_start(void *group, int argc, char **argv) {
@@ -181,5 +185,5 @@ int app_verb_stop(void *group, int argc, char **argv) {
                 printf("  %s is stopped\n", control.services.items[i]);
         if (code == 0)
                 app_warn_if_away(&control.app);
-        return code;
+        return app_record_control(&control.app, "stopped", &control.arguments, code);
 }

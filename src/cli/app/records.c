@@ -1,8 +1,9 @@
-/* Reads and writes an application's head and versions through fleet's API. */
+/* Reads and writes an application's head and versions through fleet's API, and records its events. */
 #include <errno.h>
 
 #include "base/suggest.h"
 #include "cli/app/app.h"
+#include "cli/app/event.h"
 
 void app_deinit(App *app) {
         app_unlock(app);
@@ -227,5 +228,76 @@ int app_read_bundle(App *app, const char *bundle, json_t **ret) {
         int code = target ? fleet_request_any(app->group, "GET", target, NULL, &answer) : app_out_of_memory(app);
 
         *ret = code == 0 && answer.status == 200 ? json_incref(json_object_get(answer.json, "files")) : NULL;
+        return code;
+}
+
+/* ---- events ---- */
+
+void app_record_event(App *app, const char *action, const char *reason, const char *phrase, ...) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT, body = BUFFER_INIT;
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        JsonWriter json = json_writer(&body);
+        va_list args;
+
+        va_start(args, phrase);
+        (void)buffer_vprintf(&text, phrase, args);
+        va_end(args);
+        json_begin_object(&json);
+        json_field_string(&json, "application", app->name);
+        json_field_string(&json, "action", action);
+        json_field_slice(&json, "phrase", buffer_text(&text));
+        if (reason)
+                json_field_string(&json, "reason", reason);
+        json_end_object(&json);
+        if (!buffer_string(&body) ||
+            fleet_request(app->group, "POST", "/faering/v1/events", buffer_string(&body), &answer) != 0)
+                fleet_complain(app->group, "warning: this change of %s is missing in \"faering events\"", app->name);
+}
+
+/* An instance whose trial has failed runs its earlier version again, and only the verdict knows why. */
+static bool has_failed_trial(const App *app, const json_t *version, const char *service, const json_t *trial) {
+        _cleanup_free_ char *text = NULL;
+        char hash[UNIT_HASH_HEX_SIZE];
+
+        return str_equals(cli_text(trial, "state"), "undone") &&
+               app_text_of(app, version, service, false, &text) == 0 && app_parse_unit(app, text, NULL, hash) == 0 &&
+               str_equals(hash, cli_text(trial, "to"));
+}
+
+Error app_explain_failure(const App *app, const json_t *version) {
+        Error why = {"not all of its services came up"};
+        const json_t *entry;
+        const char *unit;
+
+        json_object_foreach (app->units, unit, entry) {
+                const AppName service = app_service_of(app, unit, NULL);
+                const json_t *record = app_service(version, service.text), *trial = json_object_get(entry, "trial");
+                const Instance instance = instance_judge(entry, app_text(record, "kind"));
+
+                if (!record || !app_is_instance(app, unit))
+                        continue;
+                if (has_failed_trial(app, version, service.text, trial)) {
+                        (void)error_set(&why, -EIO, "service %s: %s", service.text, cli_text(trial, "why"));
+                        break;
+                }
+                if (instance.state == INSTANCE_FAILED || instance.state == INSTANCE_UNHEALTHY ||
+                    instance.state == INSTANCE_RESTARTING || cli_flag(entry, "unplaceable"))
+                        (void)error_set(&why, -EIO, "service %s: %s", service.text,
+                                        *instance.why ? instance.why : "it does not work");
+        }
+        return why;
+}
+
+int app_record_control(App *app, const char *action, const StringList *arguments, int code) {
+        _cleanup_buffer_ Buffer only = BUFFER_INIT;
+
+        for (size_t i = 1; i < arguments->length; i++)
+                (void)buffer_printf(&only, "%s%s%s", i == 1 ? " (only " : ", ", arguments->items[i],
+                                    i + 1 == arguments->length ? ")" : "");
+        if (code == 0)
+                app_record_event(app, action, NULL, "was %s%s", action, buffer_string(&only) ?: "");
+        else if (!str_equals(action, "stopped"))
+                app_record_event(app, "failed", app_explain_failure(app, app_latest(app)).text, "could not be %s%s",
+                                 action, buffer_string(&only) ?: "");
         return code;
 }

@@ -1,5 +1,6 @@
 /* "faering app remove": takes away the units, versions and images of an application, and names the data that stays. */
 #include "cli/app/app.h"
+#include "cli/app/event.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/names.h"
@@ -83,6 +84,7 @@ int app_verb_remove(void *group, int argc, char **argv) {
         code = app_stop_units(&app, &units, true) ?: forget_versions(&app);
         if (code != 0)
                 return code;
+        app_record_event(&app, "removed", NULL, "was removed");
         printf("%s is removed. %s\n%s", app.name,
                buffer_length(&volumes) > 0 ? "These volumes are kept; \"faering volume remove\" deletes one:"
                                            : "It had no volumes.",

@@ -2,6 +2,7 @@
 #include "app/publish.h"
 #include "cli/app/app.h"
 #include "cli/app/engine.h"
+#include "cli/app/event.h"
 
 enum { LINKS_MAX = 3 };
 
@@ -163,10 +164,38 @@ static int go_back(App *app, json_t *scale) {
                                number, app->name, app->name, app->name);
                 return CLI_FAILED;
         }
+        app_record_event(app, "rolled-back", "the change has failed", "was rolled back to version %lld", number);
         if (make_current(app, app->current) == 0 && app_collect(app) == 0)
                 fleet_complain(app->group, "the change has failed, and %s %s version %lld again", app->name,
                                code == 0 ? "runs" : "has", number);
         return CLI_FAILED;
+}
+
+static void record_success(App *app, const AppChange *change, const json_t *before, bool has_options) {
+        const long long number = app_number(change->version, "number"), earlier = app_number(before, "number");
+        _cleanup_buffer_ Buffer scaled = BUFFER_INIT;
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(change->version, "services"), service, record) {
+                const json_t *was = json_object_get(app->scale_before, service);
+                const json_t *is = json_object_get(json_object_get(app->head, "scale"), service);
+
+                if (was != is && !json_equal(was, is))
+                        (void)buffer_printf(&scaled, " %s=%u", service, app_replicas(app, change->version, service));
+        }
+        if (!before)
+                app_record_event(app, "started", NULL, "was deployed as version %lld", number);
+        else if (number < earlier || change->is_undo)
+                app_record_event(app, "rolled-back", NULL, "was rolled back to version %lld", number);
+        else if (number > earlier)
+                app_record_event(app, "updated", NULL, "was updated from version %lld to %lld", earlier, number);
+        else if (buffer_length(&scaled) > 0)
+                app_record_event(app, "scaled", NULL, "was scaled to%s", buffer_string(&scaled) ?: "");
+        else if (has_options)
+                app_record_event(app, "updated", NULL, "got new options for version %lld", number);
+        else if (change->touched > 0)
+                app_record_event(app, "started", NULL, "was deployed again as version %lld", number);
 }
 
 int app_switch(App *app, json_t *version, AppChange *change) {
@@ -186,6 +215,9 @@ int app_switch(App *app, json_t *version, AppChange *change) {
         change->is_undo =
                 version == before && interrupted && app_number(interrupted, "number") != app_number(version, "number");
         code = (is_new || has_options ? begin(app, version) : 0) ?: app_apply(app, change);
+        if (change->has_failed)
+                app_record_event(app, "failed", app_explain_failure(app, version).text, "failed with version %lld",
+                                 (long long)app_number(version, "number"));
         if (change->has_failed && before && (version != before || has_options))
                 return go_back(app, scale);
         if (change->has_failed && !before)
@@ -203,6 +235,7 @@ int app_switch(App *app, json_t *version, AppChange *change) {
                 return CLI_FAILED;
         if (app->pending && make_current(app, version) != 0)
                 return CLI_FAILED;
+        record_success(app, change, before, has_options);
         name_conflicts(app, version, before);
         if ((before ? change->touched > 0 : app_number(version, "number") > 1) && app_collect(app) != 0)
                 return CLI_FAILED;

@@ -187,11 +187,14 @@ static int put_roll(Update *update, const UpdateTarget *target) {
         return fleet_request_for(update->group, "Error updating units", "PUT", path, buffer_string(&body), &answer);
 }
 
-static int end_roll(FleetGroup *group, const char *unit, bool back) {
+/* `reason` is for the event of going back, or "". */
+static int end_roll(FleetGroup *group, const char *unit, bool back, const char *reason) {
         _cleanup_free_ char *path = fleet_unit_target("/faering/v1/rolls", unit), *target = NULL;
         _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_buffer_ Buffer encoded = BUFFER_INIT;
 
-        target = path ? str_printf("%s?back=%s", path, back ? "true" : "false") : NULL;
+        (void)url_encode(&encoded, URL_SEGMENT, slice_from(reason));
+        target = path ? str_printf("%s?back=%s&reason=%s", path, back ? "true" : "false", buffer_string(&encoded) ?: "") : NULL;
         return target ? fleet_request_for(group, "Error updating units", "DELETE", target, NULL, &answer) : CLI_FAILED;
 }
 
@@ -208,7 +211,7 @@ static int finish(Update *update) {
 
         for (size_t i = 0; code == 0 && i < update->length; i++)
                 if (is_last_of_unit(update, i))
-                        code = end_roll(update->group, update->targets[i].unit, false);
+                        code = end_roll(update->group, update->targets[i].unit, false, "");
         if (code == 0 && update->length > 0)
                 printf(update->length == 1 ? "Updated\n" : "Updated all %zu\n", update->length);
         return code;
@@ -228,7 +231,7 @@ static int take_back(Update *update, UpdateTarget *target) {
         target->begun = false;
         if (any_begun(update, target->unit))
                 return put_roll(update, target);
-        return end_roll(update->group, target->unit, true);
+        return end_roll(update->group, target->unit, true, update->failure.text);
 }
 
 /* From the last that was begun to the first: what is not well is among the last. */
@@ -274,6 +277,7 @@ static int fail(Update *update, const UpdateTarget *target, const char *why) {
         fleet_complain(update->group,
                        "%s is unhealthy with the new unit file: %s. Rolling back everything updated so far",
                        buffer_string(&name) ?: "", why);
+        (void)error_set(&update->failure, -EIO, "%s was unhealthy with the new one: %s", target->unit, why);
         code = roll_back(update);
         if (code == 0)
                 fleet_complain(update->group, "the update was rolled back: all units have their previous file and are "
@@ -431,7 +435,7 @@ static int take_back_rolls(FleetGroup *group, const char *target, const StringLi
                         if (unit_name_mangle(arguments->items[j], &name, NULL) < 0 ||
                             !(str_equals(name, unit) || (strstr(name, "@.") && fleet_is_instance_of(unit, name))))
                                 continue;
-                        code = end_roll(group, unit, true);
+                        code = end_roll(group, unit, true, "");
                         if (code == 0)
                                 printf("%s is rolled back\n", unit);
                         (*found)++;

@@ -22,6 +22,7 @@ typedef struct Update {
         Usec timeout;
         UpdateTarget *targets;
         size_t length, capacity;
+        Error failure; /* why it is rolled back */
 } Update;
 
 /* "web@1.service" or "metrics.service on 12345678...". */
