@@ -180,4 +180,4 @@ def test_one_machine_is_off_and_then_two(hosts: Hosts) -> None:
     wait_for(host, ("machine-down", "cedar"), ("no-margin", ""), ("unplaced", "web.service"))
     host.ok("faering", "fleet", "rm", "web")
     host.ok("faering", "machine", "rm", "--yes", "cedar")
-    assert "cedar" not in wait_for(host)
+    assert "cedar" not in wait_for(host).partition("Last events")[0]

@@ -164,7 +164,8 @@ static int add_resource(FleetGroup *group, const char *target, json_t *facts, Er
 
         if (r < 0 || answer.status != 200)
                 return r;
-        return json_object_set(facts, strrchr(target, '/') + 1, answer.json) < 0 ? -ENOMEM : 0;
+        target = strrchr(target, '/') + 1;
+        return json_object_setn(facts, target, strcspn(target, "?"), answer.json) < 0 ? -ENOMEM : 0;
 }
 
 static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
@@ -188,6 +189,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
                                  *message ? ": " : "", message);
         (void)json_object_set(facts, "fleet", answer.json);
         r = add_resource(&group, "/faering/v1/volumes", facts, error)
+                    ?: add_resource(&group, "/faering/v1/events?limit=5&routine=0", facts, error)
                     ?: add_resource(&group, "/faering/v1/network", facts, error);
         if (r < 0)
                 return r;

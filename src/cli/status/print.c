@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "cli/events/line.h"
 #include "cli/request.h"
 #include "cli/status/amounts.h"
 #include "cli/status/report.h"
@@ -143,6 +144,16 @@ static void print_units(const json_t *report) {
         printf("%s.\n", printed > 0 ? "" : " none");
 }
 
+static void print_events(const json_t *events, size_t width) {
+        if (json_array_size(events) > 0)
+                printf("\nLast events (\"faering events\" shows more):\n");
+        for (size_t i = 0; i < json_array_size(events); i++) {
+                const EventLine line = event_line(json_array_get(events, i));
+
+                print_wrapped(line.lead, line.text, width);
+        }
+}
+
 void report_print(const json_t *report, const ReportStyle *style) {
         const char *name = cli_text(json_object_get(report, "cluster"), "name");
         const json_t *problems = json_object_get(report, "problems"), *note;
@@ -163,4 +174,5 @@ void report_print(const json_t *report, const ReportStyle *style) {
         print_units(report);
         json_array_foreach (json_object_get(report, "notes"), i, note)
                 print_wrapped("", json_string_value(note), style->width);
+        print_events(json_object_get(report, "events"), style->width);
 }

@@ -8,6 +8,7 @@
  *     host        the daemons of this machine, as daemons_look() gives them; missing with a context
  *     fleet       the answer of /faering/v1/overview; fleetTrouble says why there is none
  *     volumes     the answer of /faering/v1/volumes
+ *     events      the answer of /faering/v1/events, with the last few
  *     entrance    the answer of /faering/v1/entrance
  *     usage       the answers of /faering/v1/usage, by the machine's ID
  *     network     the answer of /faering/v1/network
@@ -36,7 +37,7 @@ typedef struct ReportStyle {
         size_t width; /* where sentences are wrapped; 0: nowhere */
 } ReportStyle;
 
-/* Prints the problems, the machines and the count of units. */
+/* Prints the problems, the machines, the count of units and the last events. */
 void report_print(const json_t *report, const ReportStyle *style);
 
 /* Prints a list of report_list_machines() as a table. A wide one also has IDs and metadata. */
