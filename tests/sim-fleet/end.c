@@ -4,6 +4,7 @@
 
 #include "fleet/schedule/move.h"
 #include "applications.h"
+#include "events.h"
 #include "network.h"
 #include "volumes.h"
 
@@ -185,5 +186,5 @@ bool end_is_reached(World *world, char *ret, size_t size) {
                 for (size_t j = 0; !world->machines[i].lost && j < world->plan.units; j++)
                         if (!unit_is_here(world, &world->machines[i], j, ret, size))
                                 return false;
-        return updates_have_units(world, ret, size) && texts_are_used(world, ret, size);
+        return updates_have_units(world, ret, size) && texts_are_used(world, ret, size) && events_are_settled(world, ret, size);
 }

@@ -1,9 +1,11 @@
 /* A machine: its daemon, put together and driven as src/fleet/server.c does, and the supervisor below, which outlives it. */
 #include <stdio.h>
 
+#include "fleet/registry/recorder.h"
 #include "fleet/registry/text-guard.h"
 #include "fleet/timing.h"
 #include "applications.h"
+#include "events.h"
 #include "network.h"
 #include "transfers.h"
 #include "volumes.h"
@@ -131,6 +133,7 @@ static bool machine_runs_agent(const Machine *machine) {
 static Usec machine_next(const Machine *machine) {
         Usec next = min_of(engine_next(machine->engine), presence_next(machine->presence));
 
+        next = min_of(next, recorder_next(machine->registry));
         if (machine->copying && machine_runs_agent(machine))
                 next = min_of(next, copying_next(machine->copying));
         return machine_runs_agent(machine) ? min_of(next, agent_next(machine->agent)) : next;
@@ -165,6 +168,7 @@ static void machine_run(Machine *machine) {
                         agent_run(machine->agent, now);
                 if (machine->copying && machine_runs_agent(machine))
                         copying_run(machine->copying, now);
+                recorder_run(machine->registry, engine_leads(machine->engine, now));
         }
 }
 
@@ -370,6 +374,7 @@ void machine_start_daemon(Machine *machine) {
         if (machine->shelf)
                 machine->copying = copying_new(machine->id, machine->instance, &machine->cluster, shelf_copier(machine->shelf), &copying_events, machine);
         network_daemon_starts(machine, timing.grace, &networking_events);
+        events_daemon_starts(machine);
         agent_start(machine->agent, fake_supervisor_base(machine->fake));
         registry_start(machine->registry);
         machine_turn(machine);

@@ -2,6 +2,7 @@ sim_fleet_sources = files(
   'applications.c',
   'copier.c',
   'end.c',
+  'events.c',
   'failover.c',
   'faults.c',
   'link-stream.c',
