@@ -219,7 +219,10 @@ static Usec read_clock(void *userdata) {
 }
 
 static void on_event_readable(void *userdata) {
-        fleet_api_changed(&((FleetServer *)userdata)->api, "");
+        FleetServer *server = userdata;
+
+        if (server->api.events_asked)
+                fleet_api_changed(&server->api, "");
 }
 
 /* ---- the API ---- */

@@ -36,6 +36,7 @@ static void answer(FleetApi *api, HttpRequest *request, const Chronicle *chronic
                 return;
         }
         query.name = buffer_length(&name) > 0 ? buffer_string(&name) : NULL;
+        api->events_asked = true;
         query.limit = limit;
         query.since = max_of((WallUsec)(since * USEC_PER_SEC), oldest);
         query.without_routine = !routine;
