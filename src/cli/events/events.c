@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "cli/context/saved.h"
+#include "cli/context/context.h"
 #include "cli/events/line.h"
 #include "cli/fleet/fleet.h"
 #include "cli/fleet/moment.h"
@@ -34,7 +34,7 @@ typedef struct Reader {
         const char *name;
         uint64_t limit;
         time_t since;
-        bool as_json, has_context, has_warned;
+        bool as_json, has_warned;
         long long cursor;
         json_t *epoch;  /* of the store, for which the cursor counts; NULL: not known */
         time_t reached; /* the time of the newest event that was printed, or at which the reading began */
@@ -177,7 +177,7 @@ static int follow(Reader *reader) {
                         continue;
                 number = 0;
                 (void)sleep(RETRY_SEC);
-                if (reader->has_context && choose_voter(group) != 0)
+                if (group->has_context && choose_voter(group) != 0)
                         return CLI_FAILED;
                 uv_update_time(&group->loop);
         }
@@ -185,14 +185,6 @@ static int follow(Reader *reader) {
 
 static int set_since(void *target, const char *value, Error *error) {
         return moment_parse_start(value, time(NULL), target, error);
-}
-
-/* An endpoint or a tunnel counts before a context, which then has not provided the certificate. */
-static bool uses_context(const FleetGroup *group) {
-        Context *context = NULL;
-
-        return group->tls.cert_file && context_selected(&context, NULL) >= 0 && context &&
-               str_starts_with(group->tls.cert_file, context->folder);
 }
 
 static int run(void *group, int argc, char **argv) {
@@ -226,7 +218,6 @@ static int run(void *group, int argc, char **argv) {
         if (reader.limit == NOT_GIVEN && reader.since < 0)
                 reader.limit = LINES_DEFAULT;
         reader.since = max_of(reader.since, (time_t)0);
-        reader.has_context = uses_context(group);
         target = make_target(&reader);
         code = target ? fleet_request_own(group, "GET", target, NULL, "events", &answer) : CLI_FAILED;
         if (code != 0)
