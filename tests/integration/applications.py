@@ -10,12 +10,15 @@ from machines import Machines
 BUSYBOX = """mkdir -p /root/bb/bin /root/bb/tmp; cp "$(command -v busybox)" /root/bb/bin/
 for name in $(busybox --list); do [ -e /root/bb/bin/$name ] || ln -s busybox /root/bb/bin/$name; done
 tar -C /root/bb -c . | docker import - bb"""
+IMAGE_SERVERS = "curl -s --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/image-servers"
 IDLE = "trap 'exit 0' TERM; sleep 86400 & wait"
 
 
 def prepare(machines: Machines) -> Machines:
     """Only m1 gets the image `bb`."""
     wait_for("all are listed", lambda: machines.sh("m1", "fleetctl list-machines --no-legend").count("\n") == machines.count)
+    if "--cloud-config" not in machines.options:  # an engine that starts before its store announces itself a moment after fleet
+        wait_for("all offer their images", lambda: len(json.loads(machines.sh("m1", IMAGE_SERVERS))["records"]) == machines.count)
     machines.sh("m1", BUSYBOX)
     return machines
 
