@@ -235,6 +235,10 @@ static bool api_registered(void *userdata) {
         return presence_is_registered(((FleetServer *)userdata)->presence);
 }
 
+static bool api_troubled(void *userdata) {
+        return presence_is_troubled(((FleetServer *)userdata)->presence, clock_monotonic());
+}
+
 static void api_metrics(void *userdata, Buffer *text) {
         engine_write_metrics(((FleetServer *)userdata)->engine, clock_monotonic(), clock_wall(), text);
 }
@@ -508,6 +512,7 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
                 .http = server->others,
                 .picture = api_picture,
                 .registered = api_registered,
+                .troubled = api_troubled,
                 .metrics = api_metrics,
                 .volume_files = api_volume_files,
                 .userdata = server,

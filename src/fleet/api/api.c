@@ -315,7 +315,7 @@ static bool changes_nothing(const Route *route, const HttpRequest *request) {
 
 /* What watches over the cluster is answered also while the store is away. */
 static bool needs_store(const char *path) {
-        static const char others[] = "/metrics /faering/v1/events /faering/v1/names /faering/v1/overview /faering/v1/usage";
+        static const char others[] = "/metrics /faering/v1/changes/stream /faering/v1/events /faering/v1/names /faering/v1/overview /faering/v1/usage";
 
         return slice_find_word(slice_from(others), ' ', slice_from(path)) < 0;
 }

@@ -35,6 +35,7 @@ typedef struct FleetApi {
         HttpClient *http;           /* to other machines' daemons */
         Picture *(*picture)(void *userdata); /* for explanations; NULL without memory */
         bool (*registered)(void *userdata);  /* this machine is in the registry */
+        bool (*troubled)(void *userdata);    /* the store has not taken this machine's last renewals */
         void (*metrics)(void *userdata, Buffer *text); /* appends what the engine knows of itself */
         char *(*volume_files)(void *userdata, const char *name); /* where they would be on this machine; a heap string or NULL */
         void *userdata;

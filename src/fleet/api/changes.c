@@ -4,14 +4,18 @@
  *
  * ?unit=NAME&until=STATE waits for that unit instead: {"number":N,"unit":…,"state":…} once it has come to STATE, or when the time is
  * over; the two are what /fleet/v1/units/NAME and /fleet/v1/state/NAME answer. A unit that does not exist is left out.
+ *
+ * changes/stream never ends, and works without the store. It has a line {"number":N,"current":BOOLEAN} at once, after changes, and
+ * every two seconds, so that the client notices a machine that has died. "current": this daemon is in touch with the store.
  */
 #include <errno.h>
+#include <inttypes.h>
 
 #include "base/list.h"
 #include "fleet/api/volume-waits.h"
 #include "net/url.h"
 
-enum { WAIT_SEC_DEFAULT = 20, WAIT_SEC_MAX = 60, WAITERS_MAX = 256 };
+enum { WAIT_SEC_DEFAULT = 20, WAIT_SEC_MAX = 60, WAITERS_MAX = 256, BEAT_MSEC = 2000, GATHER_MSEC = 20 };
 
 typedef enum Until {
         UNTIL_INACTIVE, /* the first three: its currentState; a global unit has none, and is not waited for */
@@ -35,6 +39,7 @@ typedef struct ChangeWaiter {
         uv_timer_t timer;
         char *unit; /* NULL: any change will do */
         Until until;
+        bool is_stream;
 } ChangeWaiter;
 
 static bool has_come_to(const FleetApi *api, const char *name, Until until) {
@@ -113,6 +118,16 @@ static void on_timeout(uv_timer_t *timer) {
         waiter_answer(timer->data);
 }
 
+static void on_beat(uv_timer_t *timer) {
+        const ChangeWaiter *waiter = timer->data;
+        const FleetApi *api = waiter->api;
+        const bool is_current = registry_is_readable(api->registry) && api->registered(api->userdata) && !api->troubled(api->userdata);
+        char line[64];
+
+        (void)snprintf(line, sizeof(line), "{\"number\":%" PRIu64 ",\"current\":%s}\n", api->changes, is_current ? "true" : "false");
+        (void)http_respond_write(waiter->request, slice_from(line)); /* a failure comes as on_gone() */
+}
+
 static void on_gone(HttpRequest *request) {
         waiter_end(http_request_data(request));
 }
@@ -125,13 +140,16 @@ void fleet_api_changed(FleetApi *api, const char *subject) {
                 ChangeWaiter *waiter = (ChangeWaiter *)node;
 
                 next = node->next;
-                if (!waiter->unit || ((!subject || str_equals(subject, waiter->unit)) && has_come_to(api, waiter->unit, waiter->until)))
+                if (waiter->is_stream) {
+                        if (uv_timer_get_due_in(&waiter->timer) > GATHER_MSEC)
+                                (void)uv_timer_start(&waiter->timer, on_beat, GATHER_MSEC, BEAT_MSEC);
+                } else if (!waiter->unit || ((!subject || str_equals(subject, waiter->unit)) && has_come_to(api, waiter->unit, waiter->until)))
                         waiter_answer(waiter);
         }
 }
 
-/* Takes `unit`. */
-static void wait_for_change(FleetApi *api, HttpRequest *request, uint64_t seconds, char *unit, Until until) {
+/* Takes `unit`. NULL after the request was answered. */
+static ChangeWaiter *wait_for_change(FleetApi *api, HttpRequest *request, uint64_t seconds, char *unit, Until until) {
         ChangeWaiter *waiter = api->n_waiters < WAITERS_MAX ? calloc(1, sizeof(*waiter)) : NULL;
 
         if (!waiter) {
@@ -140,7 +158,7 @@ static void wait_for_change(FleetApi *api, HttpRequest *request, uint64_t second
                 else
                         fleet_fail(request, 500, "out of memory");
                 free(unit);
-                return;
+                return NULL;
         }
         *waiter = (ChangeWaiter){.api = api, .request = request, .unit = unit, .until = until};
         list_init(&waiter->node);
@@ -151,6 +169,17 @@ static void wait_for_change(FleetApi *api, HttpRequest *request, uint64_t second
         (void)uv_timer_start(&waiter->timer, on_timeout, seconds * 1000, 0);
         http_request_set_data(request, waiter);
         http_request_set_gone(request, on_gone, true);
+        return waiter;
+}
+
+static void begin_stream(FleetApi *api, HttpRequest *request) {
+        ChangeWaiter *waiter = wait_for_change(api, request, 0, NULL, UNTIL_MAX);
+
+        if (!waiter)
+                return;
+        waiter->is_stream = true;
+        (void)uv_timer_start(&waiter->timer, on_beat, 0, BEAT_MSEC);
+        http_respond_begin(request, 200, "Content-Type: application/x-ndjson\r\n", UINT64_MAX);
 }
 
 /* False after it was answered. */
@@ -190,17 +219,19 @@ void fleet_changes_handle(FleetApi *api, HttpRequest *request, const char *path)
         _cleanup_free_ char *unit = NULL;
         Until until = UNTIL_MAX;
 
-        if (*path)
+        if (*path && !str_equals(path, "stream"))
                 fleet_fail(request, 404, "");
         else if (http_request_method(request) != HTTP_METHOD_GET)
                 fleet_fail(request, 405, "only GET supported against this resource");
+        else if (*path)
+                begin_stream(api, request);
         else if (!read_number(request, "since", UINT64_MAX, &since) || !read_number(request, "wait", WAIT_SEC_MAX, &seconds) ||
                  !read_unit(request, &unit, &until))
                 return;
         else if (unit ? has_come_to(api, unit, until) : since != api->changes)
                 respond(api, request, unit);
         else {
-                wait_for_change(api, request, seconds, unit, until);
+                (void)wait_for_change(api, request, seconds, unit, until);
                 unit = NULL; /* it has taken that */
         }
 }

@@ -1,5 +1,6 @@
 /*
- * overview: all that "faering status" needs of the mirror, in one answer. names: what the machines are called.
+ * overview: all that "faering status" needs of the mirror, in one answer. With ?units=true it lists every unit, too.
+ * names: what the machines are called.
  *
  * Both are also answered while the store is away, from what the mirror had last. "current" then is false.
  */
@@ -8,7 +9,9 @@
 #include "fleet/api/conditions.h"
 #include "fleet/registry/disks.h"
 #include "fleet/registry/names.h"
+#include "fleet/registry/recorder.h"
 #include "fleet/registry/roll.h"
+#include "net/url.h"
 
 static int write_machine(JsonWriter *json, const Registry *registry, const RegistryMachine *machine) {
         const char *disk_full = registry_disk_full(registry, machine->id);
@@ -104,6 +107,50 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
         return 0;
 }
 
+static int write_row(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit) {
+        const RegistryState *state = registry_live_state(registry, unit->machine, unit);
+        const PictureUnit *pictured = picture_unit(picture, unit->name);
+        _cleanup_(unit_condition_deinit) UnitCondition found = {0};
+
+        if (unit_condition_find(registry, picture, unit, &found) < 0)
+                return -ENOMEM;
+        json_begin_object(json);
+        json_field_string(json, "name", unit->name);
+        json_field_string(json, "condition", condition_name(found.condition));
+        json_field_string(json, "why", *(found.why ?: "") ? found.why : state ? state->record.progress ?: "" : "");
+        json_field_string(json, "health", state ? state->record.health ?: "" : "");
+        json_field_u64(json, "since", state ? state->record.since : 0);
+        json_field_bool(json, "global", pictured && pictured->requirements->global);
+        json_field_string(json, "application", recorder_application_of(unit->text).text);
+        json_key(json, "machines");
+        json_begin_array(json);
+        if (unit->machine)
+                json_write_string(json, slice_from(unit->machine));
+        for (size_t slot = 0; pictured && pictured->requirements->global && slot < picture->n_slots; slot++)
+                if (picture->slots[slot] && picture->slots[slot]->present &&
+                    picture_occupies(pictured, picture->slots[slot]))
+                        json_write_string(json, slice_from(picture->slots[slot]->id));
+        json_end_array(json);
+        json_end_object(json);
+        return 0;
+}
+
+static int write_list(JsonWriter *json, const Registry *registry, const Picture *picture) {
+        size_t count = 0;
+        _cleanup_free_ const RegistryUnit **units = fleet_sorted_units(registry, &count);
+
+        if (!units)
+                return -ENOMEM;
+        json_key(json, "list");
+        json_begin_array(json);
+        for (size_t i = 0; i < count; i++)
+                if (unit_name_split(slice_from(units[i]->name)).kind != UNIT_NAME_TEMPLATE &&
+                    write_row(json, registry, picture, units[i]) < 0)
+                        return -ENOMEM;
+        json_end_array(json);
+        return 0;
+}
+
 /* False after it was answered. */
 static bool check_request(HttpRequest *request, const char *path) {
         if (*path)
@@ -116,17 +163,24 @@ static bool check_request(HttpRequest *request, const char *path) {
 void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const bool is_readable = registry_is_readable(api->registry);
         const Picture *picture = is_readable ? api->picture(api->userdata) : NULL;
-        _cleanup_buffer_ Buffer body = BUFFER_INIT;
+        _cleanup_buffer_ Buffer body = BUFFER_INIT, units = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
+        bool has_list = false;
 
         if (!check_request(request, path))
                 return;
+        if (url_query_get(http_request_query(request), "units", &units) > 0 &&
+            str_parse_bool(buffer_slice(&units), &has_list) < 0) {
+                fleet_fail(request, 400, "units must be true or false");
+                return;
+        }
         json_begin_object(&json);
         json_field_string(&json, "machine", api->machine);
         json_field_bool(&json, "current", is_readable && api->registered(api->userdata));
         json_field_string(&json, "engine", is_readable ? registry_leader(api->registry) ?: "" : "");
         if (is_readable &&
-            (!picture || write_machines(&json, api->registry) < 0 || write_units(&json, api->registry, picture) < 0)) {
+            (!picture || write_machines(&json, api->registry) < 0 || write_units(&json, api->registry, picture) < 0 ||
+             (has_list && write_list(&json, api->registry, picture) < 0))) {
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
