@@ -5,6 +5,7 @@
 
 #include "cli/fleet/context.h"
 #include "cli/fleet/names.h"
+#include "cli/fleet/ssh.h"
 
 const Verb fleet_verbs[] = {
         {"list-machines", "", "list the machines of the cluster", fleet_verb_list_machines,
@@ -491,20 +492,7 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
                                                                           "system's)",
                  &group->tls.ca_file, NULL},
                 {"driver", 0, OPTION_STRING, "NAME", "FLEETCTL_DRIVER", NULL, &unused, NULL},
-                {"tunnel", 0, OPTION_STRING, "HOST[:PORT]", "FLEETCTL_TUNNEL", "connect to the API and the machines "
-                                                                               "through this SSH host",
-                 &group->ssh.tunnel, NULL},
-                {"ssh-username", 0, OPTION_STRING, "NAME", "FLEETCTL_SSH_USERNAME", "user name on the machines "
-                                                                                    "(default: "
-                                                                                    "core)", &group->ssh.user, NULL},
-                {"ssh-timeout", 0, OPTION_STRING, "SECONDS", "FLEETCTL_SSH_TIMEOUT", "time limit for SSH connections, "
-                                                                                     "in seconds (default: 10)",
-                 &group->ssh.timeout, NULL},
-                {"known-hosts-file", 0, OPTION_STRING, "FILE", "FLEETCTL_KNOWN_HOSTS_FILE", "known host keys "
-                                                                                            "(default: those of ssh)",
-                 &group->ssh.known_hosts, NULL},
-                {"strict-host-key-checking", 0, OPTION_SWITCH, NULL, "FLEETCTL_STRICT_HOST_KEY_CHECKING",
-                 "ask before trusting an unknown host (default: true)", &group->ssh.strict, NULL},
+                FLEET_SSH_OPTIONS(group->ssh),
                 {"etcd-key-prefix", 0, OPTION_STRING, "KEY", "FLEETCTL_ETCD_KEY_PREFIX", NULL, &unused_text, NULL},
                 {"experimental-api", 0, OPTION_SWITCH, NULL, "FLEETCTL_EXPERIMENTAL_API", NULL, &unused_switch, NULL},
                 {"debug", 0, OPTION_SWITCH, NULL, "FLEETCTL_DEBUG", NULL, &unused_switch, NULL},

@@ -36,6 +36,7 @@ typedef struct FleetGroup {
         CliTls tls;
         FleetSsh ssh;
         char *tunnel_folder;  /* of an open tunnel, or NULL */
+        pid_t tunnel_closer;  /* the process that closes it if this one is killed; 0: none */
 } FleetGroup;
 
 extern const Verb fleet_verbs[];

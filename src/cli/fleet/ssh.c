@@ -1,16 +1,19 @@
 /* ssh, --tunnel, fd-forward: other machines through the system's ssh, with its keys and its configuration. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/fleet/fleet.h"
+#include "cli/fleet/ssh.h"
 
 #define USER_DEFAULT "core"
 #define TIMEOUT_DEFAULT "10"
+#define ALIVE_SEC "10" /* a tunnel ends after three of these without an answer */
 
 /* ---- command lines of ssh ---- */
 
@@ -123,7 +126,7 @@ static int tunnel_command(FleetGroup *group, StringList *command) {
         for (size_t i = 0; r >= 0 && i < 3; i++)
                 r = string_list_add(command, (const char *const[]){"-f", "-N", "-M"}[i]);
         if (r >= 0)
-                r = add_option(command, "ExitOnForwardFailure", "yes");
+                r = add_option(command, "ExitOnForwardFailure", "yes") ?: add_option(command, "ServerAliveInterval", ALIVE_SEC);
         if (r >= 0)
                 r = string_list_add(command, "-S");
         if (r >= 0)
@@ -133,6 +136,29 @@ static int tunnel_command(FleetGroup *group, StringList *command) {
         if (r >= 0)
                 r = string_list_add(command, forward);
         return r < 0 ? r : add_host(&group->ssh, host, command);
+}
+
+/* ssh has left our process group, so Ctrl-C does not end it. The closer waits for a pipe that stays open until this process ends. */
+static void start_closer(FleetGroup *group) {
+        int ends[2], null;
+        pid_t child;
+        char byte;
+
+        if (pipe2(ends, O_CLOEXEC) < 0)
+                return;
+        child = fork();
+        (void)close(ends[child == 0]);
+        if (child != 0) {
+                group->tunnel_closer = max_of(child, 0);
+                return;
+        }
+        (void)setsid();
+        null = open("/dev/null", O_RDWR | O_CLOEXEC);
+        for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
+                (void)dup2(null, fd);
+        if (read(ends[0], &byte, 1) == 0)
+                fleet_tunnel_close(group);
+        _exit(0);
 }
 
 int fleet_tunnel_open(FleetGroup *group) {
@@ -153,6 +179,7 @@ int fleet_tunnel_open(FleetGroup *group) {
                 group->tunnel_folder = NULL;
                 return CLI_FAILED;
         }
+        start_closer(group);
         if (tunnel_command(group, &command) < 0)
                 return no_memory(group);
         if (run_command(group, &command) != 0) {
@@ -168,11 +195,28 @@ int fleet_tunnel_open(FleetGroup *group) {
         return 0;
 }
 
+int fleet_tunnel_login(const FleetGroup *group, StringList *command) {
+        static const char *const options[][2] = {{"ControlMaster", "auto"}, {"ControlPersist", "yes"}, {"BatchMode", "yes"},
+                                                 {"RequestTTY", "no"}, {"ServerAliveInterval", ALIVE_SEC}};
+        _cleanup_free_ char *host = NULL, *port = NULL;
+
+        if (split_host(group->ssh.tunnel, &host, &port) < 0 || begin_command(&group->ssh, port, NULL, command) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; i < ARRAY_SIZE(options); i++)
+                if (add_option(command, options[i][0], options[i][1]) < 0)
+                        return -ENOMEM;
+        if (string_list_add(command, "-S") < 0 || string_list_take(command, str_printf("%s/control", group->tunnel_folder)) < 0)
+                return -ENOMEM;
+        return add_host(&group->ssh, host, command);
+}
+
 void fleet_tunnel_close(FleetGroup *group) {
         _cleanup_free_ char *control = NULL, *api = NULL;
 
         if (!group->tunnel_folder)
                 return;
+        if (group->tunnel_closer > 0 && kill(group->tunnel_closer, SIGKILL) == 0)
+                (void)waitpid(group->tunnel_closer, NULL, 0);
         control = str_printf("%s/control", group->tunnel_folder);
         api = str_printf("%s/api", group->tunnel_folder);
         if (control && access(control, F_OK) == 0) {

@@ -1,0 +1,23 @@
+#pragma once
+/* The tunnel's options, and commands on its host, for those who are not a verb of a FleetGroup. */
+#include "cli/fleet/fleet.h"
+
+// clang-format off
+#define FLEET_SSH_OPTIONS(ssh)                                                                                  \
+        {"tunnel", 0, OPTION_STRING, "HOST[:PORT]", "FLEETCTL_TUNNEL",                                          \
+         "connect to the API and the machines through this SSH host", &(ssh).tunnel, NULL},                     \
+        {"ssh-username", 0, OPTION_STRING, "NAME", "FLEETCTL_SSH_USERNAME",                                     \
+         "user name on the machines (default: core)", &(ssh).user, NULL},                                       \
+        {"ssh-timeout", 0, OPTION_STRING, "SECONDS", "FLEETCTL_SSH_TIMEOUT",                                    \
+         "time limit for SSH connections, in seconds (default: 10)", &(ssh).timeout, NULL},                     \
+        {"known-hosts-file", 0, OPTION_STRING, "FILE", "FLEETCTL_KNOWN_HOSTS_FILE",                             \
+         "known host keys (default: those of ssh)", &(ssh).known_hosts, NULL},                                  \
+        {"strict-host-key-checking", 0, OPTION_SWITCH, NULL, "FLEETCTL_STRICT_HOST_KEY_CHECKING",               \
+         "ask before trusting an unknown host (default: true)", &(ssh).strict, NULL}
+// clang-format on
+
+/*
+ * Adds the words of an ssh to the host of the open tunnel; the remote command is to follow. It shares the tunnel's
+ * connection. If that has broken, it makes a new one for all later calls, without asking anything. -ENOMEM.
+ */
+int fleet_tunnel_login(const FleetGroup *group, StringList *command);
