@@ -34,6 +34,7 @@ units = [
 subdir('systemd')
 install_data('sysusers.d/faering-store.conf', install_dir: get_option('prefix') / 'lib/sysusers.d')
 meson.add_install_script('after-install.sh', get_option('prefix') / 'lib/sysusers.d/faering-store.conf')
+subdir('dashboard')
 subdir('examples')
 subdir('grafana')
 

@@ -2,9 +2,9 @@
 """Lints the files that are newer than commit 8773d4b: tools/lint.py [BUILD]
 
 C: clang-format and clang-tidy (settings: .clang-format, .clang-tidy), for which BUILD, a configured build folder, says how
-files are compiled. Python: pylint, and mypy for all but the tests. Shell: shellcheck's warnings and errors. The versions that are
-called, and the messages that count, are the same on Debian 12 and 13. Files that clang-tidy has passed are noted in
-~/.cache/faering/lint, so that a fresh clone does not wait for them again.
+files are compiled. Python: pylint, and mypy for all but the tests. Shell: shellcheck's warnings and errors. The dashboard's
+JavaScript: ESLint and tsc, with the settings in its folder. The versions that are called, and the messages that count, are the same on
+Debian 12 and 13. Files that clang-tidy has passed are noted in ~/.cache/faering/lint, so that a fresh clone does not wait for them again.
 
 tools/lint-exempt lists the older files by their paths of today. After moving one, `tools/lint.py --moved` writes the list anew
 from git's history, which only renames and removals since that commit can change.
@@ -24,6 +24,7 @@ BASE = "8773d4b"
 EXEMPT_MOST = 1138  # never to be raised
 FOLDERS = ("src", "tests", "tools", "data")
 SHELL_FOLDERS = (*FOLDERS, ".ci", "debian", "image")
+DASHBOARD = "data/dashboard"
 INPUTS = ("tests/cloud-config/", "tests/fuzz/corpus/")  # scripts that are test data
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "faering/lint"
 FORMAT, TIDY = "clang-format-19", "clang-tidy-19"
@@ -136,6 +137,9 @@ def lint(files: list[Path], scripts: list[str], build: Path) -> list[str]:
         if c_files:
             jobs.append(pool.submit(run, FORMAT, "--dry-run", "--Werror", *map(str, c_files)))
         jobs.append(pool.submit(run, "shellcheck", "--severity=warning", *scripts))
+        jobs.append(pool.submit(run, "/usr/bin/tsc", "--project", DASHBOARD))
+        # A Node.js that is not Debian's does not look for Debian's modules by itself.
+        jobs.append(pool.submit(run, "env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/eslint", "--format=unix", DASHBOARD))
         if python:
             jobs.append(pool.submit(run, "/usr/bin/pylint", "--rcfile=/dev/null", "--disable=all", f"--enable={PYLINT}", "--score=n",
                                     "--max-line-length=160", "--persistent=n", *python))
@@ -162,7 +166,7 @@ def main() -> int:
     if said:
         print("New files must pass. Layout: clang-format-19 -i FILE. A file that is only new in its place: tools/lint.py --moved")
     else:
-        print(f"lint: {len(files)} new files and {len(scripts)} shell scripts pass")
+        print(f"lint: {len(files)} new files, {len(scripts)} shell scripts and the dashboard pass")
     return 1 if said else 0
 
 

@@ -1,0 +1,54 @@
+// The first page: what needs attention, and then the cluster at a glance.
+
+import {applicationTable, listApplications} from './applications.js';
+import {h} from './dom.js';
+import {eventList} from './events.js';
+import {clock, count} from './format.js';
+import {badge, card, firstOf, heading, link, muted, remark, route, routeOfSubject, sentence, severity, table, toneOf} from './parts.js';
+import {state, view} from './state.js';
+import {survivalCard} from './survival.js';
+import {unitsOn} from './units.js';
+
+/** @param {Problem} problem */
+function problemRow({kind, subject, text, next}) {
+  const href = routeOfSubject(subject);
+  return remark(toneOf(kind), sentence(text), next && sentence(next), href && h('a.button', {href, 'aria-label': `Show ${subject}`}, 'Show'));
+}
+
+/** @param {Problem[]} problems */
+export function attentionCard(problems) {
+  return problems.length > 0 && card('Needs attention', firstOf('problems', problems, 6, some => some.map(problemRow)),
+    badge(count(problems.length, 'problem'), 'warn'));
+}
+
+function allWell() {
+  if (state.lost) return remark('idle', 'Nothing needed attention when the cluster last answered.');
+  return view.surveyed ? remark('good', 'Nothing needs attention.') : remark('busy', 'The machines are being asked…');
+}
+
+function machineTable() {
+  const machines = [...view.report.machines].sort((a, b) => severity(b.state) - severity(a.state));
+  return firstOf('machines', machines, 8, some => table(some, machine => machine.id + machine.address, {
+    Machine: machine => link('machines', machine.name),
+    State: machine => badge(machine.state),
+    Role: machine => machine.role,
+    Address: machine => muted(machine.address),
+    Units: machine => unitsOn(machine).length,
+  }));
+}
+
+export function overviewPage() {
+  const {machines, problems, notes} = view.report, applications = listApplications();
+  const up = machines.filter(machine => !['down', 'unknown'].includes(machine.state)).length;
+  const conditions = [...new Set(view.units.map(unit => unit.condition))]
+    .map(word => ({word, number: view.units.filter(unit => unit.condition === word).length})).sort((a, b) => b.number - a.number);
+  return [
+    heading('Overview', `${up} of ${count(machines.length, 'machine')} up · ${count(applications.length, 'application')} · `
+      + count(view.units.length, 'unit') + conditions.map(({word, number}, i) => `${i > 0 ? ',' : ':'} ${number.toLocaleString('en')} ${word}`).join('')),
+    attentionCard(problems) || h('div.card', null, allWell()),
+    h('div.columns', null, card('Machines', machineTable(), h('a', {href: route('machines')}, 'Map')), survivalCard()),
+    card('Applications', applicationTable(applications, 8)),
+    card('Latest events', eventList(view.report.events, Infinity), h('a', {href: route('events')}, 'All events')),
+    notes.length > 0 && card('Notes', h('ul.notes', null, notes.map(note => h('li', null, sentence(note)))), muted(`as of ${clock(state.reportTime)}`)),
+  ];
+}

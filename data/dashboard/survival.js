@@ -1,0 +1,44 @@
+// Whether the cluster survives the loss of any one machine: its majority, room for the units, and copies of the data.
+
+import {card, commas, empty, firstOf, link, loading, remark} from './parts.js';
+import {isLive, view} from './state.js';
+
+/** @param {Machine} machine */
+export function holdsMajority(machine) {
+  const {voters, votersAnswering} = view.report.cluster;
+  return ['leader', 'voter'].includes(machine.role) && !['down', 'no-store'].includes(machine.state) && votersAnswering - 1 <= voters / 2;
+}
+
+/**
+ * @param {Machine} machine
+ * @param {Loss[]} losses
+ */
+function costOf(machine, losses) {
+  const stuck = losses.find(loss => loss.machines[0] === machine.id)?.units.filter(row => row.homeless) ?? [];
+  const volumes = view.report.volumes.filter(volume => volume.machine === machine.name);
+  const bare = volumes.filter(volume => !volume.copy), copied = volumes.filter(volume => volume.copy);
+  const costs = [
+    holdsMajority(machine) && 'The cluster would have no majority, so no unit would move. ',
+    stuck.length > 0 && !holdsMajority(machine) && [commas(stuck.map(row => link('units', row.unit)), 3), ' would not move. '],
+    stuck.length > 0 && copied.length > 0 && ['You could recover ', commas(copied.map(volume => volume.name), 3), ' from a copy. '],
+    bare.length > 0 && ['No other machine has a copy of ', commas(bare.map(volume => volume.name), 3), '.'],
+  ];
+  return costs.some(Boolean) && remark(holdsMajority(machine) ? 'bad' : 'warn', ['If ', link('machines', machine.name), ' is lost'], costs);
+}
+
+function verdict() {
+  const {losses, report} = view;
+  if (!isLive()) return empty('This is not known until the cluster answers again.');
+  if (!losses || !view.surveyed) return loading();
+  const machines = report.machines.filter(machine => machine.state !== 'down');
+  const costs = machines.map(machine => costOf(machine, losses)).filter(Boolean);
+  const safe = `${report.cluster.voters > 0 ? 'The majority holds, and each' : 'Each'} unit fits on another machine.`;
+  return [
+    firstOf('losses', costs, 3, some => some),
+    costs.length < machines.length && remark('good', `The cluster survives the loss of any ${costs.length > 0 ? 'other' : 'one'} machine.`, safe),
+  ];
+}
+
+export function survivalCard() {
+  return card('If one machine fails', verdict());
+}
