@@ -9,6 +9,7 @@
 #include "cli/cluster/cluster.h"
 #include "cli/containers/containers.h"
 #include "cli/context/context.h"
+#include "cli/dashboard/dashboard.h"
 #include "cli/entrance/entrance.h"
 #include "cli/events/events.h"
 #include "cli/files/files.h"
@@ -54,6 +55,8 @@ static const TopCommand commands[] = {
          fleet_group_main, fleet_verbs, false},
         {"machine", "faering machine", NULL, "list, drain and remove the cluster's machines",
          machine_group_main, machine_group_verbs, false},
+        {"dashboard", "faering dashboard", NULL, "show the cluster in a browser",
+         dashboard_main, NULL, false},
         {"volume", "faering volume", NULL, "manage the data that ties units to a machine",
          volume_group_main, volume_verbs, false},
         {"files", "faering files", NULL, "keep secrets and other files for units, encrypted",
@@ -68,10 +71,9 @@ static const TopCommand commands[] = {
          context_group_main, context_verbs, false},
         {"cluster", "faering cluster", NULL, "create the cluster, join it, leave it and recover it",
          cluster_group_main, cluster_verbs, false},
-        {"backup", PROGRAM, NULL, "save the cluster's state: its keys and units, but no volumes",
+        {"backup", PROGRAM, NULL, "save the keys and units, but no volumes; see also restore",
          backup_main, NULL, false},
-        {"restore", PROGRAM, NULL, "start a cluster on this machine from such a backup",
-         backup_main, NULL, false},
+        {"restore", PROGRAM, NULL, NULL, backup_main, NULL, false},
         {"offsite", "faering offsite", NULL, "keep the data and the cluster's backup in a restic repository",
          offsite_group_main, offsite_verbs, false},
         {"cert", "faering cert", NULL, "create, list and revoke the certificates of clients",

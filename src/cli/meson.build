@@ -11,6 +11,7 @@ subdir('boot')
 subdir('cluster')
 subdir('containers')
 subdir('context')
+subdir('dashboard')
 subdir('entrance')
 subdir('events')
 subdir('files')
@@ -42,3 +43,5 @@ unit_tests += [{'folder': 'cli/status', 'dependencies': [cli_dep], 'names': ['re
 unit_tests += [{'folder': 'cli/files', 'dependencies': [cli_dep], 'names': ['gather']}]
 unit_tests += [{'folder': 'cli/offsite', 'dependencies': [cli_dep], 'names': ['offsite']}]
 fuzzers += [{'name': 'offsite', 'dependencies': [cli_dep]}]
+unit_tests += [{'folder': 'cli/dashboard', 'dependencies': [cli_dep], 'names': ['commands', 'gate', 'view']}]
+fuzzers += [{'name': 'page-command', 'dependencies': [cli_dep]}]

@@ -28,6 +28,9 @@ int context_take_option(int *argc, char **argv, Error *error);
  */
 int context_selected(Context **ret, Error *error);
 
+const char *context_name(const Context *context);
+bool context_is_read_only(const Context *context);
+
 /* For a command about this machine, such as "faering host". 0 if no context is selected, or if the arguments ask for
  * help. Otherwise it says what to do, and returns the exit code. */
 int context_refuse(const char *command, int argc, char *const *argv);

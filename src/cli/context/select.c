@@ -54,6 +54,14 @@ int context_take_option(int *argc, char **argv, Error *error) {
         return 0;
 }
 
+const char *context_name(const Context *context) {
+        return context->name;
+}
+
+bool context_is_read_only(const Context *context) {
+        return context->client.read_only;
+}
+
 bool context_is_from_option(void) {
         return option != NULL;
 }

@@ -143,7 +143,7 @@ static void add_tunnels(FleetGroup *group, const json_t *machines, json_t *facts
         }
 }
 
-static int connect_to_fleet(FleetGroup *group, Error *error) {
+int facts_connect(FleetGroup *group, Error *error) {
         int r = fleet_group_init(group, "faering") == 0 ? 0 : -ENOMEM;
 
         if (r < 0)
@@ -174,7 +174,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
                 .url = &group.endpoint, .target = "/faering/v1/overview", .head_timeout = OVERVIEW_TIMEOUT};
         _cleanup_cli_answer_ CliAnswer answer = {0};
         const char *message;
-        int r = connect_to_fleet(&group, error);
+        int r = facts_connect(&group, error);
 
         if (r < 0)
                 return r;

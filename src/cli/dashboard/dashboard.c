@@ -1,0 +1,45 @@
+/* Reads the options. The hidden --feed is for the commands that the dashboard itself runs. */
+#include "cli/dashboard/dashboard.h"
+
+#include "cli/dashboard/feed.h"
+#include "cli/dashboard/server.h"
+
+static const Verb verb = {"dashboard", "", "show the cluster in a browser on this computer", NULL,
+                          "dashboard --read-only"};
+
+int dashboard_main(const char *program, int argc, char **argv) {
+        _cleanup_(fleet_group_deinit) FleetGroup group = {0};
+        _cleanup_(place_deinit) Place place = {.group = &group};
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_free_ char *feed = NULL;
+        uint64_t port = 0;
+        const Option options[] = {
+                {"read-only", 0, OPTION_SWITCH, NULL, NULL, "allow no actions", &place.is_read_only, NULL},
+                {"port", 0, OPTION_U64, "N", NULL, "listen on this port of 127.0.0.1 (default: a free one)", &port,
+                 NULL},
+                {"dir", 0, OPTION_STRING, "DIR", "FAERING_LOCAL_DIR",
+                 "directory of local machines, which are shown if they run", &place.directory, NULL},
+                FLEET_SSH_OPTIONS(group.ssh),
+                {"feed", 0, OPTION_STRING, "NAME", NULL, NULL, &feed, NULL},
+                {0},
+        };
+        int code = fleet_group_init(&group, program);
+
+        if (code != 0 || verb_parse(&verb, "faering", options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
+                return code;
+        if (feed && str_equals(feed, "cluster"))
+                return feed_cluster();
+        if (feed && str_equals(feed, "facts"))
+                return feed_facts();
+        if (feed && str_equals(feed, "usage"))
+                return feed_usage(&arguments);
+        if (feed)
+                cli_complain(program, "this release has no feed \"%s\"; use the same release on both computers", feed);
+        else if (arguments.length > 0)
+                cli_complain(program, "it takes no arguments, but got \"%s\"", arguments.items[0]);
+        else if (port > UINT16_MAX)
+                cli_complain(program, "--port must be a number up to %u", UINT16_MAX);
+        else
+                return place_open(&place) ?: dashboard_serve(&place, (uint16_t)port);
+        return CLI_USAGE;
+}

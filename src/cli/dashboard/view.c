@@ -1,0 +1,174 @@
+/* Adds units and applications to the report of "faering status", and keeps old facts from contradicting new ones. */
+#include "cli/dashboard/view.h"
+
+#include "cli/app/app.h"
+#include "cli/status/report.h"
+
+static json_t *member_of(const json_t *facts, const char *fact, const char *key) {
+        return json_object_get(json_object_get(facts, fact), key);
+}
+
+static json_t *find_by(const json_t *list, const char *key, const char *value) {
+        json_t *item;
+        size_t i;
+
+        json_array_foreach (list, i, item)
+                if (str_equals(cli_text(item, key), value))
+                        return item;
+        return NULL;
+}
+
+/* ---- machines ---- */
+
+bool view_take_overview(json_t *facts, json_t *overview) {
+        const json_t *before = member_of(facts, "fleet", "machines"), *machine;
+        bool is_outdated = json_array_size(before) != json_array_size(json_object_get(overview, "machines")) ||
+                           !json_equal(member_of(facts, "fleet", "engine"), json_object_get(overview, "engine"));
+        size_t i;
+
+        json_array_foreach (json_object_get(overview, "machines"), i, machine) {
+                const char *id = cli_text(machine, "id");
+                const json_t *earlier = find_by(before, "id", id);
+                json_t *member = find_by(member_of(facts, "cluster", "machines"), "id", id);
+                const bool has_moved = cli_flag(earlier, "present") != cli_flag(machine, "present");
+
+                if (!before ||
+                    (!has_moved && !json_object_get(earlier, "diskFull") == !json_object_get(machine, "diskFull")))
+                        continue;
+                is_outdated = true;
+                (void)json_object_del(json_object_get(facts, "usage"), id);
+                if (!has_moved)
+                        continue;
+                (void)json_object_del(facts, "tunnels");
+                (void)json_object_set(member, "answers", json_object_get(machine, "present"));
+                (void)json_object_set_new(member, "state", json_string(""));
+        }
+        is_outdated = is_outdated && before;
+        (void)json_object_set(facts, "fleet", overview);
+        return is_outdated;
+}
+
+bool view_has_silent_problem(const json_t *view) {
+        static const char kinds[] =
+                "no-majority daemon tunnel network unfinished entrance certificate backup offsite notify";
+        const json_t *problem;
+        size_t i;
+
+        json_array_foreach (member_of(view, "report", "problems"), i, problem)
+                if (slice_find_word(slice_from(kinds), ' ', slice_from(cli_text(problem, "kind"))) >= 0)
+                        return true;
+        return false;
+}
+
+/* ---- applications ---- */
+
+/* NULL for one that was removed. */
+static json_t *read_head(const json_t *record) {
+        json_auto_t *head = json_loads(cli_text(record, "value"), 0, NULL);
+
+        return cli_flag(head, "removed") ? NULL : take_ptr(head);
+}
+
+static json_int_t latest_of(const json_t *head) {
+        return app_number(head, "format") == APP_FORMAT ? app_number(head, "pending") ?: app_number(head, "current")
+                                                        : 0;
+}
+
+char *view_find_missing_version(const json_t *facts) {
+        const json_t *record;
+        size_t i;
+
+        json_array_foreach (member_of(facts, "heads", "records"), i, record) {
+                const char *name = cli_text(record, "name");
+                json_auto_t *head = read_head(record);
+
+                if (latest_of(head) > 0 && app_name_check(name, NULL) == 0 &&
+                    latest_of(head) != app_number(member_of(facts, "versions", name), "number"))
+                        return str_printf("%s@%lld", name, (long long)latest_of(head));
+        }
+        return NULL;
+}
+
+void view_take_version(json_t *facts, const char *name, const json_t *answer) {
+        const char *text = cli_text(json_array_get(json_object_get(answer, "records"), 0), "value");
+        const size_t length = strcspn(name, "@");
+        json_t *version = json_pack("{s:I}", "number", (json_int_t)strtoll(name + length + 1, NULL, 10));
+
+        (void)json_object_update_missing_new(version, json_loads(text, 0, NULL));
+        (void)json_object_setn_new(json_object_get(facts, "versions"), name, length, version);
+}
+
+static json_t *describe_application(const App *app, const json_t *version) {
+        const json_t *order = json_object_get(version, "order");
+        json_t *services = json_array();
+
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const char *name = app_item(order, i);
+                const json_t *record = app_service(version, name);
+
+                (void)json_array_append_new(
+                        services,
+                        json_pack("{s:s, s:s, s:s, s:s, s:i, s:O*, s:O*, s:O*, s:O*, s:O*}", "name", name, "kind",
+                                  app_text(record, "kind"), "image", app_text(json_object_get(record, "image"), "name"),
+                                  "template", app_unit_name(app->name, name, 0, "service").text, "replicas",
+                                  app_replicas(app, version, name), "schedule", json_object_get(record, "schedule"),
+                                  "needs", json_object_get(record, "needs"), "ports", json_object_get(record, "ports"),
+                                  "links", json_object_get(record, "links"), "publish",
+                                  json_object_get(record, "publish")));
+        }
+        return json_pack(
+                "{s:s, s:I, s:I, s:I, s:s, s:o, s:o*}", "name", app->name, "version", app_number(app->head, "current"),
+                "pending", app_number(app->head, "pending"), "time", app_number(version, "time"), "by",
+                app_text(version, "by"), "services", services, "newerFormat",
+                app_number(app->head, "format") == APP_FORMAT ? NULL : json_integer(app_number(app->head, "format")));
+}
+
+static json_t *list_applications(const json_t *facts) {
+        json_auto_t *list = json_array();
+        const json_t *record;
+        size_t i;
+
+        json_array_foreach (member_of(facts, "heads", "records"), i, record) {
+                json_auto_t *head = read_head(record);
+                const App app = {.name = cli_text(record, "name"), .head = head};
+
+                if (head &&
+                    json_array_append_new(list, describe_application(&app, member_of(facts, "versions", app.name))) < 0)
+                        return NULL;
+        }
+        return take_ptr(list);
+}
+
+/* ---- the view ---- */
+
+/* Without a majority, fleet goes on saying that a dead machine's units run. */
+static void doubt_unit(json_t *unit, const json_t *machines) {
+        json_t *places = json_object_get(unit, "machines");
+
+        for (size_t i = json_array_size(places); i-- > 0;) {
+                if (!str_equals(cli_text(find_by(machines, "id", app_item(places, i)), "state"), "down"))
+                        continue;
+                if (json_array_size(places) > 1)
+                        (void)json_array_remove(places, i);
+                else if (str_equals(cli_text(unit, "condition"), "running"))
+                        (void)json_object_update_new(unit, json_pack("{s:s, s:s}", "condition", "unknown", "why",
+                                                                     "Its machine does not answer."));
+        }
+}
+
+json_t *view_make(const json_t *facts) {
+        json_auto_t *report = report_make(facts), *units = json_deep_copy(member_of(facts, "fleet", "list"));
+        json_t *losses = member_of(facts, "losses", "losses"), *item;
+        size_t i;
+
+        json_array_foreach (units, i, item)
+                doubt_unit(item, json_object_get(report, "machines"));
+        json_array_foreach (json_object_get(report, "volumes"), i, item) {
+                const json_t *volume = find_by(member_of(facts, "volumes", "volumes"), "name", cli_text(item, "name"));
+
+                (void)json_object_set(item, "users", json_object_get(volume, "users"));
+        }
+        return json_pack("{s:O, s:O*, s:O*, s:O*, s:o*}", "report", report, "units", units, "losses", losses,
+                         "lastEvent", member_of(facts, "events", "cursor"), "applications",
+                         json_object_get(facts, "heads") ? list_applications(facts) : NULL);
+}
