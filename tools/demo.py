@@ -257,7 +257,11 @@ def print_use() -> None:
   {FAERING} local exec m1 -- faering app logs guestbook
   {FAERING} local down m2 --plug        pulls a plug; "up m2" powers it on again
   {FAERING} local down                  removes all of it
-  curl -k -d NAME {URL}""")
+  curl -k -d NAME {URL}
+
+To see the cluster in your browser, run this and open the link that it prints:
+
+  sudo {FAERING} dashboard""")
 
 
 def show_all() -> None:
