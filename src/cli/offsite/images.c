@@ -15,7 +15,7 @@ static int add_images(FleetGroup *group, const char *name, const json_t *head, S
         json_auto_t *version = NULL;
         const json_t *record;
         const char *service;
-        const int r = number > 0 ? offsite_from_fleet(app_read_version(&app, number, &version), error) : 0;
+        const int r = number > 0 ? service_from_fleet(app_read_version(&app, number, &version), error) : 0;
 
         json_object_foreach (json_object_get(version, "services"), service, record) {
                 const char *use = app_text(json_object_get(record, "image"), "use");
@@ -33,7 +33,7 @@ static int list_images(FleetGroup *group, StringList *images, char digest[static
         json_auto_t *heads = NULL;
         const json_t *head;
         const char *name;
-        int r = offsite_from_fleet(app_read_heads(group, &heads), error);
+        int r = service_from_fleet(app_read_heads(group, &heads), error);
 
         if (r < 0)
                 return r;

@@ -5,6 +5,7 @@ cli_sources += files(
   'restore.c',
   'save.c',
   'serve.c',
+  'service.c',
   'set.c',
   'settings.c',
   'show.c',

@@ -7,6 +7,7 @@
 #include "cli/fleet/fleet.h"
 #include "cli/offsite/notes.h"
 #include "cli/offsite/restic.h"
+#include "cli/offsite/service.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system.h"
 
@@ -52,15 +53,6 @@ void offsite_prepare_restic(Offsite *offsite);
 
 /* Asks all machines for a run, and reads the notes again. */
 int offsite_request_run(Offsite *offsite, Error *error);
-
-/* Writes a key. Takes `value`, which is NULL without memory. */
-int offsite_put(System *system, const char *key, json_t *value, unsigned ttl, Error *error);
-
-/* For the exit code of a request to fleet. */
-int offsite_from_fleet(int code, Error *error);
-
-/* Says what went wrong if r < 0, and returns the exit code. */
-int offsite_end(const FleetGroup *group, int r, const Error *error);
 
 static inline int64_t offsite_now(void) {
         return clock_wall() / (WallUsec)USEC_PER_SEC;

@@ -170,12 +170,12 @@ int offsite_verb_list(void *group, int argc, char **argv) {
                 return max_of(code, 0);
         r = read_snapshots(&reading, &error);
         if (r < 0)
-                return offsite_end(group, r, &error);
+                return service_end(group, r, &error);
         while (json_array_size(reading.snapshots) > 0 &&
                app_number(json_array_get(reading.snapshots, 0), "at") > reading.at)
                 (void)json_array_remove(reading.snapshots, 0);
         return as_json ? cli_print_json(json_incref(reading.snapshots))
-                       : offsite_end(group, print_list(reading.snapshots, !no_legend), &error);
+                       : service_end(group, print_list(reading.snapshots, !no_legend), &error);
 }
 
 /* ---- fetch ---- */
@@ -213,7 +213,7 @@ int offsite_verb_fetch(void *group, int argc, char **argv) {
         const int code = parse(&reading, &(FilesUsage){options, 1, 1}, argc, argv);
 
         return code != 0 ? max_of(code, 0)
-                         : offsite_end(group, fetch(&reading, reading.arguments.items[0], &error), &error);
+                         : service_end(group, fetch(&reading, reading.arguments.items[0], &error), &error);
 }
 
 /* ---- restore ---- */
@@ -331,7 +331,7 @@ static int wait_until_listed(FleetGroup *group, const json_t *snapshot, const ch
                 json_auto_t *all = NULL;
 
                 if (fleet_get_volumes(group, &all) != 0)
-                        return offsite_from_fleet(CLI_FAILED, error);
+                        return service_from_fleet(CLI_FAILED, error);
                 if (is_listed(all, snapshot, id))
                         return 0;
                 system_sleep(NULL, LOOK_MSEC * USEC_PER_MSEC);
@@ -424,7 +424,7 @@ static int restore(Reading *reading, Error *error) {
         r = read_snapshots(reading, error) ?: check_one_cluster(reading, error);
         if (r < 0)
                 return r;
-        r = offsite_from_fleet(fleet_get_volumes(offsite->group, &all), error)
+        r = service_from_fleet(fleet_get_volumes(offsite->group, &all), error)
                     ?: choose_copies(reading, all, chosen, error);
         if (r < 0)
                 return r;
@@ -448,5 +448,5 @@ int offsite_verb_restore(void *group, int argc, char **argv) {
         const int code = context_refuse("faering offsite restore", argc, argv)
                                  ?: parse(&reading, &(FilesUsage){options, 0, SIZE_MAX}, argc, argv);
 
-        return code != 0 ? max_of(code, 0) : offsite_end(group, restore(&reading, &error), &error);
+        return code != 0 ? max_of(code, 0) : service_end(group, restore(&reading, &error), &error);
 }

@@ -146,7 +146,7 @@ static int hold_copies(Offsite *offsite, const char *machine, json_t *copies, He
         json_auto_t *all = NULL;
         const json_t *volume;
         size_t i;
-        const int r = offsite_from_fleet(fleet_get_volumes(offsite->group, &all), error);
+        const int r = service_from_fleet(fleet_get_volumes(offsite->group, &all), error);
 
         if (r < 0)
                 return r;
@@ -232,7 +232,7 @@ int offsite_survey(Offsite *offsite, json_t *note, Error *error) {
                         ?: fleet_request_own(offsite->group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
 
         if (code != 0)
-                return offsite_from_fleet(code, error);
+                return service_from_fleet(code, error);
         if (json_object_update_new(note, json_pack("{s:{}, s:{}, s:[]}", "holders", "untrusted", "uncopied")) < 0)
                 return -ENOMEM;
         json_array_foreach (json_object_get(all, "volumes"), i, volume)

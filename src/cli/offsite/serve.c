@@ -132,7 +132,7 @@ static int run_copies(Server *server, Error *error) {
         if (r < 0 || json_object_get(offsite->notes, "pruning"))
                 return r;
         r = note_result(note, offsite_save_copies(offsite, server->id, note, &failure), &failure);
-        return r ?: offsite_put(offsite->system, server->note_key.text, json_incref(note), (unsigned)ttl, error);
+        return r ?: service_put(offsite->system, server->note_key.text, json_incref(note), (unsigned)ttl, error);
 }
 
 /* -EBUSY: machines still save, so the next run tries again. */
@@ -211,7 +211,7 @@ static int run_cluster(Server *server, Error *error) {
                 return -ENOMEM;
         r = offsite_survey(offsite, note, &failure) ?: offsite_save_cluster(offsite, &failure);
         r = note_result(note, r ?: prune(server, note, &failure), &failure);
-        return r ?: offsite_put(offsite->system, OFFSITE_CLUSTER_KEY, json_incref(note), 0, error);
+        return r ?: service_put(offsite->system, OFFSITE_CLUSTER_KEY, json_incref(note), 0, error);
 }
 
 /* ---- the loop ---- */
@@ -311,7 +311,7 @@ int offsite_serve(FleetGroup *group, const char *directory, Error *error) {
 
                 r = step(&server, &pause, error);
                 if (r < 0 && !has_complained)
-                        (void)offsite_end(group, error_prefix(error, r, "waiting for the store"), error);
+                        (void)service_end(group, error_prefix(error, r, "waiting for the store"), error);
                 has_complained = r < 0;
                 if (r < 0)
                         system_sleep(server.offsite.system, AWAY_SEC * USEC_PER_SEC);

@@ -10,12 +10,10 @@
 #include "cli/confirm.h"
 #include "cli/context/saved.h"
 #include "cli/files/files.h"
-#include "cli/files/gather.h"
 #include "cli/fleet/copies.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
 #include "cluster/rules/self.h"
-#include "unitfile/value.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX = 50 * 366 * DAY };
 
@@ -31,40 +29,11 @@ enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX
 
 /* ---- bundles ---- */
 
-static int seal(FleetGroup *group, const char *name, const char *path, Slice content, char **ret, Error *error) {
-        json_auto_t *bundle = json_pack("{s:i, s:[]}", "format", 1, "files");
-        FilesGathered gathered = {.files = json_object_get(bundle, "files")};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
-        int r = bundle ? files_gather_text(&gathered, content, path, 0600, 0, 0, error) : -ENOMEM;
-
-        if (r < 0)
-                return r;
-        r = offsite_from_fleet(files_request(group, &(FilesRequest){"POST", "files", name, bundle}, &answer), error);
-        if (r < 0)
-                return r;
-        *ret = str_printf("%s@%s", name, cli_text(answer.json, "version"));
-        return *ret ? 0 : -ENOMEM;
-}
-
 /* Removes our bundles that the settings do not name. `settings` may be NULL. */
 static int remove_bundles(FleetGroup *group, const json_t *settings, Error *error) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
-        int code = files_request(group, &(FilesRequest){.method = "GET", .resource = "files"}, &answer);
-        const json_t *bundle;
-        size_t i;
-
-        json_array_foreach (json_object_get(answer.json, "files"), i, bundle) {
-                const char *name = cli_text(bundle, "name");
-                _cleanup_free_ char *whole = str_printf("%s@%s", name, cli_text(bundle, "version"));
-
-                if (!whole)
-                        return -ENOMEM;
-                if ((str_equals(name, OFFSITE_BUNDLE) || str_equals(name, OFFSITE_PASSPHRASE_BUNDLE)) &&
-                    !str_equals(whole, cli_text(settings, "bundle")) &&
-                    !str_equals(whole, cli_text(settings, "passphrase")))
-                        code |= files_request(group, &(FilesRequest){"DELETE", "files", whole, NULL}, NULL);
-        }
-        return offsite_from_fleet(code, error);
+        return service_remove_bundles(group, OFFSITE_BUNDLE, cli_text(settings, "bundle"), error)
+                       ?: service_remove_bundles(group, OFFSITE_PASSPHRASE_BUNDLE, cli_text(settings, "passphrase"),
+                                                 error);
 }
 
 /* ---- set ---- */
@@ -83,18 +52,6 @@ static void setting_deinit(Setting *setting) {
         free(setting->image);
         free(setting->passphrase_file);
         passphrase_deinit(&setting->passphrase);
-}
-
-/* Leaves *seconds alone without a text. */
-static bool read_span(const char *text, json_int_t least, json_int_t most, json_int_t *seconds) {
-        Usec span;
-
-        if (!text)
-                return true;
-        if (!text[strspn(text, "0123456789.")] || value_parse_span(slice_from(text), &span) < 0)
-                return false;
-        *seconds = (json_int_t)(span / USEC_PER_SEC);
-        return *seconds >= least && *seconds <= most;
 }
 
 /* The name under which restic lists the snapshots. It outlasts a restore, which may give the cluster another one. */
@@ -121,45 +78,32 @@ static int name_cluster(Offsite *offsite, char **ret, Error *error) {
         return *ret ? 0 : -ENOMEM;
 }
 
-static int start_unit(FleetGroup *group, const char *bundle, Error *error) {
-        const App app = {.group = group, .name = "off-site saving"};
-        _cleanup_free_ char *text = str_printf(UNIT_TEXT, bundle);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
-        json_auto_t *options = NULL, *body = NULL;
-
-        if (!text || app_parse_unit(&app, text, &options, NULL) != 0)
-                return -ENOMEM;
-        body = json_pack("{s:s, s:O}", "desiredState", "launched", "options", options);
-        return body ? offsite_from_fleet(app_request(group, "PUT", body, &answer, "/fleet/v1/units/" OFFSITE_UNIT),
-                                         error)
-                    : -ENOMEM;
-}
-
 /* `record` is the part of the settings that is no secret. The machines begin when the request names its ID. */
 static int store_settings(Setting *setting, json_t *record, Error *error) {
         Offsite *offsite = &setting->offsite;
         const char *earlier = cli_text(json_object_get(offsite->notes, "settings"), "passphrase");
-        _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL;
+        _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL, *unit = NULL;
         int r = buffer_length(&setting->passphrase) == 0
                         ? 0
-                        : seal(offsite->group, OFFSITE_PASSPHRASE_BUNDLE, OFFSITE_PASSPHRASE_FILE,
-                               buffer_slice(&setting->passphrase), &passphrase, error);
+                        : service_seal(offsite->group, OFFSITE_PASSPHRASE_BUNDLE, OFFSITE_PASSPHRASE_FILE,
+                                       buffer_slice(&setting->passphrase), &passphrase, error);
 
         if (r < 0)
                 return r;
         if (json_object_set_new(record, "passphrase", json_string(passphrase ?: earlier)) < 0 ||
             json_object_update(offsite->settings, record) < 0 || !(text = json_dumps(offsite->settings, JSON_COMPACT)))
                 return -ENOMEM;
-        r = seal(offsite->group, OFFSITE_BUNDLE, OFFSITE_SETTINGS_FILE, slice_from(text), &bundle, error);
+        r = service_seal(offsite->group, OFFSITE_BUNDLE, OFFSITE_SETTINGS_FILE, slice_from(text), &bundle, error);
         if (r < 0)
                 return r;
-        r = start_unit(offsite->group, bundle, error);
+        unit = str_printf(UNIT_TEXT, bundle);
+        r = service_start(offsite->group, OFFSITE_UNIT, unit, error);
         if (r < 0)
                 return r;
         if (json_object_set_new(record, "bundle", json_string(bundle)) < 0 ||
             json_object_set(offsite->notes, "settings", record) < 0)
                 return -ENOMEM;
-        r = offsite_put(offsite->system, OFFSITE_SETTINGS_KEY, json_incref(record), 0, error);
+        r = service_put(offsite->system, OFFSITE_SETTINGS_KEY, json_incref(record), 0, error);
         if (r < 0)
                 return r;
         return (setting->is_paused ? 0 : offsite_request_run(offsite, error))
@@ -266,15 +210,15 @@ int offsite_verb_set(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        if (!read_span(setting.every, MINUTE, EVERY_MAX, &every)) {
+        if (!service_read_span(setting.every, MINUTE, EVERY_MAX, &every)) {
                 fleet_complain(group, "--every \"%s\": expected a time from 1min to 31d, such as 6h", setting.every);
                 return CLI_USAGE;
         }
-        if (!read_span(setting.keep, DAY, KEEP_MAX, &keep)) {
+        if (!service_read_span(setting.keep, DAY, KEEP_MAX, &keep)) {
                 fleet_complain(group, "--keep \"%s\": expected a time from 1d to 50y, such as 90d", setting.keep);
                 return CLI_USAGE;
         }
-        return offsite_end(group, set(&setting, arguments.items[0], every, keep, &error), &error);
+        return service_end(group, set(&setting, arguments.items[0], every, keep, &error), &error);
 }
 
 /* ---- off ---- */
@@ -291,7 +235,7 @@ static int turn_off(Offsite *offsite, bool yes, Error *error) {
                         yes, error);
         if (r < 0)
                 return r;
-        r = offsite_from_fleet(app_request(offsite->group, "DELETE", NULL, &answer, "/fleet/v1/units/" OFFSITE_UNIT),
+        r = service_from_fleet(app_request(offsite->group, "DELETE", NULL, &answer, "/fleet/v1/units/" OFFSITE_UNIT),
                                error);
         if (r < 0)
                 return r;
@@ -310,5 +254,5 @@ int offsite_verb_off(void *group, int argc, char **argv) {
         Error error = ERROR_NONE;
         const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
 
-        return code != 0 ? max_of(code, 0) : offsite_end(group, turn_off(&offsite, yes, &error), &error);
+        return code != 0 ? max_of(code, 0) : service_end(group, turn_off(&offsite, yes, &error), &error);
 }

@@ -127,7 +127,7 @@ int offsite_verb_show(void *group, int argc, char **argv) {
         Error error = ERROR_NONE;
         const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
 
-        return code != 0 ? max_of(code, 0) : offsite_end(group, show(&offsite, as_json, &error), &error);
+        return code != 0 ? max_of(code, 0) : service_end(group, show(&offsite, as_json, &error), &error);
 }
 
 /* ---- run ---- */
@@ -213,7 +213,7 @@ int offsite_verb_run(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        return offsite_end(group,
+        return service_end(group,
                            directory ? offsite_serve(group, directory, &error) : run(&offsite, yes, no_block, &error),
                            &error);
 }

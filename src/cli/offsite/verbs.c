@@ -3,7 +3,6 @@
 
 #include "app/names.h"
 #include "base/encode.h"
-#include "cli/context/context.h"
 #include "cli/files/files.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
@@ -35,37 +34,11 @@ void offsite_deinit(Offsite *offsite) {
         json_decref(offsite->settings);
 }
 
-int offsite_from_fleet(int code, Error *error) {
-        return code == 0 ? 0 : error_set(error, -EREMOTE, "%s", "");
-}
-
-int offsite_end(const FleetGroup *group, int r, const Error *error) {
-        if (r < 0 && r != -EREMOTE)
-                fleet_complain(group, "%s", *error->text && r != -ENOMEM ? error->text : strerror(-r));
-        return r < 0 ? CLI_FAILED : CLI_OK;
-}
-
 /* ---- the store ---- */
-
-/* The store is that of this machine or of the context, so fleet must be, too. */
-static int open_store(Offsite *offsite, Error *error) {
-        const FleetGroup *group = offsite->group;
-        Context *context;
-        const int r = context_selected(&context, error);
-
-        if (r < 0)
-                return r;
-        if (group->ssh.tunnel || (!context && group->endpoint_text && !str_starts_with(group->endpoint_text, "unix:")))
-                return error_set(
-                        error, -EINVAL,
-                        "this needs the cluster's store, which --tunnel and --endpoint do not reach: run it on a "
-                        "machine of the cluster, or with a context");
-        return context_selected_system(&offsite->system, error);
-}
 
 int offsite_read_notes(Offsite *offsite, Freshness freshness, bool must_be_on, Error *error) {
         const json_t *settings;
-        int r = offsite->system ? 0 : open_store(offsite, error);
+        int r = offsite->system ? 0 : service_open_store(offsite->group, &offsite->system, error);
 
         if (r < 0)
                 return r;
@@ -84,13 +57,6 @@ int offsite_read_notes(Offsite *offsite, Freshness freshness, bool must_be_on, E
         return 0;
 }
 
-int offsite_put(System *system, const char *key, json_t *value, unsigned ttl, Error *error) {
-        _cleanup_free_ char *text = value ? json_dumps(value, JSON_COMPACT) : NULL;
-
-        json_decref(value);
-        return text ? system_set(system, STORE_HERE, key, text, ttl, error) : -ENOMEM;
-}
-
 int offsite_request_run(Offsite *offsite, Error *error) {
         const json_t *before = json_object_get(offsite->notes, "request");
         const char *id = cli_text(json_object_get(offsite->notes, "settings"), "id");
@@ -98,7 +64,7 @@ int offsite_request_run(Offsite *offsite, Error *error) {
                 str_equals(cli_text(before, "settings"), id) ? app_number(before, "since") : offsite_now();
         const json_int_t number = max_of(app_number(before, "request") + 1, (json_int_t)clock_wall());
 
-        return offsite_put(offsite->system, OFFSITE_REQUEST_KEY,
+        return service_put(offsite->system, OFFSITE_REQUEST_KEY,
                            json_pack("{s:s, s:I, s:I}", "settings", id, "request", number, "since", since), 0, error)
                        ?: offsite_read_notes(offsite, READ_QUORUM, true, error);
 }
@@ -109,7 +75,7 @@ int offsite_unseal(FleetGroup *group, const char *bundle, const char *path, Buff
         _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
         _cleanup_cli_answer_ CliAnswer answer = {0};
         const int r =
-                target ? offsite_from_fleet(fleet_request_any(group, "GET", target, NULL, &answer), error) : -ENOMEM;
+                target ? service_from_fleet(fleet_request_any(group, "GET", target, NULL, &answer), error) : -ENOMEM;
         const json_t *file = json_array_get(json_object_get(answer.json, "files"), 0);
 
         if (r < 0)
