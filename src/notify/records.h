@@ -1,0 +1,46 @@
+#pragma once
+/*
+ * What the store says about notifications (docs/formats/notifications.md). Pure. The records are one object:
+ *
+ *     receivers   name → its settings
+ *     ledgers     a receiver's ID → its ledger
+ *     tests       a test's ID → its request, or its result
+ *     sender      the machine that sends; it may be missing
+ */
+#include <jansson.h>
+
+#include "base/error.h"
+#include "base/str.h"
+
+#define NOTIFY_KEYS "/_faering/notify"
+#define NOTIFY_RECEIVERS NOTIFY_KEYS "/receivers"
+#define NOTIFY_STATE NOTIFY_KEYS "/state"
+#define NOTIFY_LEDGERS NOTIFY_STATE "/ledgers"
+#define NOTIFY_TESTS NOTIFY_STATE "/tests"
+#define NOTIFY_SENDER NOTIFY_STATE "/sender"
+
+#define NOTIFY_UNIT "faering-notify.service"
+
+enum {
+        NOTIFY_FORMAT = 1,
+        NOTIFY_NAME_MAX = 40,
+        NOTIFY_FAILURES_MANY = 3, /* so many attempts in a row make a failure worth reporting */
+};
+
+/* Makes the records of the keys below NOTIFY_KEYS. NULL without memory. */
+json_t *notify_records_parse(const StringList *paths, const StringList *values);
+
+/* Names and IDs become parts of keys and of file names. */
+bool notify_name_is_valid(const char *name);
+
+/* Borrowed. NULL: the receiver has none yet. */
+json_t *notify_records_ledger(const json_t *records, const json_t *receiver);
+
+/* Whether this release can send to the receiver. -ENOTSUP for a later format, or -EBADMSG. */
+int notify_records_check(const json_t *records, const json_t *receiver, Error *error);
+
+/* Appends what needs attention to `problems`, as docs/status.md has them. `records` may be NULL. -ENOMEM. */
+int notify_records_judge(const json_t *records, json_t *problems);
+
+/* Whether `id` is surely that of a receiver which was removed. */
+bool notify_records_is_orphan(const json_t *records, const char *id);

@@ -1,0 +1,77 @@
+/* Which problems of the report count, and what is unknown. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "notify/fields.h"
+#include "notify/sight.h"
+
+/* The text has apostrophes for quotation marks. */
+static json_t *parse(const char *text) {
+        _cleanup_free_ char *copy = strdup(text);
+
+        for (char *c = copy; c && *c; c++)
+                if (*c == '\'')
+                        *c = '"';
+        return json_loads(copy, 0, NULL);
+}
+
+static json_t *look(const char *facts_text, bool is_current) {
+        json_auto_t *facts = parse(facts_text);
+        json_auto_t *report = parse(
+                "{'machines':[{'name':'m1','id':'1','state':'up'},{'name':'m2','id':'2','state':'down'}],"
+                "'problems':[{'kind':'machine-down','subject':'m2'},{'kind':'daemon','subject':'fleet'},{'kind':'no-"
+                "margin'},"
+                "{'kind':'failed','subject':'a'},{'kind':'waiting','subject':'b'},{'kind':'backup','subject':'m1'}]}");
+
+        assert_non_null(facts);
+        assert_int_equal(json_object_set(report, "unitsCurrent", json_boolean(is_current)), 0);
+        return notify_sight_of_cluster(facts, report, "m1");
+}
+
+static void test_reboot_explains_only_its_own_problems(void **state) {
+        json_auto_t *sight = look("{'fleet':{'machines':[{'id':'2','rebooting':true}]}}", true);
+        _cleanup_buffer_ Buffer found = BUFFER_INIT;
+        const char *key;
+        json_t *problem;
+
+        (void)state;
+        json_object_foreach (json_object_get(sight, "problems"), key, problem)
+                (void)buffer_printf(&found, "%s=%d ", key, notify_flag(problem, "planned"));
+        assert_string_equal(text_of(&found), "machine/2=1 machine/1=0 unit/a=0 unit/b=1 backup/=0 ");
+}
+
+static void test_hidden_facts_are_unknown(void **state) {
+        json_auto_t *sight = look("{'volumes':{'volumes':[{'name':'away'},{'name':'here','present':true}]},"
+                                  "'entrance':{'certificates':{'due':{'order':'due'},'good':{}}}}",
+                                  true);
+        json_auto_t *bare = look("{}", true);
+
+        (void)state;
+        assert_true(notify_sight_knows(sight, "disk/1") && !notify_sight_knows(sight, "disk/2"));
+        assert_true(notify_sight_knows(sight, "copy/here") && !notify_sight_knows(sight, "copy/away"));
+        assert_true(notify_sight_knows(sight, "certificate/good") && !notify_sight_knows(sight, "certificate/due"));
+        assert_false(notify_sight_knows(bare, "copy/here") || notify_sight_knows(bare, "certificate/good"));
+        assert_false(notify_sight_knows(sight, "later-topic/a"));
+}
+
+static void test_old_facts_begin_and_end_nothing(void **state) {
+        json_auto_t *sight = look("{}", false);
+
+        (void)state;
+        assert_int_equal(json_object_size(json_object_get(sight, "problems")), 1);
+        assert_false(notify_sight_knows(sight, "unit/c") || notify_sight_knows(sight, "machine/3"));
+}
+
+int main(void) {
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(test_reboot_explains_only_its_own_problems),
+                cmocka_unit_test(test_hidden_facts_are_unknown),
+                cmocka_unit_test(test_old_facts_begin_and_end_nothing),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
