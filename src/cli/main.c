@@ -16,6 +16,7 @@
 #include "cli/fleet/fleet.h"
 #include "cli/host/host.h"
 #include "cli/machine/machine.h"
+#include "cli/notify/notify.h"
 #include "cli/offsite/offsite.h"
 #include "cli/status/status.h"
 #include "cli/store/store.h"
@@ -55,8 +56,9 @@ static const TopCommand commands[] = {
          fleet_group_main, fleet_verbs, false},
         {"machine", "faering machine", NULL, "list, drain and remove the cluster's machines",
          machine_group_main, machine_group_verbs, false},
-        {"dashboard", "faering dashboard", NULL, "show the cluster in a browser",
+        {"dashboard", "faering dashboard", NULL, "show the cluster in a browser; for alerts, see also notify",
          dashboard_main, NULL, false},
+        {"notify", "faering notify", NULL, NULL, notify_group_main, notify_verbs, false},
         {"volume", "faering volume", NULL, "manage the data that ties units to a machine",
          volume_group_main, volume_verbs, false},
         {"files", "faering files", NULL, "keep secrets and other files for units, encrypted",

@@ -10,7 +10,9 @@
 #include "cli/offsite/notes.h"
 #include "cli/status/report.h"
 #include "cluster/rules/commands.h"
+#include "cluster/rules/keys.h"
 #include "cluster/rules/roster.h"
+#include "notify/records.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
 #define USAGE_TIMEOUT (3 * USEC_PER_SEC) /* a little more than the daemon waits for a connection to another machine */
@@ -83,6 +85,13 @@ static void add_backup(System *system, json_t *facts) {
                 (void)json_object_set_new(facts, "backup", record);
         else if (r == -EBADMSG || r == -ENOTSUP) /* a store that does not answer has been reported */
                 (void)json_object_set_new(facts, "backupTrouble", json_string(error.text));
+}
+
+static void add_notify(System *system, json_t *facts) {
+        _cleanup_keys_ Keys keys = {0};
+
+        if (system_get(system, STORE_HERE, NOTIFY_KEYS, READ_LOCAL, &keys, NULL) == 0 && keys.paths.length > 0)
+                (void)json_object_set_new(facts, "notify", notify_records_parse(&keys.paths, &keys.values));
 }
 
 /* ---- fleet ---- */
@@ -236,6 +245,8 @@ int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {
                 add_backup(system, facts);
         if (host || status.voters_answering > 0) /* a store that does not answer has been reported */
                 (void)json_object_set_new(facts, "offsite", offsite_notes_peek(system));
+        if (report_has_majority(facts))
+                add_notify(system, facts);
         *ret = take_ptr(facts);
         return 0;
 }

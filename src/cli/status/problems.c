@@ -8,6 +8,7 @@
 #include "cli/status/judge.h"
 #include "cli/status/report.h"
 #include "cluster/rules/text.h"
+#include "notify/records.h"
 
 void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next) {
         _cleanup_free_ char *named = text ? machine_names_apply(&judge->names, text) : NULL;
@@ -305,6 +306,7 @@ static void judge_all(Judge *judge) {
         judge_backup(judge);
         judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), cli_number(judge->facts, "now"),
                                              judge->problems, judge->notes) < 0;
+        judge->lacks_memory |= notify_records_judge(json_object_get(judge->facts, "notify"), judge->problems) < 0;
 }
 
 json_t *report_make(const json_t *facts) {

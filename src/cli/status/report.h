@@ -15,6 +15,7 @@
  *     tunnels     the answers of /faering/v1/tunnel, by the machine's ID
  *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
  *     offsite     the notes of cli/offsite/notes.h
+ *     notify      the records of notify/records.h
  */
 #include <jansson.h>
 #include <stdbool.h>

@@ -1,0 +1,50 @@
+#pragma once
+/* "faering notify": a message when the cluster needs somebody (docs/notifications.md). src/notify makes the decisions. */
+#include "cli/offsite/service.h"
+#include "cluster/rules/keys.h"
+#include "notify/fields.h"
+#include "notify/records.h"
+
+#define NOTIFY_PROGRAM "faering notify"
+#define NOTIFY_DIRECTORY "/var/lib/faering/notify"
+
+extern const Verb notify_verbs[];
+
+int notify_group_main(const char *program, int argc, char **argv);
+
+/* A connection to the store, and what was last read from it. */
+typedef struct NotifyStore {
+        System *system;
+        Keys keys;
+        json_t *records; /* see notify/records.h */
+} NotifyStore;
+
+void notify_store_deinit(NotifyStore *store);
+#define _cleanup_notify_store_ _cleanup_(notify_store_deinit)
+
+/* Replaces the keys and the records. After an error the earlier ones stay. */
+int notify_store_read(NotifyStore *store, Freshness freshness, Error *error);
+
+/* For a verb: connects and reads. */
+int notify_store_open(NotifyStore *store, const FleetGroup *group, Freshness freshness, Error *error);
+
+/* Writes a key unless it has changed since it was read, which gives -EEXIST. */
+int notify_store_swap(NotifyStore *store, const char *key, const json_t *value, unsigned ttl, Error *error);
+
+static inline json_t *notify_store_receivers(const NotifyStore *store) {
+        return json_object_get(store->records, "receivers");
+}
+
+/* With NULL any receiver will do. -ENOENT with `error`, which does not repeat the name: somebody may have given the URL instead. */
+int notify_store_check_name(const NotifyStore *store, const char *name, Error *error);
+
+/* A random name for a receiver's ledger or for a test. */
+Key notify_make_id(void);
+
+static inline int64_t notify_now(void) {
+        return clock_wall() / (WallUsec)USEC_PER_SEC;
+}
+
+int notify_verb_add(void *group, int argc, char **argv);
+int notify_verb_remove(void *group, int argc, char **argv);
+int notify_verb_serve(void *group, int argc, char **argv);

@@ -1,0 +1,242 @@
+/* Connects a receiver's ledgers with the store, the disk and the network. A ledger is saved before its message is sent. */
+#include "cli/notify/outlet.h"
+
+#include <dirent.h>
+#include <errno.h>
+
+#include "base/random.h"
+#include "cli/machine/daemons.h"
+#include "cluster/rules/paths.h"
+#include "fleet/files/bundle.h"
+#include "fleet/files/vault.h"
+#include "notify/message.h"
+#include "os/file.h"
+
+enum { RESULT_SEC = 60 };
+
+/* ---- the list ---- */
+
+/* fleet's API would need a majority. */
+static int unseal_url(const char *reference, char **ret, Error *error) {
+        _cleanup_vault_ Vault vault = {.state_dir = MACHINE_FLEET_DATA, .ca_file = MACHINE_AUTHORITY};
+        _cleanup_secret_ Buffer packed = BUFFER_INIT;
+        _cleanup_bundle_ Bundle bundle = {0};
+        int r = store_link_open(&vault.store, "unix://" STORE_SOCKET, NULL, error)
+                        ?: vault_read_bundle(&vault, reference, &packed, error);
+
+        if (r == -ENOENT)
+                return error_set(error, r, "the bundle with its URL was removed; add the URL again");
+        if (r < 0)
+                return error_prefix(error, r, "its URL cannot be unsealed");
+        r = bundle_read(buffer_slice(&packed), &bundle, error);
+        if (r < 0 || bundle.count != 1)
+                return error_set(error, -EBADMSG, "the bundle %s has no URL", reference);
+        *ret = slice_dup(bundle.entries[0].data);
+        return *ret ? 0 : error_set(error, -ENOMEM, "out of memory");
+}
+
+static json_t *new_ledger(void) {
+        return json_pack("{s:i}", "format", NOTIFY_FORMAT);
+}
+
+static Key own_path(const Outlet *outlet) {
+        return key_in(NOTIFY_DIRECTORY, json_text(outlet->receiver, "id"));
+}
+
+static json_t *load_own_ledger(const char *path) {
+        json_auto_t *ledger = json_load_file(path, 0, NULL);
+
+        if (notify_number(ledger, "format") <= NOTIFY_FORMAT)
+                return json_is_object(ledger) ? take_ptr(ledger) : new_ledger();
+        cli_complain(
+                NOTIFY_PROGRAM,
+                "%s has format %lld, and this release reads format %d, so this voter does not report a lost majority",
+                path, notify_number(ledger, "format"), NOTIFY_FORMAT);
+        return NULL;
+}
+
+Outlet *outlet_free(Outlet *outlet) {
+        Outlet *next = outlet->next;
+
+        (void)post_free(outlet->cluster_post);
+        (void)post_free(outlet->own_post);
+        (void)post_free(outlet->test_post);
+        json_decref(outlet->receiver);
+        json_decref(outlet->own_ledger);
+        secret_freep(&outlet->url);
+        free(outlet);
+        return next;
+}
+
+int outlets_update(Outlet **list, const json_t *records) {
+        json_t *receivers = json_object_get(records, "receivers"), *receiver;
+        bool has_new = false;
+        const char *name;
+
+        for (Outlet **link = list; *link;)
+                if (json_equal((*link)->receiver, json_object_get(receivers, (*link)->name)) &&
+                    notify_records_check(records, (*link)->receiver, NULL) == 0)
+                        link = &(*link)->next;
+                else
+                        *link = outlet_free(*link);
+        json_object_foreach (receivers, name, receiver) {
+                Outlet *outlet = *list;
+
+                if (notify_records_check(records, receiver, NULL) < 0) /* "faering status" reports it */
+                        continue;
+                while (outlet && !str_equals(outlet->name, name))
+                        outlet = outlet->next;
+                if (!outlet) {
+                        outlet = malloc(sizeof(*outlet));
+                        if (!outlet)
+                                return -ENOMEM;
+                        *outlet = (Outlet){.next = *list, .receiver = json_incref(receiver)};
+                        TEXT_COPY(outlet->name, name);
+                        outlet->own_ledger = load_own_ledger(own_path(outlet).text);
+                        *list = outlet;
+                        has_new = true;
+                }
+                if (!outlet->url)
+                        (void)unseal_url(json_text(receiver, "bundle"), &outlet->url, &outlet->url_error);
+        }
+        return has_new;
+}
+
+void outlets_sweep_files(const json_t *records) {
+        DIR *directory = opendir(NOTIFY_DIRECTORY);
+
+        if (!directory)
+                return;
+        for (const struct dirent *file = readdir(directory); file; file = readdir(directory))
+                if (notify_records_is_orphan(records, file->d_name))
+                        (void)unlinkat(dirfd(directory), file->d_name, 0);
+        (void)closedir(directory);
+}
+
+/* ---- messages ---- */
+
+/* Starts to send, unless there is no message or the slot is in use. */
+static int send_message(const Outlet *outlet, const json_t *message, Post **slot) {
+        if (!message || *slot)
+                return 0;
+        *slot = post_start(message, json_text(outlet->receiver, "form"), outlet->url, outlet->url_error.text);
+        return *slot ? 0 : -ENOMEM;
+}
+
+static void end_post(const Outlet *outlet, const NotifyOutcome *outcome, Post **slot) {
+        if (*outcome->failure)
+                cli_complain(NOTIFY_PROGRAM, "message %s has not reached %s: %s", outcome->id, outlet->name,
+                             outcome->failure);
+        else
+                cli_complain(NOTIFY_PROGRAM, "message %s has reached %s", outcome->id, outlet->name);
+        *slot = post_free(*slot);
+}
+
+/* Returns the next state of a ledger, or NULL without memory. `before` and `outcome` may be NULL. */
+static json_t *advance(const Outlet *outlet, const json_t *before, const NotifyOutcome *outcome, NotifyLook look,
+                       int64_t *next) {
+        json_auto_t *ledger = before ? json_deep_copy(before) : new_ledger();
+        int64_t wanted;
+
+        look.after = notify_number(outlet->receiver, "after");
+        random_secret(&look.random, sizeof(look.random));
+        if (!ledger || (outcome && notify_ledger_settle(ledger, outcome, look.machine, look.now) < 0) ||
+            notify_ledger_observe(ledger, &look, &wanted) < 0)
+                return NULL;
+        *next = min_of(*next, wanted);
+        return take_ptr(ledger);
+}
+
+/* A disk that is full or broken must not hold the message back. */
+static void save_own_ledger(const Outlet *outlet, const json_t *ledger) {
+        _cleanup_free_ char *text = json_dumps(ledger, JSON_COMPACT);
+        Error error = {"out of memory"};
+
+        if (!text || file_replace(own_path(outlet).text, 0600, slice_from(text), true, &error) < 0)
+                cli_complain(NOTIFY_PROGRAM, "a restart would forget what %s was told: %s", outlet->name, error.text);
+}
+
+int outlet_serve_own(Outlet *outlet, NotifyLook look, int64_t *next) {
+        const NotifyOutcome *outcome = post_outcome(outlet->own_post);
+        json_t *ledger;
+
+        if (!outlet->own_ledger)
+                return 0;
+        ledger = advance(outlet, outlet->own_ledger, outcome, look, next);
+        if (!ledger)
+                return -ENOMEM;
+        if (!json_equal(ledger, outlet->own_ledger))
+                save_own_ledger(outlet, ledger);
+        json_decref(outlet->own_ledger);
+        outlet->own_ledger = ledger;
+        if (outcome)
+                end_post(outlet, outcome, &outlet->own_post);
+        return send_message(outlet, notify_ledger_due(ledger, look.now), &outlet->own_post);
+}
+
+/* -EEXIST: another machine has changed it. A ledger can be too long for a comparison by value, which goes into the URL. */
+static int save_ledger(const NotifyStore *store, const char *id, const json_t *ledger, Error *error) {
+        _cleanup_free_ char *text = ledger ? json_dumps(ledger, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
+        const char *before = keys_value(&store->keys, NOTIFY_LEDGERS, id);
+        const Key key = key_in(NOTIFY_LEDGERS, id);
+        _cleanup_store_reply_ StoreReply reply = {0};
+        _cleanup_vault_ Vault vault = {0};
+        int r;
+
+        if (!text || str_equals(text, before))
+                return text ? 0 : -ENOMEM;
+        r = store_link_open(&vault.store, "unix://" STORE_SOCKET, NULL, error)
+                    ?: vault_get(&vault, key.text, true, &reply, error);
+        if (r < 0 && r != -ENOENT)
+                return r;
+        if (!str_equals(reply.node ? reply.node->value : "", before))
+                return -EEXIST;
+        return vault_swap(&vault, key.text, reply.node ? reply.node->modified : 0, text, error);
+}
+
+int outlet_serve_cluster(Outlet *outlet, NotifyStore *store, NotifyLook look, int64_t *next, Error *error) {
+        const NotifyOutcome *outcome = post_outcome(outlet->cluster_post);
+        json_auto_t *ledger =
+                advance(outlet, notify_records_ledger(store->records, outlet->receiver), outcome, look, next);
+        const int r = save_ledger(store, json_text(outlet->receiver, "id"), ledger, error);
+        const json_t *message = notify_ledger_due(ledger, outlet->works_again ? NOTIFY_NEVER : look.now);
+
+        if (r < 0) /* the outcome waits for the next round */
+                return r;
+        if (outcome) {
+                outlet->unreached = outcome->has_answer ? 0 : outlet->unreached + 1;
+                end_post(outlet, outcome, &outlet->cluster_post);
+        }
+        outlet->works_again = false;
+        return send_message(outlet, message, &outlet->cluster_post);
+}
+
+int outlet_serve_tests(Outlet *outlet, NotifyStore *store, NotifyLook look, Error *error) {
+        const NotifyOutcome *outcome = post_outcome(outlet->test_post);
+        json_auto_t *message = NULL;
+        const char *id;
+        json_t *test;
+
+        if (outcome) {
+                json_t *result = json_pack("{s:s, s:o}", "machine", look.machine, "failure",
+                                           notify_clean_text(outcome->failure));
+                const int r = service_put(store->system, outlet->test_key.text, result, RESULT_SEC, error);
+
+                if (r < 0)
+                        return r;
+                outlet->works_again = !*outcome->failure;
+                end_post(outlet, outcome, &outlet->test_post);
+                return 0;
+        }
+        json_object_foreach (json_object_get(store->records, "tests"), id, test)
+                if (!outlet->test_post && str_equals(json_text(test, "receiver"), outlet->name)) {
+                        outlet->test_key = key_in(NOTIFY_TESTS, id);
+                        random_secret(&look.random, sizeof(look.random));
+                        message = notify_ledger_make_test(&look);
+                        /* A test shows whether the URL would also be there after a restart. */
+                        secret_freep(&outlet->url);
+                        (void)unseal_url(json_text(outlet->receiver, "bundle"), &outlet->url, &outlet->url_error);
+                        return message ? send_message(outlet, message, &outlet->test_post) : -ENOMEM;
+                }
+        return 0;
+}

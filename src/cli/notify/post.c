@@ -1,0 +1,185 @@
+/* Sends with libcurl, which brings the system's CAs, proxies, and passwords in URLs. */
+#include "cli/notify/post.h"
+
+#include <curl/curl.h>
+#include <errno.h>
+#include <openssl/x509.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "cli/notify/wake.h"
+#include "notify/fields.h"
+#include "notify/message.h"
+
+struct Post {
+        CURL *curl;
+        struct curl_slist *headers;
+        pthread_t thread;
+        bool has_thread;
+        atomic_bool is_done, is_cancelled;
+        char answer[64]; /* the beginning of the body */
+        size_t answer_length;
+        NotifyOutcome outcome;
+};
+
+CLEANUP_DEFINE(Post, post_free)
+
+int post_prepare(Error *error) {
+        const CURLcode code = curl_global_init(CURL_GLOBAL_DEFAULT);
+
+        return code == CURLE_OK ? 0 : error_set(error, -EIO, "cannot set up libcurl: %s", curl_easy_strerror(code));
+}
+
+int post_check_url(const char *url, const char **ret_form, Error *error) {
+        char *host = NULL;
+        CURLUcode code;
+        CURLU *parts;
+
+        if (!str_starts_with(url, "https://") && !str_starts_with(url, "http://"))
+                return error_set(error, -EINVAL, "the URL must begin with https:// or http://");
+        if (strlen(url) > POST_URL_MAX)
+                return error_set(error, -EINVAL, "the URL is longer than %d bytes", POST_URL_MAX);
+        if (strstr(url, "://")[strlen("://")] == '/') /* libcurl would take the path for the host */
+                return error_set(error, -EINVAL, "the URL has no host");
+        for (size_t i = 0; url[i]; i++)
+                if ((uint8_t)url[i] <= ' ' || (uint8_t)url[i] > '~' || url[i] == '#')
+                        return error_set(error, -EINVAL, "byte %zu of the URL must be written as %%%02X", i + 1,
+                                         (uint8_t)url[i]);
+        parts = curl_url();
+        code = curl_url_set(parts, CURLUPART_URL, url, 0) ?: curl_url_get(parts, CURLUPART_HOST, &host, 0);
+        curl_url_cleanup(parts);
+        if (code != CURLUE_OK)
+                return error_set(error, -EINVAL, "the URL is not valid: %s", curl_url_strerror(code));
+        *ret_form = notify_form_guess(host);
+        curl_free(host);
+        return 0;
+}
+
+/* A longer body ends the transfer, since the status is all that counts. */
+static size_t on_bytes(char *bytes, size_t size, size_t count, void *userdata) {
+        Post *post = userdata;
+        const size_t length = min_of(size * count, sizeof(post->answer) - post->answer_length);
+
+        memcpy(post->answer + post->answer_length, bytes, length);
+        post->answer_length += length;
+        return length;
+}
+
+static int on_progress(void *userdata, curl_off_t to_get, curl_off_t got, curl_off_t to_send, curl_off_t sent) {
+        (void)to_get;
+        (void)got;
+        (void)to_send;
+        (void)sent;
+        return ((Post *)userdata)->is_cancelled;
+}
+
+/* libcurl's detailed text names the host, which is the secret part of some URLs. */
+static int explain_silence(CURL *curl, CURLcode code, Error *error) {
+        long number = 0;
+
+        switch (code) {
+        case CURLE_OPERATION_TIMEDOUT:
+                (void)curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &number);
+                return error_set(error, -EIO, "%s within %d s",
+                                 number > 0 ? "the receiver has not answered" : "no connection was made",
+                                 POST_TIMEOUT_SEC);
+        case CURLE_COULDNT_RESOLVE_HOST:
+                return error_set(error, -EIO, "the URL's host name cannot be resolved");
+        case CURLE_COULDNT_CONNECT:
+                (void)curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &number);
+                return error_set_errno(error, number > 0 ? (int)-number : -EHOSTUNREACH, "cannot connect");
+        case CURLE_PEER_FAILED_VERIFICATION:
+                (void)curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &number);
+                return error_set(error, -EIO, "the receiver's certificate is not trusted: %s",
+                                 number > X509_V_ERR_UNSPECIFIED ? X509_verify_cert_error_string(number)
+                                                                 : "it is for another name, or of an unknown CA");
+        default:
+                return error_set(error, -EIO, "%s", curl_easy_strerror(code));
+        }
+}
+
+static void finish(Post *post, const char *failure) {
+        TEXT_COPY(post->outcome.failure, failure);
+        post->is_done = true;
+        wake_up();
+}
+
+static void *run(void *userdata) {
+        Post *post = userdata;
+        const CURLcode code = curl_easy_perform(post->curl);
+        Error error = ERROR_NONE;
+        curl_off_t retry_after = 0;
+        long status = 0;
+
+        (void)curl_easy_getinfo(post->curl, CURLINFO_RESPONSE_CODE, &status);
+        (void)curl_easy_getinfo(post->curl, CURLINFO_RETRY_AFTER, &retry_after);
+        post->outcome.has_answer = status >= 200;
+        post->outcome.retry_after = retry_after;
+        if (status < 200)
+                (void)explain_silence(post->curl, code, &error);
+        else if (status >= 300)
+                (void)error_set(&error, -EIO, "the receiver answers with HTTP status %ld (%s)", status,
+                                notify_explain_refusal(status, (Slice){post->answer, post->answer_length}));
+        finish(post, error.text);
+        return NULL;
+}
+
+static int set_options(Post *post, const char *url, const NotifyRequest *request) {
+        CURL *curl = post->curl;
+
+        for (size_t i = 0; i < request->headers.length; i++) {
+                struct curl_slist *longer = curl_slist_append(post->headers, request->headers.items[i]);
+
+                if (!longer)
+                        return -ENOMEM;
+                post->headers = longer;
+        }
+        if (curl_easy_setopt(curl, CURLOPT_URL, url) != CURLE_OK ||
+            curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK ||
+            curl_easy_setopt(curl, CURLOPT_USERAGENT, "faering/" FAERING_VERSION) != CURLE_OK ||
+            curl_easy_setopt(curl, CURLOPT_COPYPOSTFIELDS, request->body) != CURLE_OK)
+                return -ENOMEM;
+        (void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, post->headers);
+        (void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+        (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)POST_TIMEOUT_SEC);
+        (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
+        (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, post);
+        (void)curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
+        (void)curl_easy_setopt(curl, CURLOPT_XFERINFODATA, post);
+        (void)curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+        return 0;
+}
+
+Post *post_start(const json_t *message, const char *form, const char *url, const char *why_not) {
+        _cleanup_(notify_request_deinit) NotifyRequest request = {0};
+        _cleanup_(post_freep) Post *post = calloc(1, sizeof(*post));
+
+        if (!post)
+                return NULL;
+        TEXT_COPY(post->outcome.id, json_text(message, "id"));
+        if (!url) {
+                finish(post, why_not);
+                return take_ptr(post);
+        }
+        post->curl = curl_easy_init();
+        if (!post->curl || notify_request_make(message, form, &request) < 0 || set_options(post, url, &request) < 0)
+                return NULL;
+        post->has_thread = pthread_create(&post->thread, NULL, run, post) == 0;
+        return post->has_thread ? take_ptr(post) : NULL;
+}
+
+const NotifyOutcome *post_outcome(const Post *post) {
+        return post && post->is_done ? &post->outcome : NULL;
+}
+
+Post *post_free(Post *post) {
+        if (!post)
+                return NULL;
+        post->is_cancelled = true;
+        if (post->has_thread)
+                (void)pthread_join(post->thread, NULL);
+        curl_easy_cleanup(post->curl);
+        curl_slist_free_all(post->headers);
+        free(post);
+        return NULL;
+}

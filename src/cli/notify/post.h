@@ -1,0 +1,23 @@
+#pragma once
+/* One attempt to deliver a message. Each has a thread, so a receiver that hangs delays nothing else. No text here has a part of the URL. */
+#include "base/error.h"
+#include "notify/ledger.h"
+
+enum { POST_TIMEOUT_SEC = 15, POST_URL_MAX = 4096 };
+
+typedef struct Post Post;
+
+/* Call it once, before there are threads. */
+int post_prepare(Error *error);
+
+/* -EINVAL with `error`. *ret_form is what the URL's host suggests. */
+int post_check_url(const char *url, const char **ret_form, Error *error);
+
+/* Copies its arguments, and calls wake_up() at the end. Without `url` it fails at once, with `why_not`. NULL without memory. */
+Post *post_start(const json_t *message, const char *form, const char *url, const char *why_not);
+
+/* NULL while it is under way, or if `post` is NULL. */
+const NotifyOutcome *post_outcome(const Post *post);
+
+/* Cancels it if it is under way, which can take a second. Takes NULL, and returns NULL. */
+Post *post_free(Post *post);

@@ -1,0 +1,249 @@
+/* "faering notify add" and "remove". The first receiver brings the unit, and the last takes it away. Both can be repeated after an interruption. */
+#include <errno.h>
+
+#include "base/encode.h"
+#include "cli/app/app.h"
+#include "cli/files/files.h"
+#include "cli/notify/notify.h"
+#include "cli/notify/post.h"
+#include "cli/offsite/notes.h"
+#include "notify/message.h"
+
+enum { AFTER_DEFAULT_SEC = 60, AFTER_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 };
+
+/* Each URL is a version of this bundle. No unit names it, so no worker can get it. */
+#define URL_BUNDLE "faering-notify.url"
+
+/* The unit names this bundle only so that it stays away from machines without secrets, and from those with version 0.2.0. */
+#define UNIT_BUNDLE "faering-notify"
+
+#define UNIT_TEXT                                                                                                      \
+        "[Unit]\nDescription=Sends a message when the cluster needs attention\nStartLimitIntervalSec=0\n\n"            \
+        "[Service]\nEnvironmentFile=-/etc/faering/notify.env\nExecStart=faering --context=default notify serve\n"      \
+        "Restart=always\nRestartSec=2s\n\n"                                                                            \
+        "[X-Fleet]\nGlobal=true\nFiles=%s\n"
+
+static int start_unit(FleetGroup *group, Error *error) {
+        _cleanup_free_ char *bundle = NULL, *text = NULL;
+        const int r = service_seal(group, UNIT_BUNDLE, "format", slice_from("1\n"), &bundle, error);
+
+        if (r < 0)
+                return r;
+        text = str_printf(UNIT_TEXT, bundle);
+        return service_start(group, NOTIFY_UNIT, text, error);
+}
+
+/* Somebody may have removed it already. */
+static int remove_bundle(FleetGroup *group, const char *bundle, Error *error) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+        if (!str_starts_with(bundle, UNIT_BUNDLE))
+                return 0;
+        return service_from_fleet(app_request(group, "DELETE", NULL, &answer, "/faering/v1/files/%s", bundle), error);
+}
+
+/* ---- add ---- */
+
+typedef struct Adding {
+        FleetGroup *group;
+        NotifyStore store;
+        char *name, *form, *after_text, *url, *bundle;
+        const char *guessed_form;
+        json_int_t after;
+} Adding;
+
+static void adding_deinit(Adding *adding) {
+        notify_store_deinit(&adding->store);
+        free(adding->name);
+        free(adding->form);
+        free(adding->after_text);
+        free(adding->bundle);
+        secret_freep(&adding->url);
+}
+
+static int read_url(char **ret, Error *error) {
+        _cleanup_secret_ Buffer input = BUFFER_INIT;
+        const bool is_typed = isatty(STDIN_FILENO);
+        Slice url;
+
+        if (is_typed)
+                (void)fputs("URL: ", stderr);
+        for (int c = getchar(); c != EOF && !(is_typed && c == '\n'); c = getchar()) {
+                if (buffer_length(&input) > POST_URL_MAX + strlen("\r\n"))
+                        return error_set(error, -EINVAL, "the URL is longer than %d bytes", POST_URL_MAX);
+                if (buffer_append_byte(&input, (char)c) < 0)
+                        return -ENOMEM;
+        }
+        url = slice_trim(text_skip_mark(buffer_text(&input)));
+        if (url.length == 0 || memchr(url.data, '\n', url.length) || memchr(url.data, '\0', url.length))
+                return error_set(error, -EINVAL, "add needs one URL, as an argument or as one line of standard input");
+        *ret = slice_dup(url);
+        return *ret ? 0 : -ENOMEM;
+}
+
+/* No error repeats a value, because the URL may have slipped into its place. */
+static int check_input(Adding *adding, const char *argument, Error *error) {
+        int r;
+
+        if (adding->name && !notify_name_is_valid(adding->name))
+                return error_set(error, -EINVAL,
+                                 "--name: expected up to %d lower-case letters, digits, - and _, such as on-call",
+                                 NOTIFY_NAME_MAX);
+        if (adding->form && !notify_form_is_known(adding->form))
+                return error_set(error, -EINVAL, "--format: expected json, ntfy or slack");
+        if (!service_read_span(adding->after_text, 1, AFTER_MAX_SEC, &adding->after))
+                return error_set(error, -EINVAL, "--after: expected a time from 1s to 1d, such as 5min");
+        r = str_equals(argument, "-") ? read_url(&adding->url, error) : option_default(&adding->url, argument);
+        return r < 0 ? r : post_check_url(adding->url, &adding->guessed_form, error);
+}
+
+/* Equal URLs have the same bundle. Without --name, a new receiver is called after its form. */
+static int choose_name(const Adding *adding, Key *ret, Error *error) {
+        json_t *receivers = notify_store_receivers(&adding->store), *receiver;
+        const char *form = adding->form ?: adding->guessed_form, *name;
+
+        json_object_foreach (receivers, name, receiver) {
+                if (!str_equals(json_text(receiver, "bundle"), adding->bundle))
+                        continue;
+                if (adding->name && !str_equals(adding->name, name))
+                        return error_set(error, -EINVAL, "the receiver %s has this URL already", name);
+                TEXT_COPY(ret->text, name);
+                return 0;
+        }
+        if (json_object_get(receivers, adding->name))
+                return remove_bundle(adding->group, adding->bundle, error)
+                               ?: error_set(error, -EINVAL,
+                                            "the receiver %s has another URL; choose another name, or run \"faering "
+                                            "notify remove %s\" first",
+                                            adding->name, adding->name);
+        TEXT_COPY(ret->text, adding->name ?: form);
+        for (unsigned number = 2; json_object_get(receivers, ret->text); number++)
+                (void)snprintf(ret->text, sizeof(ret->text), "%s-%u", form, number);
+        return 0;
+}
+
+/* -EEXIST: another command has written that receiver meanwhile. */
+static int store_receiver(Adding *adding, Error *error) {
+        const Key id = notify_make_id();
+        json_auto_t *receiver = NULL;
+        const json_t *before;
+        Key name;
+        int r = notify_store_read(&adding->store, READ_QUORUM, error) ?: choose_name(adding, &name, error);
+
+        if (r < 0)
+                return r;
+        before = json_object_get(notify_store_receivers(&adding->store), name.text);
+        r = before ? notify_records_check(adding->store.records, before, error) : 0;
+        if (r < 0)
+                return error_prefix(error, r, "cannot change the receiver %s", name.text);
+        receiver = json_pack("{s:i, s:s, s:s, s:s, s:I}", "format", NOTIFY_FORMAT, "id", before ? json_text(before, "id") : id.text,
+                             "bundle", adding->bundle, "form", adding->form ?: before ? json_text(before, "form") : adding->guessed_form,
+                             "after", adding->after ?: notify_number(before, "after") ?: AFTER_DEFAULT_SEC);
+        r = notify_store_swap(&adding->store, key_in(NOTIFY_RECEIVERS, name.text).text, receiver, 0, error);
+        if (r < 0)
+                return r;
+        printf("%s the receiver %s. It gets a message in the format %s when a problem has lasted %s.\n"
+               "\"faering notify test %s\" tries it.\n",
+               before ? "Updated" : "Added", name.text, json_text(receiver, "form"),
+               offsite_interval(notify_number(receiver, "after")).text, name.text);
+        return 0;
+}
+
+static int await_sender(NotifyStore *store, Error *error) {
+        const Usec end = clock_monotonic() + SENDER_WAIT_SEC * USEC_PER_SEC;
+
+        while (clock_monotonic() < end) {
+                const int r = notify_store_read(store, READ_QUORUM, error);
+
+                if (r < 0 || json_object_get(store->records, "sender"))
+                        return r;
+                system_sleep(store->system, BOARD_PAUSE);
+        }
+        return error_set(error, -ETIMEDOUT, "no machine sends yet; \"faering fleet status " NOTIFY_UNIT "\" says why");
+}
+
+static int add(Adding *adding, Error *error) {
+        int r = notify_store_open(&adding->store, adding->group, READ_QUORUM, error)
+                        ?: service_seal(adding->group, URL_BUNDLE, "url", slice_from(adding->url), &adding->bundle,
+                                        error);
+
+        if (r < 0)
+                return r;
+        do
+                r = store_receiver(adding, error);
+        while (r == -EEXIST);
+        if (r < 0)
+                return r;
+        return start_unit(adding->group, error) ?: await_sender(&adding->store, error);
+}
+
+int notify_verb_add(void *group, int argc, char **argv) {
+        _cleanup_(adding_deinit) Adding adding = {.group = group};
+        const Option options[] = {
+                {"name", 0, OPTION_STRING, "NAME", NULL, "the receiver's name (default: that of its format)",
+                 &adding.name, NULL},
+                {"format", 0, OPTION_STRING, "FORMAT", NULL,
+                 "json, ntfy or slack (default: slack for hooks.slack.com, ntfy for ntfy.*, else json)", &adding.form,
+                 NULL},
+                {"after", 0, OPTION_STRING, "TIME", NULL,
+                 "report a problem when it has lasted this long (default: 1min)", &adding.after_text, NULL},
+                {0},
+        };
+        _cleanup_string_list_ StringList arguments = {0};
+        Error error = ERROR_NONE;
+        int r = files_parse(group, &(FilesUsage){options, 0, 1}, argc, argv, &arguments);
+
+        if (r != 0)
+                return max_of(r, 0);
+        r = check_input(&adding, arguments.length > 0 ? arguments.items[0] : "-", &error);
+        if (r == -EINVAL) {
+                fleet_complain(group, "%s", error.text);
+                return CLI_USAGE;
+        }
+        return service_end(group, r ?: add(&adding, &error), &error);
+}
+
+/* ---- remove ---- */
+
+static int remove_unit(FleetGroup *group, Error *error) {
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const int r =
+                service_from_fleet(app_request(group, "DELETE", NULL, &answer, "/fleet/v1/units/" NOTIFY_UNIT), error);
+
+        return r ?: service_remove_bundles(group, UNIT_BUNDLE, "", error);
+}
+
+/* The receiver's key goes last. */
+static int remove_receiver(FleetGroup *group, const char *name, Error *error) {
+        _cleanup_notify_store_ NotifyStore store = {0};
+        int r = notify_store_open(&store, group, READ_QUORUM, error) ?: notify_store_check_name(&store, name, error);
+        const json_t *receiver = json_object_get(notify_store_receivers(&store), name);
+        const bool is_last = json_object_size(notify_store_receivers(&store)) == 1;
+
+        if (r < 0)
+                return r;
+        if (notify_records_check(store.records, receiver, error) == -ENOTSUP)
+                return error_prefix(error, -ENOTSUP, "cannot remove the receiver %s", name);
+        r = remove_bundle(group, json_text(receiver, "bundle"), error) ?: is_last ? remove_unit(group, error) : 0;
+        if (r < 0)
+                return r;
+        r = system_clear(store.system, STORE_HERE, key_in(NOTIFY_RECEIVERS, name).text, error)
+                    ?: notify_store_read(&store, READ_QUORUM, error);
+        if (r < 0)
+                return r;
+        printf("Removed the receiver %s.\n", name);
+        /* Another command may have added or removed one meanwhile. */
+        if (json_object_size(notify_store_receivers(&store)) > 0)
+                return is_last ? start_unit(group, error) : 0;
+        printf("The cluster sends no more messages.\n");
+        return (is_last ? 0 : remove_unit(group, error)) ?: system_clear(store.system, STORE_HERE, NOTIFY_STATE, error);
+}
+
+int notify_verb_remove(void *group, int argc, char **argv) {
+        _cleanup_string_list_ StringList arguments = {0};
+        Error error = ERROR_NONE;
+        const int code = files_parse(group, &(FilesUsage){NULL, 1, 1}, argc, argv, &arguments);
+
+        return code != 0 ? max_of(code, 0)
+                         : service_end(group, remove_receiver(group, arguments.items[0], &error), &error);
+}

@@ -1,0 +1,257 @@
+/* The table of verbs, their access to the store, and the two verbs that change no setting: "list" and "test". */
+#include <errno.h>
+
+#include "base/random.h"
+#include "cli/files/files.h"
+#include "cli/group.h"
+#include "cli/notify/notify.h"
+#include "cli/offsite/notes.h"
+#include "notify/message.h"
+
+/* Enough for another voter to take over from a dead sender, and for a receiver that hangs. */
+enum { TEST_SEC = 60 };
+
+/* ---- the store ---- */
+
+void notify_store_deinit(NotifyStore *store) {
+        (void)system_free(store->system);
+        keys_deinit(&store->keys);
+        json_decref(store->records);
+}
+
+int notify_store_read(NotifyStore *store, Freshness freshness, Error *error) {
+        _cleanup_keys_ Keys keys = {0};
+        const int r = system_get(store->system, STORE_HERE, NOTIFY_KEYS, freshness, &keys, error);
+        json_t *records = r < 0 ? NULL : notify_records_parse(&keys.paths, &keys.values);
+
+        if (!records)
+                return r < 0 ? r : -ENOMEM;
+        json_decref(store->records);
+        store->records = records;
+        string_list_swap(&store->keys.paths, &keys.paths);
+        string_list_swap(&store->keys.values, &keys.values);
+        return 0;
+}
+
+int notify_store_open(NotifyStore *store, const FleetGroup *group, Freshness freshness, Error *error) {
+        return service_open_store(group, &store->system, error) ?: notify_store_read(store, freshness, error);
+}
+
+int notify_store_swap(NotifyStore *store, const char *key, const json_t *value, unsigned ttl, Error *error) {
+        _cleanup_free_ char *text = value ? json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
+        const char *before = NULL;
+
+        if (!text)
+                return -ENOMEM;
+        for (size_t i = 0; i < store->keys.paths.length; i++)
+                if (str_equals(store->keys.paths.items[i], key))
+                        before = store->keys.values.items[i];
+        return system_swap(store->system, STORE_HERE, key, before, text, ttl, error);
+}
+
+int notify_store_check_name(const NotifyStore *store, const char *name, Error *error) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        const char *known;
+        json_t *receiver;
+
+        json_object_foreach (notify_store_receivers(store), known, receiver) {
+                if (!name || str_equals(name, known))
+                        return 0;
+                text_list(&names, known);
+        }
+        if (buffer_length(&names) == 0)
+                return error_set(error, -ENOENT, "this cluster has no receiver; \"faering notify add\" gives it one");
+        return error_set(error, -ENOENT, "no receiver has that name; the names are: %s", text_of(&names));
+}
+
+Key notify_make_id(void) {
+        unsigned long long random;
+        Key id;
+
+        random_secret(&random, sizeof(random));
+        (void)snprintf(id.text, sizeof(id.text), "%016llx", random);
+        return id;
+}
+
+/* ---- list ---- */
+
+static json_t *describe_receivers(const NotifyStore *store) {
+        json_auto_t *rows = json_array();
+        const char *name;
+        json_t *receiver;
+
+        json_object_foreach (notify_store_receivers(store), name, receiver) {
+                const json_t *ledger = notify_records_ledger(store->records, receiver);
+                Error error = ERROR_NONE;
+                const char *failure = notify_records_check(store->records, receiver, &error) < 0
+                                              ? error.text
+                                              : json_text(ledger, "failure");
+
+                if (json_array_append_new(
+                            rows, json_pack("{s:s, s:s, s:I, s:O?, s:s}", "name", name, "format",
+                                            json_text(receiver, "form"), "afterSec", notify_number(receiver, "after"),
+                                            "delivered", json_object_get(ledger, "delivered"), "failure", failure)) < 0)
+                        return NULL;
+        }
+        return json_pack("{s:O?, s:O}", "sender", json_object_get(json_object_get(store->records, "sender"), "machine"),
+                         "receivers", rows);
+}
+
+static void print_receivers(const json_t *all, bool legend) {
+        static const char *const header[] = {"NAME", "FORMAT", "AFTER", "LAST MESSAGE", "FAILURE"};
+        _cleanup_table_ Table table = {0};
+        const json_t *row;
+        size_t i;
+
+        table_init(&table, ARRAY_SIZE(header));
+        for (i = 0; i < ARRAY_SIZE(header); i++)
+                (void)table_add(&table, header[i]);
+        json_array_foreach (json_object_get(all, "receivers"), i, row) {
+                const NotifyTime delivered = notify_time(notify_number(row, "delivered"));
+
+                (void)table_add(&table, cli_text(row, "name"));
+                (void)table_add(&table, cli_text(row, "format"));
+                (void)table_add(&table, offsite_interval(cli_number(row, "afterSec")).text);
+                (void)table_add(&table, cli_number(row, "delivered") ? delivered.text : "-");
+                (void)table_add(&table, *cli_text(row, "failure") ? cli_text(row, "failure") : "-");
+        }
+        table_print(&table, TABLE_SPACES, legend);
+        if (legend && i > 0)
+                printf("%s sends the messages.\n", *cli_text(all, "sender") ? cli_text(all, "sender") : "No machine");
+}
+
+static int verb_list(void *group, int argc, char **argv) {
+        bool as_json = false, no_legend = false;
+        const Option options[] = {
+                {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "print only the receivers", &no_legend, NULL},
+                FLEET_FORM_OPTION(as_json),
+                {0}};
+        _cleanup_string_list_ StringList arguments = {0};
+        _cleanup_notify_store_ NotifyStore store = {0};
+        json_auto_t *all = NULL;
+        Error error = ERROR_NONE;
+        int r = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+
+        if (r != 0)
+                return max_of(r, 0);
+        r = notify_store_open(&store, group, READ_LOCAL, &error);
+        all = r < 0 ? NULL : describe_receivers(&store);
+        if (!all)
+                return service_end(group, r ?: -ENOMEM, &error);
+        if (as_json)
+                return cli_print_json(take_ptr(all));
+        print_receivers(all, !no_legend);
+        return CLI_OK;
+}
+
+/* ---- test ---- */
+
+typedef struct Testing {
+        NotifyStore store;
+        json_t *awaited; /* a receiver's name → the ID of its test */
+        bool has_failed;
+} Testing;
+
+static void testing_deinit(Testing *testing) {
+        notify_store_deinit(&testing->store);
+        json_decref(testing->awaited);
+}
+
+static int request_test(Testing *testing, const char *name, const json_t *receiver, Error *error) {
+        const Key id = notify_make_id();
+
+        if (notify_records_check(testing->store.records, receiver, error) < 0) {
+                cli_complain(NOTIFY_PROGRAM, "%s cannot be used: %s", name, error->text);
+                testing->has_failed = true;
+                return 0;
+        }
+        if (json_object_set_new(testing->awaited, name, json_string(id.text)) < 0)
+                return -ENOMEM;
+        return service_put(testing->store.system, key_in(NOTIFY_TESTS, id.text).text,
+                           json_pack("{s:s}", "receiver", name), TEST_SEC, error);
+}
+
+static void print_results(Testing *testing) {
+        const char *name;
+        json_t *id;
+        void *next;
+
+        json_object_foreach_safe(testing->awaited, next, name, id) {
+                const json_t *result =
+                        json_object_get(json_object_get(testing->store.records, "tests"), json_string_value(id));
+                const char *machine = cli_text(result, "machine"), *failure = cli_text(result, "failure");
+
+                if (!*machine)
+                        continue;
+                if (*failure)
+                        cli_complain(NOTIFY_PROGRAM, "%s could not send to %s: %s", machine, name, failure);
+                else
+                        printf("%s has sent a test message to %s.\n", machine, name);
+                cli_flush();
+                testing->has_failed |= *failure != '\0';
+                (void)json_object_del(testing->awaited, name);
+        }
+}
+
+/* `only` may be NULL. */
+static int test(Testing *testing, FleetGroup *group, const char *only, Error *error) {
+        const Usec end = clock_monotonic() + TEST_SEC * USEC_PER_SEC;
+        NotifyStore *store = &testing->store;
+        const char *name;
+        json_t *receiver;
+        int r = notify_store_open(store, group, READ_QUORUM, error) ?: notify_store_check_name(store, only, error);
+
+        if (r < 0)
+                return r;
+        /* fleet tells a worker or a read-only client what it lacks. The store would only ask for authentication. */
+        r = service_from_fleet(files_request(group, &(FilesRequest){.method = "GET", .resource = "files"}, NULL),
+                               error);
+        if (r < 0)
+                return r;
+        json_object_foreach (notify_store_receivers(store), name, receiver) {
+                r = !only || str_equals(only, name) ? request_test(testing, name, receiver, error) : 0;
+                if (r < 0)
+                        return r;
+        }
+        while (json_object_size(testing->awaited) > 0) {
+                if (clock_monotonic() > end)
+                        return error_set(error, -ETIMEDOUT,
+                                         "no machine has sent the test within %d s; \"faering fleet status " NOTIFY_UNIT
+                                         "\" says why",
+                                         TEST_SEC);
+                system_sleep(store->system, BOARD_PAUSE);
+                r = notify_store_read(store, READ_LOCAL, error);
+                if (r < 0)
+                        return r;
+                print_results(testing);
+        }
+        return 0;
+}
+
+static int verb_test(void *group, int argc, char **argv) {
+        _cleanup_(testing_deinit) Testing testing = {.awaited = json_object()};
+        _cleanup_string_list_ StringList arguments = {0};
+        Error error = ERROR_NONE;
+        int r = files_parse(group, &(FilesUsage){.most = 1}, argc, argv, &arguments);
+
+        if (r != 0)
+                return max_of(r, 0);
+        r = test(&testing, group, arguments.length > 0 ? arguments.items[0] : NULL, &error);
+        return service_end(group, r, &error) ?: testing.has_failed ? CLI_FAILED : CLI_OK;
+}
+
+const Verb notify_verbs[] = {
+        {"add", "[URL]", "send messages to URL; without one, it is read from standard input", notify_verb_add,
+         "add --name phone"},
+        {"list", "", "list the receivers, and whether messages reach them", verb_list, "list"},
+        {"test", "[NAME]", "have the cluster send a test message to one receiver, or to all", verb_test, "test phone"},
+        {"remove", "NAME", "stop sending to a receiver, and forget its URL", notify_verb_remove, "remove phone"},
+        {"serve", "", "watch the cluster and send; " NOTIFY_UNIT " runs this on each voter", notify_verb_serve,
+         "serve"},
+        {0},
+};
+
+int notify_group_main(const char *program, int argc, char **argv) {
+        return fleet_group_main_of(notify_verbs, "Sends a message when the cluster needs you, and when that is over.",
+                                   program, argc, argv);
+}

@@ -1,0 +1,83 @@
+/* The service sleeps on one eventfd, and threads that wait for the store and for fleet write to it. */
+#include "cli/notify/wake.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <sys/eventfd.h>
+
+#include "cli/notify/notify.h"
+
+/* A busy cluster changes all the time, and each look asks all machines. */
+#define CHANGE_PAUSE (3 * USEC_PER_SEC)
+#define CHANGE_TIMEOUT (70 * USEC_PER_SEC)
+
+static int wake_fd = -1;
+static atomic_bool has_changed;
+
+int wake_begin(Error *error) {
+        wake_fd = eventfd(0, EFD_CLOEXEC);
+        return wake_fd < 0 ? error_set_errno(error, -errno, "cannot wait for the store") : 0;
+}
+
+void wake_up(void) {
+        (void)eventfd_write(wake_fd, 1);
+}
+
+void wake_sleep(int64_t seconds) {
+        struct pollfd wanted = {.fd = wake_fd, .events = POLLIN};
+        eventfd_t count;
+
+        if (poll(&wanted, 1, seconds > 0 ? (int)seconds * 1000 : 0) > 0)
+                (void)eventfd_read(wake_fd, &count);
+}
+
+bool wake_take_change(void) {
+        return atomic_exchange(&has_changed, false);
+}
+
+static int on_keys(const Keys *keys, Error *error) {
+        (void)keys;
+        (void)error;
+        wake_up();
+        return 0;
+}
+
+/* Returns fleet's count of changes, or 0 if it does not answer. */
+static long long await_change(FleetGroup *group, long long number) {
+        _cleanup_free_ char *target = str_printf("/faering/v1/changes?wait=60&since=%lld", number);
+        const HttpCallSpec spec = {.url = &group->endpoint, .target = target, .head_timeout = CHANGE_TIMEOUT};
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+
+        if (!target || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
+                return 0;
+        return cli_number(answer.json, "number");
+}
+
+static void *follow_fleet(void *group) {
+        for (long long known = 0;;) {
+                const long long number = await_change(group, known);
+
+                if (number != known && !atomic_exchange(&has_changed, true))
+                        wake_up();
+                known = number;
+                system_sleep(NULL, CHANGE_PAUSE);
+        }
+        return NULL;
+}
+
+int wake_follow(System *system, Error *error) {
+        static FleetGroup group;
+        pthread_t thread;
+        int r;
+
+        r = fleet_group_init(&group, NOTIFY_PROGRAM) == 0 ? fleet_group_connect(&group, error) : -ENOMEM;
+        if (r < 0)
+                return r;
+        r = -pthread_create(&thread, NULL, follow_fleet, &group);
+        if (r < 0)
+                return error_set_errno(error, r, "cannot follow fleet");
+        (void)pthread_detach(thread);
+        return system_follow(system, NOTIFY_KEYS, on_keys, error);
+}
