@@ -27,6 +27,7 @@ units = [
   'faering-fleet.service',
   'faering-fleetlock.service',
   'faering-join.service',
+  'faering-notify-boot.service',
   'faering-store.service',
   'locksmithd.service',
   'update-engine.service',
@@ -37,6 +38,7 @@ meson.add_install_script('after-install.sh', get_option('prefix') / 'lib/sysuser
 subdir('dashboard')
 subdir('examples')
 subdir('grafana')
+subdir('prometheus')
 
 # Not by default: other packages may have files of these names.
 if get_option('old_names')

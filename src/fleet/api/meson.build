@@ -19,6 +19,8 @@ fleet_api_sources = files(
   'json-shape.c',
   'logs.c',
   'machines.c',
+  'metrics-backups.c',
+  'metrics-troubles.c',
   'metrics.c',
   'network.c',
   'old-clients.c',

@@ -2,7 +2,7 @@
 #include <inttypes.h>
 
 #include "base/metrics-text.h"
-#include "fleet/api/handlers.h"
+#include "fleet/api/metrics.h"
 
 static const char *const active_words[] = {"active", "activating", "deactivating", "failed", "inactive", "reloading"};
 
@@ -41,6 +41,14 @@ static void write_units(const FleetApi *api, Buffer *text) {
                                     active[i]);
 }
 
+void fleet_metrics_respond(HttpRequest *request, const Buffer *text) {
+        if (buffer_failed(text))
+                fleet_fail(request, 500, "out of memory");
+        else
+                http_respond(request, 200, "Content-Type: " METRICS_TYPE "\r\nServer: fleetd/" FAERING_VERSION "\r\n",
+                             buffer_slice(text));
+}
+
 void fleet_metrics_handle(FleetApi *api, HttpRequest *request, const char *path) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
@@ -56,9 +64,11 @@ void fleet_metrics_handle(FleetApi *api, HttpRequest *request, const char *path)
         write_machines(api, &text);
         write_units(api, &text);
         metrics_process(&text);
-        if (buffer_failed(&text))
+        /* A machine that is cut off would report what was true long ago. */
+        if (!registry_is_readable(api->registry) || !api->registered(api->userdata))
+                fleet_metrics_respond(request, &text);
+        else if (fleet_metrics_write_troubles(api, &text) < 0)
                 fleet_fail(request, 500, "out of memory");
         else
-                http_respond(request, 200, "Content-Type: " METRICS_TYPE "\r\nServer: fleetd/" FAERING_VERSION "\r\n",
-                             buffer_slice(&text));
+                fleet_metrics_finish_with_backups(api, request, &text);
 }

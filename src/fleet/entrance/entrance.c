@@ -315,6 +315,10 @@ void entrance_run(Entrance *entrance, bool leads, Usec now) {
                 (void)uv_timer_start(&entrance->timer, on_timer, (entrance->next - now) / USEC_PER_MSEC + 1, 0);
 }
 
+const json_t *entrance_state(const Entrance *entrance) {
+        return entrance->state;
+}
+
 void entrance_routes_changed(Entrance *entrance) {
         entrance->needs_plan = entrance->needs_steering = true;
         entrance->load.not_before = 0;

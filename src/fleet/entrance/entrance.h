@@ -37,6 +37,9 @@ void entrance_run(Entrance *entrance, bool leads, Usec now);
 /* Borrowed; may be NULL. */
 const json_t *entrance_routes(const Entrance *entrance);
 
+/* Borrowed. NULL unless this machine runs the entrance or leads. */
+const json_t *entrance_state(const Entrance *entrance);
+
 /* Says what keeps the entrance from running on any machine, as far as this one can tell. */
 int entrance_check(const Entrance *entrance, Error *error);
 
