@@ -1,0 +1,41 @@
+"""Notifications on local machines, which have no systemd and no list of machines."""
+import contextlib
+import ctypes
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from fleets import wait_for
+from hosts import CLONE_NEWNET
+from machines import Machines
+from receivers import receiving
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root")
+
+
+@contextlib.contextmanager
+def network_of(pid: int) -> Iterator[None]:
+    libc = ctypes.CDLL(None)
+    with open("/proc/thread-self/ns/net", "rb") as before, open(f"/proc/{pid}/ns/net", "rb") as there:
+        assert libc.setns(there.fileno(), CLONE_NEWNET) == 0
+        try:
+            yield
+        finally:
+            assert libc.setns(before.fileno(), CLONE_NEWNET) == 0
+
+
+def test_a_machine_dies_and_returns(tmp_path: Path) -> None:
+    with Machines(tmp_path) as machines, receiving(lambda: network_of(machines.status()["m1"]["pid"]), "10.66.0.11") as receiver:
+        wait_for("all is well", lambda: machines.sh("m1", "faering status --check"))
+        machines.sh("m1", f"faering notify add {receiver.url()} --after 4s")
+        lost = "m3" if machines.sh("m2", "faering notify test").startswith("m2") else "m2"
+        machines.write("m1", "/root/tied.service", f"[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nMachineName={lost}\n")
+        machines.sh("m1", "faering fleet start /root/tied.service")
+        machines.pull_plug(lost)
+        receiver.wait("problems", "unit", "tied.service")
+        receiver.wait("problems", "machine", lost)
+        assert not receiver.about("over", "machine", lost)
+        machines.up(lost)
+        receiver.wait("over", "machine", lost)
+        assert [item["subject"] for message in receiver.messages() for item in message["problems"] if item["topic"] == "machine"] == [lost]
