@@ -73,12 +73,22 @@ int outlets_update(Outlet **list, const json_t *records) {
         bool has_new = false;
         const char *name;
 
-        for (Outlet **link = list; *link;)
-                if (json_equal((*link)->receiver, json_object_get(receivers, (*link)->name)) &&
-                    notify_records_check(records, (*link)->receiver, NULL) == 0)
-                        link = &(*link)->next;
-                else
-                        *link = outlet_free(*link);
+        for (Outlet **link = list; *link;) {
+                Outlet *outlet = *link;
+
+                receiver = json_object_get(receivers, outlet->name);
+                if (!str_equals(json_text(receiver, "id"), json_text(outlet->receiver, "id")) ||
+                    notify_records_check(records, receiver, NULL) < 0) {
+                        *link = outlet_free(outlet);
+                        continue;
+                }
+                /* New options leave the attempts alone that are under way. */
+                has_new |= !json_equal(receiver, outlet->receiver);
+                (void)json_incref(receiver);
+                json_decref(outlet->receiver);
+                outlet->receiver = receiver;
+                link = &outlet->next;
+        }
         json_object_foreach (receivers, name, receiver) {
                 Outlet *outlet = *list;
 
