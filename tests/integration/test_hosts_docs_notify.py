@@ -139,6 +139,27 @@ def test_failures_are_explained_and_retried(host: Host, receiver: Receiver, tmp_
     remove_all(host)
 
 
+def test_new_options_do_not_repeat_a_message(host: Host, receiver: Receiver) -> None:
+    receiver.answers["json"] = (0, {}, "")
+    start(host, "homeless", HOMELESS)
+    host.sh(f"faering notify add {receiver.url()} --after 1s")
+    wait_for("it is under way", lambda: receiver.messages(status=0))
+    receiver.answers.clear()
+    host.sh(f"faering notify add {receiver.url()} --after 2s; faering notify test")
+    assert not receiver.about("problems", "unit", "homeless.service")
+    remove_all(host)
+    host.sh("faering fleet destroy homeless")
+
+
+@pytest.mark.full
+def test_a_unit_that_restarts_at_once_after_each_crash(host: Host, receiver: Receiver) -> None:
+    host.sh(f"faering notify add {receiver.url()}")
+    start(host, "crashing", "[Service]\nExecStart=/bin/sh -c 'sleep 7; exit 1'\nRestart=always\n")
+    assert "has failed" in receiver.wait("problems", "unit", "crashing.service")["text"]
+    remove_all(host)
+    host.sh("faering fleet destroy crashing")
+
+
 def test_names_bundles_and_later_formats(host: Host, receiver: Receiver) -> None:
     host.sh(f"faering notify add {receiver.url()} --after 5min")
     assert "another URL" in refused(host, "add", receiver.url("other"), "--name", "json")

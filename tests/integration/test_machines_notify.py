@@ -39,3 +39,7 @@ def test_a_machine_dies_and_returns(tmp_path: Path) -> None:
         machines.up(lost)
         receiver.wait("over", "machine", lost)
         assert [item["subject"] for message in receiver.messages() for item in message["problems"] if item["topic"] == "machine"] == [lost]
+
+        for name in ("m2", "m3"):
+            machines.pull_plug(name)
+        receiver.wait("problems", "majority", "m1")

@@ -25,6 +25,7 @@ enum {
         ROUND_SEC = RENEW_SEC + 1, /* the sender's renewal wakes the other voters before that */
         AWAY_SEC = 2,              /* between two rounds without a majority */
         LOOK_SEC = 60,
+        CHANGE_SEC = 3, /* a busy cluster changes all the time, and each look asks all machines */
         BLIND_SEC = 30, /* a sender whose fleet is away for so long lets another voter try */
         YIELD_SEC = 5,  /* a voter that has done so leaves a vacancy to the others for this long */
         SHY_SEC = 3600, /* and for this long it does that */
@@ -39,7 +40,8 @@ typedef struct Server {
         int64_t started;
         int64_t majority_since, majority_seen;
         int64_t renewed; /* 0: this voter is not the sender */
-        int64_t next_look;
+        int64_t last_look, next_look;
+        bool has_glimpsed; /* the last look had failures that may have ended already */
         int64_t blind_since, yielded, vacant_since;
 } Server;
 
@@ -113,11 +115,17 @@ static int yield_if_unfit(Server *server, Error *error) {
 
 static int see_cluster(Server *server, json_t **ret, Error *error) {
         json_auto_t *host = json_pack("{s:{s:b, s:b}}", "fleet", "answers", true, "wanted", true);
-        json_auto_t *facts = NULL, *report = NULL;
+        json_auto_t *failures = wake_take_change(), *facts = NULL, *report = NULL;
         const int r = host ? facts_gather(host, 0, &facts, error) : -ENOMEM;
+        const char *unit;
+        json_t *trouble;
 
         if (r < 0)
                 return r;
+        server->last_look = uptime();
+        server->has_glimpsed = json_object_size(failures) > 0;
+        json_object_foreach (failures, unit, trouble)
+                (void)json_array_append(json_object_get(json_object_get(facts, "fleet"), "troubles"), trouble);
         report = report_make(facts);
         server->blind_since = cli_flag(report, "unitsCurrent") ? 0 : server->blind_since ?: uptime();
         *ret = report ? notify_sight_of_cluster(facts, report, server->name) : NULL;
@@ -139,7 +147,7 @@ static int look_at_cluster(Server *server, Error *error) {
                 return r;
         if (outlets_update(&server->outlets, server->store.records) < 0)
                 return -ENOMEM;
-        next = notify_now() + (server->blind_since ? RENEW_SEC : LOOK_SEC);
+        next = notify_now() + (server->has_glimpsed ? CHANGE_SEC : server->blind_since ? RENEW_SEC : LOOK_SEC);
         for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next) {
                 r = outlet_serve_cluster(outlet, &server->store, make_look(server, sight, server->majority_since),
                                          &next, error);
@@ -160,7 +168,9 @@ static int act_as_sender(Server *server, Error *error) {
 
         if (r < 0)
                 return r;
-        must_look = wake_take_change() || uptime() >= server->next_look;
+        if (wake_has_change())
+                server->next_look = min_of(server->next_look, server->last_look + CHANGE_SEC);
+        must_look = uptime() >= server->next_look;
         for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next) {
                 r = outlet_serve_tests(outlet, &server->store, make_look(server, NULL, 0), error);
                 if (r < 0)
@@ -233,6 +243,7 @@ static void run(Server *server) {
                 const bool has_majority = r >= 0 || r == -EEXIST;
                 int64_t pause = !has_majority || (server->outlets && server->vacant_since) ? AWAY_SEC : ROUND_SEC;
 
+                wake_set_sender(r >= 0);
                 if (r < 0)
                         server->renewed = server->next_look = 0;
                 else

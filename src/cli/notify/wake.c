@@ -9,12 +9,15 @@
 
 #include "cli/notify/notify.h"
 
-/* A busy cluster changes all the time, and each look asks all machines. */
-#define CHANGE_PAUSE (3 * USEC_PER_SEC)
+#define IDLE_PAUSE (3 * USEC_PER_SEC) /* fleet is away, or another voter sends */
 #define CHANGE_TIMEOUT (70 * USEC_PER_SEC)
 
+/* The pause after a glimpse is so many times its length, which limits the load on a busy cluster. */
+enum { GLIMPSE_PAUSES = 20 };
+
 static int wake_fd = -1;
-static atomic_bool has_changed;
+static atomic_bool has_changed, is_sender;
+static _Atomic(json_t *) failures; /* a thread owns it while it has taken it out */
 
 int wake_begin(Error *error) {
         wake_fd = eventfd(0, EFD_CLOEXEC);
@@ -33,8 +36,17 @@ void wake_sleep(int64_t seconds) {
                 (void)eventfd_read(wake_fd, &count);
 }
 
-bool wake_take_change(void) {
-        return atomic_exchange(&has_changed, false);
+void wake_set_sender(bool sends) {
+        is_sender = sends;
+}
+
+bool wake_has_change(void) {
+        return has_changed;
+}
+
+json_t *wake_take_change(void) {
+        has_changed = false;
+        return atomic_exchange(&failures, NULL);
 }
 
 static int on_keys(const Keys *keys, Error *error) {
@@ -55,14 +67,35 @@ static long long await_change(FleetGroup *group, long long number) {
         return cli_number(answer.json, "number");
 }
 
+/* A unit that keeps crashing is "failed" only between its attempts, which a whole look would miss. Returns the next pause. */
+static Usec glimpse(FleetGroup *group) {
+        const HttpCallSpec spec = {
+                .url = &group->endpoint, .target = "/faering/v1/overview", .head_timeout = CHANGE_TIMEOUT};
+        const Usec began = clock_monotonic();
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        const json_t *trouble;
+        json_t *found;
+        size_t i;
+
+        if (cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
+                return IDLE_PAUSE;
+        found = atomic_exchange(&failures, NULL) ?: json_object();
+        json_array_foreach (json_object_get(answer.json, "troubles"), i, trouble)
+                if (str_equals(cli_text(trouble, "condition"), "failed"))
+                        (void)json_object_set_new(found, cli_text(trouble, "unit"), json_deep_copy(trouble));
+        failures = found;
+        return min_of((clock_monotonic() - began) * GLIMPSE_PAUSES, IDLE_PAUSE);
+}
+
 static void *follow_fleet(void *group) {
         for (long long known = 0;;) {
                 const long long number = await_change(group, known);
+                const Usec pause = !is_sender || number == 0 ? IDLE_PAUSE : number != known ? glimpse(group) : 0;
 
                 if (number != known && !atomic_exchange(&has_changed, true))
                         wake_up();
                 known = number;
-                system_sleep(NULL, CHANGE_PAUSE);
+                system_sleep(NULL, pause);
         }
         return NULL;
 }
