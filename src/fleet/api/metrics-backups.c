@@ -74,6 +74,8 @@ static void write_backups(const json_t *notes, Buffer *text) {
         };
         const Backup backups[] = {find_regular(notes), find_offsite(notes)};
 
+        if (!backups[0].kind && !backups[1].kind)
+                return;
         for (size_t i = 0; i < FIGURES; i++) {
                 metrics_head(text, metrics[i][0], "gauge", metrics[i][1]);
                 for (size_t k = 0; k < ARRAY_SIZE(backups); k++)

@@ -11,9 +11,17 @@
 #include "fleet/registry/disks.h"
 #include "fleet/registry/volumes.h"
 
+typedef struct Gauge {
+        const char *name;
+        const char *help; /* NULL once it is written, which the first sample does */
+} Gauge;
+
 /* `labels` has names and values in turn, and ends with NULL. */
-static void write_sample(Buffer *text, const char *name, const char *const *labels, bool value) {
-        (void)buffer_append_string(text, name);
+static void write_sample(Buffer *text, Gauge *gauge, const char *const *labels, bool value) {
+        if (gauge->help)
+                metrics_head(text, gauge->name, "gauge", gauge->help);
+        gauge->help = NULL;
+        (void)buffer_append_string(text, gauge->name);
         for (size_t i = 0; labels[i]; i += 2) {
                 (void)buffer_printf(text, "%c%s=\"", i == 0 ? '{' : ',', labels[i]);
                 for (const char *c = labels[i + 1]; *c; c++)
@@ -27,14 +35,13 @@ static void write_sample(Buffer *text, const char *name, const char *const *labe
 }
 
 static void write_machines(const Registry *registry, Buffer *text) {
-        static const char *const metrics[][2] = {
+        Gauge gauges[] = {
                 {"faering_fleet_machine_present", "1 while the machine is registered."},
                 {"faering_fleet_machine_rebooting", "1 while the machine reboots for an update."},
                 {"faering_fleet_machine_disk_full", "1 while a disk of the machine is nearly full."},
         };
 
-        for (size_t i = 0; i < ARRAY_SIZE(metrics); i++) {
-                metrics_head(text, metrics[i][0], "gauge", metrics[i][1]);
+        for (size_t i = 0; i < ARRAY_SIZE(gauges); i++) {
                 map_foreach (registry_machines(registry), entry) {
                         const RegistryMachine *machine = entry->value;
                         const bool values[] = {machine->present, machine->rebooting,
@@ -42,7 +49,7 @@ static void write_machines(const Registry *registry, Buffer *text) {
                         const char *name = registry_hostname(registry, machine);
 
                         if (machine->present || machine->listed)
-                                write_sample(text, metrics[i][0],
+                                write_sample(text, &gauges[i],
                                              (const char *[]){"id", machine->id, "machine", *name ? name : machine->id,
                                                               NULL},
                                              values[i]);
@@ -51,9 +58,8 @@ static void write_machines(const Registry *registry, Buffer *text) {
 }
 
 static int write_units(const Registry *registry, const Picture *picture, Buffer *text) {
-        static const char name[] = "faering_fleet_unit_trouble";
+        Gauge gauge = {"faering_fleet_unit_trouble", "1 for each unit that is to run and does not work."};
 
-        metrics_head(text, name, "gauge", "1 for each unit that is to run and does not work.");
         map_foreach (registry_units(registry), entry) {
                 _cleanup_(unit_condition_deinit) UnitCondition found = {0};
                 const RegistryUnit *unit = entry->value;
@@ -64,7 +70,7 @@ static int write_units(const Registry *registry, const Picture *picture, Buffer 
                 if (unit_condition_find(registry, picture, unit, &found) < 0)
                         return -ENOMEM;
                 if (found.condition >= CONDITION_WAITING)
-                        write_sample(text, name,
+                        write_sample(text, &gauge,
                                      (const char *[]){"unit", unit->name, "condition", condition_name(found.condition),
                                                       NULL},
                                      true);
@@ -85,10 +91,9 @@ static json_t *describe_copies(const Registry *registry, const Picture *picture,
 }
 
 static int write_copies(const Registry *registry, const Picture *picture, Buffer *text) {
-        static const char name[] = "faering_fleet_copy_trouble";
+        Gauge gauge = {"faering_fleet_copy_trouble",
+                       "1 if the volume's regular copy is overdue, or the last attempt had a problem."};
 
-        metrics_head(text, name, "gauge",
-                     "1 if the volume's regular copy is overdue, or the last attempt had a problem.");
         map_foreach (registry_volumes(registry), entry) {
                 const RegistryVolume *volume = entry->value;
                 json_auto_t *copies = NULL;
@@ -101,14 +106,15 @@ static int write_copies(const Registry *registry, const Picture *picture, Buffer
                 if (!copies)
                         return -ENOMEM;
                 if (!str_equals(state, "none"))
-                        write_sample(text, name, (const char *[]){"volume", volume->name, NULL},
+                        write_sample(text, &gauge, (const char *[]){"volume", volume->name, NULL},
                                      str_equals(state, "overdue") || *json_text(copies, "copyProblem"));
         }
         return 0;
 }
 
 static int write_certificates(const Entrance *entrance, Buffer *text) {
-        static const char name[] = "faering_entrance_certificate_trouble";
+        Gauge gauge = {"faering_entrance_certificate_trouble",
+                       "1 if the order of the name's certificate has failed, or its own one expires soon."};
         json_auto_t *summary = NULL;
         json_t *certificate;
         const char *host;
@@ -116,10 +122,8 @@ static int write_certificates(const Entrance *entrance, Buffer *text) {
         if (!entrance || !entrance_state(entrance) || !entrance_routes(entrance))
                 return 0;
         summary = entrance_summarize(entrance_state(entrance), entrance_routes(entrance), time(NULL));
-        metrics_head(text, name, "gauge",
-                     "1 if the order of the name's certificate has failed, or its own one expires soon.");
         json_object_foreach (json_object_get(summary, "certificates"), host, certificate)
-                write_sample(text, name, (const char *[]){"host", host, NULL}, *json_text(certificate, "problem"));
+                write_sample(text, &gauge, (const char *[]){"host", host, NULL}, *json_text(certificate, "problem"));
         return summary ? 0 : -ENOMEM;
 }
 
