@@ -77,8 +77,8 @@ class Receiver(ThreadingHTTPServer):
         """The different messages that list it in `part`, which is "problems" or "over"."""
         return list({body["id"]: body for body in self.messages(name) for item in body[part] if (item["topic"], item["subject"]) == (topic, subject)}.values())
 
-    def wait(self, *what: str) -> dict:
-        return wait_for(f"a message with {what}", lambda: self.about(*what), seconds=SECONDS)[0]
+    def wait(self, part: str, topic: str, *more: str) -> dict:
+        return wait_for(f"a message with {part} {topic} {more}", lambda: self.about(part, topic, *more), seconds=SECONDS)[0]
 
 
 @contextlib.contextmanager

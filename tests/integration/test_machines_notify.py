@@ -2,6 +2,7 @@
 import contextlib
 import ctypes
 import os
+import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -43,3 +44,9 @@ def test_a_machine_dies_and_returns(tmp_path: Path) -> None:
         for name in ("m2", "m3"):
             machines.pull_plug(name)
         receiver.wait("problems", "majority", "m1")
+        assert machines.init("m1", "POST", "units/faering-store.service/stop")[0] == 200
+        with subprocess.Popen(machines.command("up", "m2")) as booting:  # it waits for a majority
+            try:
+                receiver.wait("problems", "majority", "m2")
+            finally:
+                booting.kill()
