@@ -2,7 +2,7 @@
 
 import {h} from './dom.js';
 import {ago, compareNames, count} from './format.js';
-import {badge, empty, filtered, filterField, firstOf, heading, link, machineLinks, muted, severity, table} from './parts.js';
+import {badge, filtered, filterField, firstOf, heading, link, machineLinks, muted, noUnits, severity, table} from './parts.js';
 import {machineOf, state, view} from './state.js';
 
 const INSTANCES_MAX = 1000; // Higher numbers belong to "faering app run".
@@ -95,7 +95,7 @@ function linksOf(application) {
  */
 export function applicationTable(applications, most) {
   if (applications.length === 0) {
-    return empty(state.inputs.filter ? 'No application matches the filter.' : 'Nothing is deployed yet. "faering deploy" runs a Compose file.');
+    return noUnits(state.inputs.filter ? 'No application matches the filter.' : 'Nothing is deployed yet. "faering deploy" runs a Compose file.');
   }
   const rows = applications.map(application => ({...application, units: instancesOf(application)}))
     .sort((a, b) => severity(conditionOf(b.units)) - severity(conditionOf(a.units)) || compareNames(a.name, b.name));
@@ -112,7 +112,7 @@ export function applicationTable(applications, most) {
 export function applicationsPage() {
   const all = listApplications();
   return [
-    heading('Applications', `${count(all.length, 'application')}. Those in trouble come first.`, filterField('Filter applications')),
+    heading('Applications', all.length > 0 && `${count(all.length, 'application')}. Those in trouble come first.`, filterField('Filter applications')),
     h('div.card', null, applicationTable(filtered(all, application => application.name), Infinity)),
   ];
 }

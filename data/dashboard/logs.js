@@ -3,7 +3,7 @@
 import {listApplications} from './applications.js';
 import {h} from './dom.js';
 import {clock, compareNames, count} from './format.js';
-import {choice, empty, filtered, filterField, heading, muted, remark, route, sentence} from './parts.js';
+import {choice, empty, filtered, filterField, heading, muted, noUnits, remark, route, sentence} from './parts.js';
 import {follow, redraw, view} from './state.js';
 
 const KEPT_MAX = 10000;
@@ -78,7 +78,7 @@ export function logsPage(kind, ...names) {
   const sources = listSources();
   if (!kind || names.length === 0) {
     if (sources.length > 0) location.replace(sources[0][0]);
-    return [heading('Logs'), h('div.card', null, empty('There are no logs until a unit runs.'))];
+    return [heading('Logs'), h('div.card', null, noUnits('There are no logs until a unit runs.'))];
   }
   const source = route('logs', kind, ...names);
   if (log.source !== source) log = {source, lines: [], frozen: null};

@@ -6,7 +6,7 @@ import {eventsCard} from './events.js';
 import {span} from './format.js';
 import {machineDetails} from './machines.js';
 import {attentionCard} from './overview.js';
-import {badge, card, empty, firstOf, heading, link, machineLink, notFound, remark, sentence, whenKnown} from './parts.js';
+import {badge, card, empty, firstOf, heading, link, machineLink, notFound, noUnits, remark, sentence, whenKnown} from './parts.js';
 import {query, state, view} from './state.js';
 import {holdsMajority} from './survival.js';
 import {unitsOn, unitTable} from './units.js';
@@ -61,7 +61,7 @@ export function machinePage(name) {
       h('div.columns', null,
         card('If it is lost', forecast('node-loss', argument, holdsMajority(machine))), card('If it is drained', forecast('drain', argument))),
     ],
-    card('Units', units.length > 0 ? unitTable(units, 15) : empty('This machine has no units.')),
+    card('Units', units.length > 0 ? unitTable(units, 15) : noUnits('This machine has no units.')),
     eventsCard(name),
   ];
 }

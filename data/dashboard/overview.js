@@ -33,7 +33,7 @@ function machineTable() {
     State: machine => badge(machine.state),
     Role: machine => machine.role,
     Address: machine => muted(machine.address),
-    Units: machine => unitsOn(machine).length,
+    Units: machine => state.knowsUnits && unitsOn(machine).length,
   }));
 }
 
@@ -42,9 +42,10 @@ export function overviewPage() {
   const up = machines.filter(machine => !['down', 'unknown'].includes(machine.state)).length;
   const conditions = [...new Set(view.units.map(unit => unit.condition))]
     .map(word => ({word, number: view.units.filter(unit => unit.condition === word).length})).sort((a, b) => b.number - a.number);
+  const counts = conditions.map(({word, number}, i) => `${i > 0 ? ',' : ':'} ${number.toLocaleString('en')} ${word}`);
   return [
-    heading('Overview', `${up} of ${count(machines.length, 'machine')} up · ${count(applications.length, 'application')} · `
-      + count(view.units.length, 'unit') + conditions.map(({word, number}, i) => `${i > 0 ? ',' : ':'} ${number.toLocaleString('en')} ${word}`).join('')),
+    heading('Overview', [`${up} of ${count(machines.length, 'machine')} up`,
+      state.knowsUnits && [` · ${count(applications.length, 'application')} · ${count(view.units.length, 'unit')}`, counts]]),
     attentionCard(problems) || h('div.card', null, allWell()),
     h('div.columns', null, card('Machines', machineTable(), h('a', {href: route('machines')}, 'Map')), survivalCard()),
     card('Applications', applicationTable(applications, 8)),

@@ -2,7 +2,7 @@
 
 import {h} from './dom.js';
 import {compareNames} from './format.js';
-import {machineOf, redraw, state, view} from './state.js';
+import {machineOf, NOT_KNOWN, redraw, state, view} from './state.js';
 
 /** Each tone has a shape of its own, so that colour is never needed to tell them apart. */
 const TONES = {
@@ -136,6 +136,14 @@ export function empty(text) {
   return h('p.empty', null, sentence(text));
 }
 
+/**
+ * Says that there are none only if that is known.
+ * @param {string} text
+ */
+export function noUnits(text) {
+  return empty(state.knowsUnits ? text : NOT_KNOWN);
+}
+
 export function loading() {
   return h('p.empty.loading', {role: 'status'}, 'Loading…');
 }
@@ -164,7 +172,7 @@ export function whenKnown({value, error}, show) {
  * @param {string} noun
  */
 export function notFound(name, noun) {
-  return [heading(name), h('div.card', null, empty(`The cluster has no ${noun} of this name. It may have been removed.`))];
+  return [heading(name), h('div.card', null, noUnits(`The cluster has no ${noun} of this name. It may have been removed.`))];
 }
 
 /**

@@ -8,6 +8,8 @@ const RETRY_FIRST_MS = 250;
 const RETRY_LAST_MS = 5000;
 const SILENCE_MS = 20000; // the feed gives a sign of life every two seconds, once it has reached the cluster
 
+export const NOT_KNOWN = 'This is not known until the cluster answers again.';
+
 export const state = {
   /** @type {About} */
   about: {place: '', readOnly: true},
@@ -15,6 +17,8 @@ export const state = {
   reportTime: 0,
   /** When the ages of its copies were counted. Without a majority, a new report repeats the old ones. */
   agesTime: 0,
+  /** A machine that has booted without a majority knows none. */
+  knowsUnits: false,
   /** When the feed last gave a sign of life. */
   heard: 0,
   /** Why the feed has ended; empty while it runs. */
@@ -41,6 +45,7 @@ export function redraw() {
   isDue = true;
   requestAnimationFrame(() => {
     isDue = false;
+    if (document.hidden) return;
     jobs.forEach(job => job.used = false);
     draw();
     endJobs(job => !job.used);
@@ -110,7 +115,7 @@ export function query(command, names, revision = state.revision) {
   /** @type {Answer<any> & {signal: AbortSignal, isBusy?: boolean, revision?: unknown}} */
   const job = need([command, ...names], signal => ({error: '', signal}));
   const hasLines = command === 'events'; // It prints an object a line, and needs no majority.
-  if (state.lost || (!isLive() && !hasLines)) return {value: job.value, error: job.value ? '' : 'This is not known until the cluster answers again.'};
+  if (state.lost || (!isLive() && !hasLines)) return {value: job.value, error: job.value ? '' : NOT_KNOWN};
   if (job.isBusy || job.revision === (job.error ? state.revision : revision)) return job;
 
   const begun = state.revision, out = /** @type {string[]} */ ([]), errors = /** @type {string[]} */ ([]);
@@ -184,6 +189,7 @@ function takeFeed(line, isFirst) {
   if (line.report && agesOf(line.report) !== agesOf(view.report)) state.agesTime = Date.now();
   Object.assign(view, line);
   if (view.change > 0) state.heard = Date.now(); // 0: fleet does not answer, and the report says why.
+  if (line.units) state.knowsUnits = true;
   if (line.report) state.reportTime = Date.now();
   if (isFirst || line.change) state.revision++;
   if (Object.keys(line).length > 0) redraw();

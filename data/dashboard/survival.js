@@ -1,7 +1,7 @@
 // Whether the cluster survives the loss of any one machine: its majority, room for the units, and copies of the data.
 
 import {card, commas, empty, firstOf, link, loading, remark} from './parts.js';
-import {isLive, view} from './state.js';
+import {isLive, NOT_KNOWN, view} from './state.js';
 
 /** @param {Machine} machine */
 export function holdsMajority(machine) {
@@ -28,7 +28,7 @@ function costOf(machine, losses) {
 
 function verdict() {
   const {losses, report} = view;
-  if (!isLive()) return empty('This is not known until the cluster answers again.');
+  if (!isLive()) return empty(NOT_KNOWN);
   if (!losses || !view.surveyed) return loading();
   const machines = report.machines.filter(machine => machine.state !== 'down');
   const costs = machines.map(machine => costOf(machine, losses)).filter(Boolean);

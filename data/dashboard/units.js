@@ -2,7 +2,7 @@
 
 import {h} from './dom.js';
 import {ago, compareNames, count} from './format.js';
-import {badge, empty, filtered, filterField, firstOf, heading, link, machineLinks, muted, sentence, severity, table} from './parts.js';
+import {badge, filtered, filterField, firstOf, heading, link, machineLinks, muted, noUnits, sentence, severity, table} from './parts.js';
 import {machineOf, view} from './state.js';
 
 /** @param {Machine} machine */
@@ -44,7 +44,7 @@ export function unitsPage() {
   const units = filteredUnits(view.units);
   const none = view.units.length > 0 ? 'No unit matches the filter.' : 'There are no units yet. "faering fleet start FILE" runs a unit file.';
   return [
-    heading('Units', `${count(view.units.length, 'unit')}. Those in trouble come first.`, filterField('Filter units')),
-    h('div.card', null, units.length > 0 ? unitTable(units, 100) : empty(none)),
+    heading('Units', view.units.length > 0 && `${count(view.units.length, 'unit')}. Those in trouble come first.`, filterField('Filter units')),
+    h('div.card', null, units.length > 0 ? unitTable(units, 100) : noUnits(none)),
   ];
 }

@@ -7,7 +7,7 @@ import {follow, redraw, state} from './state.js';
 
 const WINDOW_LEAST_MS = 20000;
 const WINDOW_MOST_MS = 300000;
-const GAP_MS = 7000; // samples that are further apart are not joined
+const GAP_MS = 7000; // after a longer gap, a graph begins anew
 const DRAW_MS = 100; // the answers of all machines are drawn together
 
 /**
@@ -32,11 +32,17 @@ function fullestDisk(usage) {
   return [...usage?.disks ?? []].sort((a, b) => a.free / a.size - b.free / b.size)[0];
 }
 
+/** @param {string} id */
+function recentHistory(id) {
+  const known = histories.get(id);
+  return Date.now() - (known?.samples.at(-1)?.time ?? 0) < GAP_MS ? known : undefined;
+}
+
 /** @param {Usage} usage */
 function takeSample(usage) {
   const time = Date.now(), disk = fullestDisk(usage);
-  const {last, samples} = histories.get(usage.machine) ?? {last: usage, samples: []};
-  const ticks = time - (samples.at(-1)?.time ?? 0) < GAP_MS ? usage.cpuTotalUsec - last.cpuTotalUsec : 0;
+  const {last, samples} = recentHistory(usage.machine) ?? {last: usage, samples: []};
+  const ticks = usage.cpuTotalUsec - last.cpuTotalUsec;
   samples.push({
     time,
     cpu: ticks > 0 ? Math.min(Math.max((usage.cpuBusyUsec - last.cpuBusyUsec) / ticks, 0), 1) : NaN,
@@ -69,20 +75,14 @@ export function sampleMachines(machines) {
 function graph(all, figure) {
   const samples = all.filter(sample => !isNaN(sample[figure])), end = all.at(-1)?.time ?? 0;
   const width = Math.max(end - (samples[0]?.time ?? end), WINDOW_LEAST_MS);
-  /** @type {string[][][]} */
-  const stretches = [];
-  samples.forEach((sample, i) => {
-    if (i === 0 || sample.time - samples[i - 1].time > GAP_MS) stretches.push([]);
-    stretches.at(-1)?.push([100 - 100 * (end - sample.time) / width, 98 - 96 * sample[figure]].map(value => value.toFixed(1)));
-  });
+  const points = samples.map(sample => [100 - 100 * (end - sample.time) / width, 98 - 96 * sample[figure]].map(value => value.toFixed(1)));
   return h('svg.graph', {viewBox: '0 0 100 100', preserveAspectRatio: 'none', 'aria-hidden': 'true'},
-    h('path.area', {d: stretches.map(points => `M${points[0][0]},100 ${points.join(' ')}V100z`).join('')}),
-    h('path.line', {d: stretches.map(points => `M${points.join(' ')}`).join('')}));
+    points.length > 0 && [h('path.area', {d: `M${points[0][0]},100 ${points.join(' ')}V100z`}), h('path.line', {d: `M${points.join(' ')}`})]);
 }
 
 /** @param {Machine} machine */
 export function gauges(machine) {
-  const last = histories.get(machine.id)?.last, samples = histories.get(machine.id)?.samples ?? [];
+  const last = recentHistory(machine.id)?.last, samples = recentHistory(machine.id)?.samples ?? [];
   const disk = fullestDisk(last), latest = samples.at(-1);
   if (!canBeAsked(machine)) return empty('The machine cannot be asked for its usage.');
   if (last?.error !== undefined) return empty(`Its usage is not known: ${last.error}.`);
@@ -94,7 +94,7 @@ export function gauges(machine) {
    * @param {string | undefined} detail
    */
   function gauge(label, figure, detail) {
-    const share = latest && Date.now() - latest.time < GAP_MS ? latest[figure] : NaN;
+    const share = latest?.[figure] ?? NaN;
     return h('div.gauge', null, h('p', null, muted(label), h('b', null, isNaN(share) ? '–' : `${Math.round(100 * share)}%`)),
       graph(samples, figure), muted(detail ?? '…'));
   }

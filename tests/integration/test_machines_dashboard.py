@@ -8,6 +8,7 @@ from urllib.parse import quote
 import pytest
 from applications import Application, prepare, service
 from browsers import DESKTOP, PHONE, Browser, dashboard
+from fleets import wait_for
 from machines import Machines
 
 pytestmark = pytest.mark.in_order
@@ -124,6 +125,14 @@ def test_the_map_and_a_machine_show_usage_and_forecasts(page: Browser) -> None:
     page.sees("^If it is drained .*shop-db@1.service would.*volume shop_rows on machine m2", "section")
 
 
+def test_a_hidden_tab_runs_no_command(page: Browser, machines: Machines) -> None:
+    for hidden in (True, False):
+        page.evaluate(f"Object.defineProperty(document, 'hidden', {{value: {json.dumps(hidden)}, configurable: true}});"
+                      "document.dispatchEvent(new Event('visibilitychange'))")
+        wait_for("the feed follows", lambda: machines.sh("m1", "grep -lsz -e ^--feed= /proc/[0-9]*/cmdline || true"),
+                 lambda found, hidden=hidden: bool(found) != hidden)
+
+
 def test_a_unit_says_why_it_is_where_it_is(page: Browser) -> None:
     page.use("Units")
     page.use("shop-db@1.service")
@@ -233,6 +242,12 @@ def test_without_a_majority_it_shows_what_it_knows_and_then_recovers(page: Brows
         page.visit(route)
     page.sees("shop-db@1.service")
     assert page.evaluate("[...document.querySelectorAll('[aria-haspopup]')].map(button => button.disabled)") == [True, True]
+    machines.pull_plug("m2")
+    page.sees("Disconnected: all local machines are off", ".banner")
+    machines.up("m2")
+    page.open()
+    page.errors.clear()  # the browser logs each refused attempt
+    page.sees("The cluster has no majority.*shop This is not known.*Events .*shop-web")
     machines.up("m1", "m3")
     page.sees("^shop running .*Versions .*1 current", "main")
     page.sees("all right", ".summary")

@@ -24,6 +24,7 @@ enum {
         STREAM_LINE_MAX = 64 << 10,
 };
 
+/* The overview comes first. */
 static const struct {
         const char *fact, *target;
         unsigned rest_msec; /* between an answer and the next question, while the cluster keeps changing */
@@ -58,7 +59,7 @@ struct Feed {
         bool is_current;   /* fleet is in touch with the store */
         Child *survey;
         Error survey_said;
-        bool is_surveyed;
+        bool is_surveyed, has_overview;
         uv_timer_t print_timer, survey_timer;
         Error failure;
 };
@@ -87,7 +88,7 @@ static void on_print_due(uv_timer_t *timer) {
         const char *key;
         json_t *value;
 
-        if (!json_object_get(feed->facts, "fleet") && !*feed->failure.text)
+        if (!feed->has_overview && !*feed->failure.text)
                 return;
         view = view_make(feed->facts);
         if (json_object_update_new(
@@ -259,6 +260,7 @@ static void on_resource(HttpCall *call, int r, const Error *error) {
                 fail(feed, r < 0 ? error->text : "faering-fleet gives no overview");
         else if (view_take_overview(feed->facts, answer))
                 start_survey(feed);
+        feed->has_overview |= index == 0;
         if (str_equals(resources[index].fact, "heads"))
                 read_next_version(feed);
         print_soon(feed);
