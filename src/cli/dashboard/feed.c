@@ -100,7 +100,7 @@ static void on_print_due(uv_timer_t *timer) {
                 if (!json_equal(value, json_object_get(feed->printed, key)))
                         (void)json_object_set(line, key, value);
         feed_print(line);
-        if (!feed->survey && view_has_silent_problem(view) &&
+        if (!feed->survey && view_has_silent_problem(feed->facts, view) &&
             uv_timer_get_due_in(&feed->survey_timer) > SURVEY_TROUBLED_MSEC)
                 (void)uv_timer_start(&feed->survey_timer, on_survey_due, SURVEY_TROUBLED_MSEC, 0);
         json_decref(feed->printed);

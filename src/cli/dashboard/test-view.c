@@ -25,7 +25,7 @@ static void check_state(const json_t *facts, const char *wanted, const char *con
 
         assert_string_equal(cli_text(json_array_get(machines, 0), "state"), wanted);
         assert_string_equal(cli_text(json_array_get(json_object_get(view, "units"), 0), "condition"), condition);
-        assert_false(view_has_silent_problem(view));
+        assert_false(view_has_silent_problem(facts, view));
 }
 
 static void test_an_old_survey_does_not_contradict_fleet(void **state) {
@@ -40,6 +40,17 @@ static void test_an_old_survey_does_not_contradict_fleet(void **state) {
         check_state(facts, "down", "unknown");
         assert_true(take_overview(facts, true));
         check_state(facts, "up", "running");
+}
+
+static void test_a_machine_that_only_the_survey_missed_is_asked_again(void **state) {
+        json_auto_t *facts = json_pack("{s:{s:b, s:[{s:s, s:s}]}}", "cluster", "majority", true, "machines", "id", ID,
+                                       "role", "voter");
+        json_auto_t *view = NULL;
+
+        (void)state;
+        assert_false(take_overview(facts, true));
+        view = view_make(facts);
+        assert_true(view_has_silent_problem(facts, view));
 }
 
 static json_t *facts_with_head(const char *head) {
@@ -76,6 +87,7 @@ static void test_a_removed_application_is_left_out(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_an_old_survey_does_not_contradict_fleet),
+                cmocka_unit_test(test_a_machine_that_only_the_survey_missed_is_asked_again),
                 cmocka_unit_test(test_a_version_that_the_store_has_lost_is_asked_for_once),
                 cmocka_unit_test(test_a_newer_format_is_named_and_not_read),
                 cmocka_unit_test(test_a_removed_application_is_left_out),

@@ -48,14 +48,19 @@ bool view_take_overview(json_t *facts, json_t *overview) {
         return is_outdated;
 }
 
-bool view_has_silent_problem(const json_t *view) {
+bool view_has_silent_problem(const json_t *facts, const json_t *view) {
         static const char kinds[] =
                 "no-majority daemon tunnel network unfinished entrance certificate backup offsite notify";
-        const json_t *problem;
+        const json_t *problem, *machine;
         size_t i;
 
         json_array_foreach (member_of(view, "report", "problems"), i, problem)
                 if (slice_find_word(slice_from(kinds), ' ', slice_from(cli_text(problem, "kind"))) >= 0)
+                        return true;
+        /* A machine that answers again before its registration has expired was never gone for fleet. */
+        json_array_foreach (member_of(view, "report", "machines"), i, machine)
+                if (str_equals(cli_text(machine, "state"), "down") &&
+                    cli_flag(find_by(member_of(facts, "fleet", "machines"), "id", cli_text(machine, "id")), "present"))
                         return true;
         return false;
 }

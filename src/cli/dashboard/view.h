@@ -11,7 +11,7 @@
 json_t *view_make(const json_t *facts);
 
 /* Whether the report has a problem whose end fleet would not announce. */
-bool view_has_silent_problem(const json_t *view);
+bool view_has_silent_problem(const json_t *facts, const json_t *view);
 
 /*
  * Puts a new overview into the facts. If a machine has come or gone, its own earlier answers are corrected, since they
