@@ -282,7 +282,8 @@ int dashboard_serve(Place *place, uint16_t port) {
         for (size_t i = 0; i < ARRAY_SIZE(stop_signals); i++) {
                 (void)uv_signal_init(loop, &server.signals[i]);
                 server.signals[i].data = &server;
-                (void)uv_signal_start(&server.signals[i], on_signal, stop_signals[i]);
+                if (stop_signals[i] != SIGHUP || signal(SIGHUP, SIG_IGN) != SIG_IGN) /* nohup ignores it */
+                        (void)uv_signal_start(&server.signals[i], on_signal, stop_signals[i]);
                 uv_unref((uv_handle_t *)&server.signals[i]);
         }
         gate_init(&server.gate, port, make_secret(), make_secret());
