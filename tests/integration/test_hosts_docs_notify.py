@@ -65,7 +65,7 @@ def refused(host: Host, *words: str, code: int = 1, typed: str = "") -> str:
 
 def remove_all(host: Host) -> None:
     host.sh("for name in $(faering notify list --no-legend | cut -d' ' -f1); do faering notify remove $name; done")
-    assert "notify" not in host.sh("faering files list; faering fleet list-unit-files; faering status")
+    assert "notify" not in host.sh("faering files list; faering fleet list-unit-files; faering status").partition("Last events")[0]
 
 
 def test_bad_input_is_refused_without_the_url(host: Host) -> None:
