@@ -99,7 +99,7 @@ def make_images() -> None:
 
 def places(service: str, asked: str) -> list[str]:
     """The machines on which the instances of the service run, as the machine `asked` sees it."""
-    rows = json.loads(on(asked, "faering app ps guestbook -o json", quiet=True))
+    rows = json.loads(on(asked, "faering app ps guestbook -o json 2>/dev/null", quiet=True))
     return [row["machine"] for row in rows if (row["service"], row["state"]) == (service, "running")]
 
 

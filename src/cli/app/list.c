@@ -108,8 +108,8 @@ static void note_unasked(const App *app, const json_t *rows, const json_t *runni
         app_name_machines(machines, &names);
         if (json_array_size(machines) > 0)
                 fleet_complain(app->group,
-                               "only fixed ports are shown for %s, where the container engine cannot be asked. That "
-                               "needs full access on a voter",
+                               "only fixed ports are shown for %s, where the container engine cannot be asked: it "
+                               "does not answer, or you lack full access on a voter",
                                buffer_string(&names) ?: "");
 }
 
