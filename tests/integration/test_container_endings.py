@@ -47,6 +47,7 @@ class Command:
             engine.json("POST", f"{self.path}/start", status=204)
         self.client.until(b"ready")
         self.pid = wait_until("its start is known", lambda: self.state()["Pid"])
+        wait_until("the runtime has left it to the shim", lambda: isinstance(engine, Dockerd) or int(process_fields(self.pid)[1]) in engine.shims())
         self.shim = int(process_fields(self.pid)[1])
 
     def state(self) -> dict:
