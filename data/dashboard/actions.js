@@ -84,7 +84,8 @@ export function actionButton(verb, object, command, names, instances) {
 export function runButtons(group, names, units) {
   const isWanted = units.some(unit => unit.condition !== 'stopped');
   const isIdle = units.length === 0 || units.some(unit => ['stopped', 'ended', 'failed'].includes(unit.condition));
-  return [isIdle && 'Start', isWanted && 'Restart', isWanted && 'Stop']
+  const isPlaced = units.some(unit => !['stopped', 'unplaced', 'waiting', 'held'].includes(unit.condition));
+  return [isIdle && 'Start', isPlaced && 'Restart', isWanted && 'Stop']
     .map(verb => verb && actionButton(verb, names[names.length - 1], `${group} ${verb.toLowerCase()}`, names));
 }
 

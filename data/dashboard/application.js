@@ -38,7 +38,7 @@ function serviceBlock(application, service, rows) {
   const units = instancesOf(application, service), names = [application.name, service.name];
   const needs = Object.entries(service.needs ?? {}).map(([name, condition]) => `${name} ${NEEDS.get(condition) ?? condition}`);
   const details = [service.image, service.kind === 'job' && 'runs once', service.schedule && `runs at ${service.schedule}`,
-    needs.length > 0 && `starts after ${needs.join(' and ')}`];
+    needs.length > 0 && `starts after ${new Intl.ListFormat('en-GB').format(needs)}`];
   return h('div.service', {key: service.name},
     h('div.heading', null,
       h('div', null, h('h3', null, service.name), h('p.muted', null, details.filter(Boolean).join(' · '))),

@@ -41,7 +41,7 @@ function stateTable({states}) {
 
 /** @param {Status} status */
 function whyHere({explanation: {summary, reason}}) {
-  return h('div.remark', null, h('div', null, h('p', null, sentence(summary.replace(/^it\b/, 'It')), '.'),
+  return h('div.remark', null, h('div', null, h('p', null, sentence(summary.replace(/^./, first => first.toUpperCase())), '.'),
     reason && h('p.muted', null, 'The scheduler’s reason: ', sentence(reason), '.')));
 }
 
