@@ -66,14 +66,42 @@ static void write_trouble(JsonWriter *json, const char *unit, const UnitConditio
         json_end_object(json);
 }
 
+static void write_row(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit,
+                      const UnitCondition *found) {
+        const RegistryState *state = registry_live_state(registry, unit->machine, unit);
+        const PictureUnit *pictured = picture_unit(picture, unit->name);
+
+        json_begin_object(json);
+        json_field_string(json, "name", unit->name);
+        json_field_string(json, "condition", condition_name(found->condition));
+        json_field_string(json, "why", *(found->why ?: "") ? found->why : state ? state->record.progress ?: "" : "");
+        json_field_string(json, "health", state ? state->record.health ?: "" : "");
+        json_field_u64(json, "since", state ? state->record.since : 0);
+        json_field_bool(json, "global", pictured && pictured->requirements->global);
+        json_field_string(json, "application", recorder_application_of(unit->text).text);
+        json_key(json, "machines");
+        json_begin_array(json);
+        if (unit->machine)
+                json_write_string(json, slice_from(unit->machine));
+        for (size_t slot = 0; pictured && pictured->requirements->global && slot < picture->n_slots; slot++)
+                if (picture->slots[slot] && picture->slots[slot]->present &&
+                    picture_occupies(pictured, picture->slots[slot]))
+                        json_write_string(json, slice_from(picture->slots[slot]->id));
+        json_end_array(json);
+        json_end_object(json);
+}
+
 /* Templates are not counted, since they never run. */
-static int write_units(JsonWriter *json, const Registry *registry, const Picture *picture) {
+static int write_units(JsonWriter *json, const Registry *registry, const Picture *picture, bool has_list) {
+        _cleanup_buffer_ Buffer rows = BUFFER_INIT;
+        JsonWriter list = json_writer(&rows);
         uint64_t counts[CONDITIONS] = {0};
         size_t count = 0;
         _cleanup_free_ const RegistryUnit **units = fleet_sorted_units(registry, &count);
 
         if (!units)
                 return -ENOMEM;
+        json_begin_array(&list);
         json_key(json, "troubles");
         json_begin_array(json);
         for (size_t i = 0; i < count; i++) {
@@ -86,8 +114,11 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
                 counts[found.condition]++;
                 if (found.condition >= CONDITION_WAITING)
                         write_trouble(json, units[i]->name, &found);
+                if (has_list)
+                        write_row(&list, registry, picture, units[i], &found);
         }
         json_end_array(json);
+        json_end_array(&list);
 
         json_key(json, "units");
         json_begin_object(json);
@@ -104,51 +135,11 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
                         json_write_string(json, slice_from(units[i]->name));
         }
         json_end_array(json);
-        return 0;
-}
-
-static int write_row(JsonWriter *json, const Registry *registry, const Picture *picture, const RegistryUnit *unit) {
-        const RegistryState *state = registry_live_state(registry, unit->machine, unit);
-        const PictureUnit *pictured = picture_unit(picture, unit->name);
-        _cleanup_(unit_condition_deinit) UnitCondition found = {0};
-
-        if (unit_condition_find(registry, picture, unit, &found) < 0)
-                return -ENOMEM;
-        json_begin_object(json);
-        json_field_string(json, "name", unit->name);
-        json_field_string(json, "condition", condition_name(found.condition));
-        json_field_string(json, "why", *(found.why ?: "") ? found.why : state ? state->record.progress ?: "" : "");
-        json_field_string(json, "health", state ? state->record.health ?: "" : "");
-        json_field_u64(json, "since", state ? state->record.since : 0);
-        json_field_bool(json, "global", pictured && pictured->requirements->global);
-        json_field_string(json, "application", recorder_application_of(unit->text).text);
-        json_key(json, "machines");
-        json_begin_array(json);
-        if (unit->machine)
-                json_write_string(json, slice_from(unit->machine));
-        for (size_t slot = 0; pictured && pictured->requirements->global && slot < picture->n_slots; slot++)
-                if (picture->slots[slot] && picture->slots[slot]->present &&
-                    picture_occupies(pictured, picture->slots[slot]))
-                        json_write_string(json, slice_from(picture->slots[slot]->id));
-        json_end_array(json);
-        json_end_object(json);
-        return 0;
-}
-
-static int write_list(JsonWriter *json, const Registry *registry, const Picture *picture) {
-        size_t count = 0;
-        _cleanup_free_ const RegistryUnit **units = fleet_sorted_units(registry, &count);
-
-        if (!units)
-                return -ENOMEM;
+        if (!has_list)
+                return 0;
         json_key(json, "list");
-        json_begin_array(json);
-        for (size_t i = 0; i < count; i++)
-                if (unit_name_split(slice_from(units[i]->name)).kind != UNIT_NAME_TEMPLATE &&
-                    write_row(json, registry, picture, units[i]) < 0)
-                        return -ENOMEM;
-        json_end_array(json);
-        return 0;
+        json_write_raw(json, buffer_text(&rows));
+        return buffer_failed(&rows);
 }
 
 /* False after it was answered. */
@@ -178,9 +169,8 @@ void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path
         json_field_string(&json, "machine", api->machine);
         json_field_bool(&json, "current", is_readable && api->registered(api->userdata));
         json_field_string(&json, "engine", is_readable ? registry_leader(api->registry) ?: "" : "");
-        if (is_readable &&
-            (!picture || write_machines(&json, api->registry) < 0 || write_units(&json, api->registry, picture) < 0 ||
-             (has_list && write_list(&json, api->registry, picture) < 0))) {
+        if (is_readable && (!picture || write_machines(&json, api->registry) < 0 ||
+                            write_units(&json, api->registry, picture, has_list) < 0)) {
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
