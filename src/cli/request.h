@@ -45,3 +45,6 @@ static inline long long cli_number(const json_t *object, const char *key) {
 static inline bool cli_flag(const json_t *object, const char *key) {
         return json_is_true(json_object_get(object, key));
 }
+
+/* The first object of an array whose member `key` is that text, or NULL. Borrowed. */
+json_t *cli_find(const json_t *list, const char *key, const char *value);

@@ -8,16 +8,6 @@ static json_t *member_of(const json_t *facts, const char *fact, const char *key)
         return json_object_get(json_object_get(facts, fact), key);
 }
 
-static json_t *find_by(const json_t *list, const char *key, const char *value) {
-        json_t *item;
-        size_t i;
-
-        json_array_foreach (list, i, item)
-                if (str_equals(cli_text(item, key), value))
-                        return item;
-        return NULL;
-}
-
 /* ---- machines ---- */
 
 bool view_take_overview(json_t *facts, json_t *overview) {
@@ -28,8 +18,8 @@ bool view_take_overview(json_t *facts, json_t *overview) {
 
         json_array_foreach (json_object_get(overview, "machines"), i, machine) {
                 const char *id = cli_text(machine, "id");
-                const json_t *earlier = find_by(before, "id", id);
-                json_t *member = find_by(member_of(facts, "cluster", "machines"), "id", id);
+                const json_t *earlier = cli_find(before, "id", id);
+                json_t *member = cli_find(member_of(facts, "cluster", "machines"), "id", id);
                 const bool has_moved = cli_flag(earlier, "present") != cli_flag(machine, "present");
 
                 if (!before ||
@@ -60,7 +50,7 @@ bool view_has_silent_problem(const json_t *facts, const json_t *view) {
         /* A machine that answers again before its registration has expired was never gone for fleet. */
         json_array_foreach (member_of(view, "report", "machines"), i, machine)
                 if (str_equals(cli_text(machine, "state"), "down") &&
-                    cli_flag(find_by(member_of(facts, "fleet", "machines"), "id", cli_text(machine, "id")), "present"))
+                    cli_flag(cli_find(member_of(facts, "fleet", "machines"), "id", cli_text(machine, "id")), "present"))
                         return true;
         return false;
 }
@@ -151,7 +141,7 @@ static void doubt_unit(json_t *unit, const json_t *machines) {
         json_t *places = json_object_get(unit, "machines");
 
         for (size_t i = json_array_size(places); i-- > 0;) {
-                if (!str_equals(cli_text(find_by(machines, "id", app_item(places, i)), "state"), "down"))
+                if (!str_equals(cli_text(cli_find(machines, "id", app_item(places, i)), "state"), "down"))
                         continue;
                 if (json_array_size(places) > 1)
                         (void)json_array_remove(places, i);
@@ -169,7 +159,7 @@ json_t *view_make(const json_t *facts) {
         json_array_foreach (units, i, item)
                 doubt_unit(item, json_object_get(report, "machines"));
         json_array_foreach (json_object_get(report, "volumes"), i, item) {
-                const json_t *volume = find_by(member_of(facts, "volumes", "volumes"), "name", cli_text(item, "name"));
+                const json_t *volume = cli_find(member_of(facts, "volumes", "volumes"), "name", cli_text(item, "name"));
 
                 (void)json_object_set(item, "users", json_object_get(volume, "users"));
         }

@@ -36,18 +36,8 @@ int fleet_get_volumes(FleetGroup *group, json_t **ret) {
         return 0;
 }
 
-static json_t *find_entry(json_t *list, const char *key, const char *value) {
-        json_t *entry;
-        size_t i;
-
-        json_array_foreach (list, i, entry)
-                if (str_equals(cli_text(entry, key), value))
-                        return entry;
-        return NULL;
-}
-
 json_t *fleet_find_volume(json_t *all, const char *name) {
-        return find_entry(json_object_get(all, "volumes"), "name", name);
+        return cli_find(json_object_get(all, "volumes"), "name", name);
 }
 
 int fleet_get_waiting(FleetGroup *group, json_t **ret) {
@@ -206,7 +196,7 @@ int fleet_wait_volumes(FleetGroup *group, const char *name, const FleetWaiting *
         while (waiting->attempts == 0 || clock_monotonic() < end) {
                 json_auto_t *waits = NULL;
                 int code = fleet_get_waiting(group, &waits);
-                const json_t *wait = find_entry(waits, "unit", name);
+                const json_t *wait = cli_find(waits, "unit", name);
 
                 if (code != 0 || !wait)
                         return code;
