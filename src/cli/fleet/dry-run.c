@@ -5,14 +5,12 @@
 #include "cli/fleet/volumes.h"
 
 void dry_run_say(DryRun *run, const char *format, ...) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_free_ char *named = NULL;
         va_list args;
 
         va_start(args, format);
-        (void)buffer_vprintf(&text, format, args);
+        named = fleet_names_format(format, args);
         va_end(args);
-        named = buffer_string(&text) ? machine_names_apply(fleet_names(), buffer_string(&text)) : NULL;
         for (char *at = named; at && *at; at++) /* reasons quote unit files */
                 if ((unsigned char)*at < ' ' || *at == '\x7f')
                         *at = '?';

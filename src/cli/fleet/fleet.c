@@ -101,14 +101,12 @@ static const char *spell_out(const FleetGroup *group, const char *name) {
 }
 
 void fleet_complain(const FleetGroup *group, const char *format, ...) {
-        _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_free_ char *named = NULL;
         va_list args;
 
         va_start(args, format);
-        (void)buffer_vprintf(&text, format, args);
+        named = fleet_names_format(format, args);
         va_end(args);
-        named = buffer_string(&text) ? machine_names_apply(fleet_names(), buffer_string(&text)) : NULL;
         (void)fflush(stdout);
         (void)fprintf(stderr, "%s%s%s\n", group->old ? "" : group->program, group->old ? "" : ": ", named ?: "out of memory");
 }

@@ -84,3 +84,10 @@ void fleet_names_apply(json_t *answer) {
                         fleet_names_apply(value);
         }
 }
+
+char *fleet_names_format(const char *format, va_list args) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)buffer_vprintf(&text, format, args);
+        return buffer_string(&text) ? machine_names_apply(&names, buffer_string(&text)) : NULL;
+}

@@ -24,3 +24,6 @@ static inline MachineLabel fleet_place_label(const json_t *place) {
 
 /* Puts the names into the sentences of an answer. Its fields with IDs stay as they are. */
 void fleet_names_apply(json_t *answer);
+
+/* Formats a sentence, and puts the names into it. The caller frees it. NULL without memory. */
+char *fleet_names_format(const char *format, va_list args) _printf_(1, 0);
