@@ -11,6 +11,7 @@
 #include "containers/network/cluster-rules.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #define TABLE "ip " RULES_CLUSTER_TABLE
 #define LINKS "\"" RULES_CLUSTER_LINKS "*\""
@@ -29,16 +30,24 @@ void cluster_rules_deinit(ClusterRules *rules) {
 
 /* ---- chains ---- */
 
+static void format_empty_set(const char *kind, const char *name, const char *type, Buffer *to) {
+        (void)buffer_printf(to, "add %s " TABLE " %s { %s; }\nflush %s " TABLE " %s\n", kind, name, type, kind, name);
+}
+
 static void format_sets(size_t n_networks, Buffer *to) {
-        (void)buffer_append_string(to, "  set blocks { type ipv4_addr; }\n"
-                                       "  set machines { type ipv4_addr; }\n"
-                                       "  set outward { type ipv4_addr; }\n"
-                                       "  set itself { type ipv4_addr . ipv4_addr; }\n"
-                                       "  set members { type classid . ipv4_addr; }\n"
-                                       "  map services { type ipv4_addr : verdict; }\n"
-                                       "  map instances { typeof ip daddr . numgen random mod 2 : ip daddr; }\n");
-        for (size_t i = 0; i < n_networks; i++)
-                (void)buffer_printf(to, "  map network_%zu { type ipv4_addr : classid; }\n", i);
+        format_empty_set("set", "blocks", "type ipv4_addr", to);
+        format_empty_set("set", "machines", "type ipv4_addr", to);
+        format_empty_set("set", "outward", "type ipv4_addr", to);
+        format_empty_set("set", "itself", "type ipv4_addr . ipv4_addr", to);
+        format_empty_set("set", "members", "type classid . ipv4_addr", to);
+        format_empty_set("map", "services", "type ipv4_addr : verdict", to);
+        format_empty_set("map", "instances", "typeof ip daddr . numgen random mod 2 : ip daddr", to);
+        for (size_t i = 0; i < n_networks; i++) {
+                char name[32];
+
+                (void)snprintf(name, sizeof(name), "network_%zu", i);
+                format_empty_set("map", name, "type ipv4_addr : classid", to);
+        }
 }
 
 static int format_spreading(const ClusterDocument *document, Buffer *to) {
@@ -154,8 +163,9 @@ static char *format_chains(const ClusterDocument *document) {
         for (size_t i = 0; i < document->n_members; i++)
                 if (document->members[i].unit)
                         n_networks = max_of(n_networks, json_array_size(document->members[i].networks));
-        (void)buffer_append_string(&text, "table " TABLE " {\n");
+        rules_format_flush("ip", RULES_CLUSTER_TABLE, &text);
         format_sets(n_networks, &text);
+        (void)buffer_append_string(&text, "table " TABLE " {\n");
         (void)buffer_append_string(&text, "  chain refuse { meta l4proto tcp reject with tcp reset; reject; }\n");
         if (!services || format_spreading(document, &text) < 0)
                 return NULL;
@@ -296,14 +306,12 @@ static void format_difference(const char *verb, const StringList *elements, cons
 }
 
 int cluster_rules_format_change(const ClusterRules *before, const ClusterRules *rules, Buffer *to) {
-        if (!before->chains) {
-                (void)rules_format_removal(RULES_CLUSTER_TABLE, false, to);
+        const bool has_chains = before->chains && str_equals(before->chains, rules->chains);
+        const StringList none = {0}, *present = has_chains ? &before->elements : &none;
+
+        if (!has_chains)
                 (void)buffer_append_string(to, rules->chains);
-        } else if (!str_equals(before->chains, rules->chains)) {
-                /* This empties only the chains. They stay at their hooks, and the sets keep their elements. */
-                (void)buffer_printf(to, "flush table " TABLE "\n%s", rules->chains);
-        }
-        format_difference("delete", &before->elements, &rules->elements, to);
-        format_difference("add", &rules->elements, &before->elements, to);
+        format_difference("delete", present, &rules->elements, to);
+        format_difference("add", &rules->elements, present, to);
         return buffer_failed(to) ? -ENOMEM : 0;
 }

@@ -6,7 +6,7 @@
 
 /* Zeroed: there are none. */
 typedef struct ClusterRules {
-        char *chains;        /* the table without its elements */
+        char *chains;        /* commands that write the table in place, and leave its sets empty */
         StringList elements; /* sorted; each is the name of a set or map, a blank, and the element */
         json_t *numbers;     /* of the networks that have a member on this machine, by name */
         uint32_t last_number;
@@ -19,5 +19,5 @@ void cluster_rules_deinit(ClusterRules *rules);
  * -ENOMEM. */
 int cluster_rules_make(const ClusterDocument *document, const ClusterRules *before, ClusterRules *ret);
 
-/* Appends commands for one transaction, and none if nothing differs. If `before` is zeroed, they replace the table. -ENOMEM. */
+/* Appends commands for one transaction, and none if nothing differs. If `before` is zeroed, they rewrite the table. -ENOMEM. */
 int cluster_rules_format_change(const ClusterRules *before, const ClusterRules *rules, Buffer *to);

@@ -44,6 +44,8 @@ static int apply_change(const ClusterRules *before, const ClusterRules *rules, E
 
         if (cluster_rules_format_change(before, rules, &commands) < 0 || !buffer_string(&commands))
                 return -ENOMEM;
+        if (!before->chains)
+                return nft_rewrite_table(RULES_CLUSTER_TABLE, false, buffer_string(&commands), error);
         return buffer_length(&commands) > 0 ? nft_apply(buffer_string(&commands), error) : 0;
 }
 

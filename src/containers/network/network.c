@@ -155,7 +155,7 @@ static int apply_rules(const ContainerNetwork *network, Error *error) {
 
         if (format_rules(network, &text) < 0 || !buffer_string(&text))
                 return -ENOMEM;
-        return nft_apply(buffer_string(&text), error);
+        return nft_rewrite_table(network->table, network->ipv6.gateway[0] != '\0', buffer_string(&text), error);
 }
 
 /* After these ports were published or withdrawn. */

@@ -17,6 +17,8 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "containers/network/rules.h"
+
 enum { DUMP_MAX = 32768 };
 
 typedef struct Job {
@@ -80,6 +82,17 @@ static int run(Job *job) {
 
 int nft_apply(const char *commands, Error *error) {
         return run(&(Job){.commands = commands, .error = error});
+}
+
+int nft_rewrite_table(const char *table, bool ipv6, const char *commands, Error *error) {
+        _cleanup_buffer_ Buffer anew = BUFFER_INIT;
+
+        if (nft_apply(commands, NULL) >= 0)
+                return 0;
+        if (rules_format_removal(table, ipv6, &anew) < 0 || buffer_append_string(&anew, commands) < 0 ||
+            !buffer_string(&anew))
+                return -ENOMEM;
+        return nft_apply(buffer_string(&anew), error);
 }
 
 json_t *nft_list(const char *command) {

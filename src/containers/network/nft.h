@@ -8,6 +8,11 @@
 /* All of `commands` in one transaction. -EIO with what nft says. */
 int nft_apply(const char *commands, Error *error);
 
+/* The same for commands that make a table or rewrite it in place. They fail if a chain or set of that table has another type
+ * than they expect. Only then is the table deleted and made again, which can cost a connection: see
+ * docs/decisions/network-rules.md. With `ipv6` there is a table of that name in both families. */
+int nft_rewrite_table(const char *table, bool ipv6, const char *commands, Error *error);
+
 /* The objects that a "list" command shows, with handles, and without the elements of sets. The caller owns the array.
  * NULL: nft refuses, for example because there is no such table. */
 json_t *nft_list(const char *command);

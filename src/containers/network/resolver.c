@@ -17,6 +17,8 @@
 #include "net/stream.h"
 #include "os/link.h"
 
+#define TABLE "faering-names"
+
 enum {
         TTL_SEC = 5,
         BURST_BYTES = 4 * 1024 * 1024, /* the kernel doubles it, and so holds about 10,000 queries while we are busy */
@@ -326,14 +328,14 @@ static int listen_inside(void *userdata, Error *error) {
         if (uv_fileno((uv_handle_t *)&resolver->socket, &fd) >= 0)
                 (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){BURST_BYTES}, sizeof(int));
         (void)snprintf(rules, sizeof(rules),
-                       "table ip faering-names\ndelete table ip faering-names\ntable ip faering-names {\n"
+                       "table ip " TABLE "\nflush table ip " TABLE "\ntable ip " TABLE " {\n"
                        "  chain output {\n    type nat hook output priority -100; policy accept;\n"
                        "    ip daddr " RESOLVER_ADDRESS " udp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n"
                        "    ip daddr " RESOLVER_ADDRESS " tcp dport 53 dnat to " RESOLVER_ADDRESS ":%u\n  }\n"
                        "  chain patience {\n    type filter hook output priority 0; policy accept;\n"
                        "    ip saddr " RESOLVER_ADDRESS " icmp type destination-unreachable drop\n  }\n}\n",
                        ntohs(udp.sin_port), ntohs(tcp.sin_port));
-        return nft_apply(rules, error);
+        return nft_rewrite_table(TABLE, false, rules, error);
 }
 
 int resolver_new(uv_loop_t *loop, const char *network_namespace, const ResolverNames *names, void *owner,

@@ -17,18 +17,23 @@ static bool has_ports(const RulesInput *input, bool bound) {
 
 /* Maps, so that a packet costs the same with thousands of ports. `bound`: those at one address of the machine. */
 static void format_map(const RulesInput *input, bool bound, Buffer *buffer) {
+        const char *name = bound ? "bound" : "ports";
+
+        (void)buffer_printf(buffer,
+                            "add map ip %s %s { type %sinet_proto . inet_service : ipv4_addr . inet_service; }\n"
+                            "flush map ip %s %s\n",
+                            input->table, name, bound ? "ipv4_addr . " : "", input->table, name);
         if (!has_ports(input, bound))
                 return;
-        (void)buffer_printf(buffer, "  map %s inet_proto . inet_service : ipv4_addr . inet_service\n    elements = {\n",
-                            bound ? "bound {\n    type ipv4_addr ." : "ports {\n    type");
+        (void)buffer_printf(buffer, "add element ip %s %s {\n", input->table, name);
         for (size_t i = 0; i < input->n_ports; i++) {
                 const PublishedPort *port = &input->ports[i];
 
                 if (is_bound(port) == bound)
-                        (void)buffer_printf(buffer, "      %s%s%s . %u : %s . %u,\n", bound ? port->address : "",
+                        (void)buffer_printf(buffer, "  %s%s%s . %u : %s . %u,\n", bound ? port->address : "",
                                             bound ? " . " : "", port->protocol, port->host, port->target, port->container);
         }
-        (void)buffer_append_string(buffer, "    }\n  }\n");
+        (void)buffer_append_string(buffer, "}\n");
 }
 
 /* A port of the machine's becomes one of a container's, whoever asks: others (prerouting) or the machine itself
@@ -82,15 +87,11 @@ static void format_output(const RulesInput *input, Buffer *buffer) {
 }
 
 static void format_routed(const RulesInput *input, Buffer *buffer) {
-        format_map(input, true, buffer);
-        format_map(input, false, buffer);
         format_prerouting(input, buffer);
         format_output(input, buffer);
 }
 
 static void format_bridge(const RulesInput *input, Buffer *buffer) {
-        format_map(input, true, buffer);
-        format_map(input, false, buffer);
         /* route_localnet lets the machine reach containers from 127.0.0.1. Nobody else may come in by that door: who is on
          * the same link can send here what is for 127.0.0.1, and the rules below would lead it to a container. */
         (void)buffer_append_string(buffer,
@@ -119,7 +120,11 @@ static void format_bridge(const RulesInput *input, Buffer *buffer) {
 }
 
 int rules_format(const RulesInput *input, Buffer *buffer) {
-        (void)rules_format_removal(input->table, input->ipv6, buffer);
+        rules_format_flush("ip", input->table, buffer);
+        if (input->bridge && !input->internal) {
+                format_map(input, true, buffer);
+                format_map(input, false, buffer);
+        }
         (void)buffer_printf(buffer, "table ip %s {\n", input->table);
         if (input->routed)
                 format_routed(input, buffer);
@@ -131,11 +136,16 @@ int rules_format(const RulesInput *input, Buffer *buffer) {
                 format_no_router(buffer);
         (void)buffer_append_string(buffer, "}\n");
         if (input->bridge && input->ipv6) {
+                rules_format_flush("ip6", input->table, buffer);
                 (void)buffer_printf(buffer, "table ip6 %s {\n", input->table);
                 format_internal(input, buffer);
                 (void)buffer_append_string(buffer, "}\n");
         }
         return buffer_failed(buffer) ? -ENOMEM : 0;
+}
+
+void rules_format_flush(const char *family, const char *table, Buffer *buffer) {
+        (void)buffer_printf(buffer, "table %s %s\nflush table %s %s\n", family, table, family, table);
 }
 
 int rules_format_removal(const char *table, bool ipv6, Buffer *buffer) {

@@ -1,5 +1,5 @@
 #pragma once
-/* The nftables rules of a network of containers, as text for nft: each has a table of its own, made anew as a whole. A packet
+/* The nftables rules of a network of containers, as text for nft: each has a table of its own, rewritten as a whole. A packet
  * between two networks meets the tables of both, and the second drops it. Pure. */
 #include "base/buffer.h"
 
@@ -38,8 +38,11 @@ typedef struct RulesInput {
         size_t n_ports;
 } RulesInput;
 
-/* Replaces the table in one transaction. */
+/* Commands for nft_rewrite_table(). */
 int rules_format(const RulesInput *input, Buffer *buffer);
+
+/* Makes the table, or empties its chains. They stay at their hooks, and its sets keep their elements. */
+void rules_format_flush(const char *family, const char *table, Buffer *buffer);
 
 /* Takes the table away; with `ipv6` that one, too. */
 int rules_format_removal(const char *table, bool ipv6, Buffer *buffer);

@@ -47,13 +47,13 @@ static void test_networks_keep_their_numbers(void **state) {
                                   "add" TABLE "network_0 {\n 10.210.1.3 : 0:3,\n}\n");
 }
 
-static void test_new_chains_leave_the_elements(void **state) {
+static void test_new_chains_are_written_in_place(void **state) {
         _cleanup_free_ char *text = change_to("{'mtu':1400}");
 
         (void)state;
-        assert_true(str_starts_with(text, "flush table "));
+        assert_null(strstr(text, "delete"));
         assert_non_null(strstr(text, "maxseg size set 1360"));
-        assert_null(strstr(text, "element"));
+        assert_non_null(strstr(text, "add" TABLE "machines {\n 10.210.2.1,\n}\n"));
 }
 
 int main(void) {
@@ -61,7 +61,7 @@ int main(void) {
                 cmocka_unit_test(test_nothing_is_written_for_what_the_rules_do_not_show),
                 cmocka_unit_test(test_an_instance_moves),
                 cmocka_unit_test(test_networks_keep_their_numbers),
-                cmocka_unit_test(test_new_chains_leave_the_elements),
+                cmocka_unit_test(test_new_chains_are_written_in_place),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -19,11 +19,14 @@ static void test_rules_of_two_ports(void **state) {
         assert_int_equal(rules_format(&input, &text), 0);
         assert_string_equal(
                 buffer_string(&text),
-                "table ip faering\ndelete table ip faering\ntable ip faering {\n"
-                "  map bound {\n    type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service\n"
-                "    elements = {\n      127.0.0.1 . udp . 53 : 172.17.0.3 . 5353,\n    }\n  }\n"
-                "  map ports {\n    type inet_proto . inet_service : ipv4_addr . inet_service\n"
-                "    elements = {\n      tcp . 8080 : 172.17.0.2 . 80,\n    }\n  }\n"
+                "table ip faering\nflush table ip faering\n"
+                "add map ip faering bound { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }\n"
+                "flush map ip faering bound\n"
+                "add element ip faering bound {\n  127.0.0.1 . udp . 53 : 172.17.0.3 . 5353,\n}\n"
+                "add map ip faering ports { type inet_proto . inet_service : ipv4_addr . inet_service; }\n"
+                "flush map ip faering ports\n"
+                "add element ip faering ports {\n  tcp . 8080 : 172.17.0.2 . 80,\n}\n"
+                "table ip faering {\n"
                 "  chain guard {\n    type filter hook prerouting priority raw; policy accept;\n"
                 "    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n  }\n"
                 "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n"
@@ -69,7 +72,7 @@ static void test_a_machine_that_is_no_router_without_a_bridge(void **state) {
         (void)state;
         assert_int_equal(rules_format(&input, &text), 0);
         assert_string_equal(buffer_string(&text),
-                            "table ip faering\ndelete table ip faering\ntable ip faering {\n"
+                            "table ip faering\nflush table ip faering\ntable ip faering {\n"
                             "  chain router {\n    type filter hook forward priority filter; policy accept;\n"
                             "    meta iifkind \"bridge\" accept\n    meta oifkind \"bridge\" accept\n"
                             "    iifname \"faering-*\" accept\n    oifname \"faering-*\" accept\n"
