@@ -97,8 +97,7 @@ static int open_engine(ContainersServer *server, int kept, Error *error) {
                 return r;
         while (!engine_is_settled(server->engine))
                 (void)uv_run(server->loop, UV_RUN_ONCE);
-        if (server->engine->network)
-                container_network_sweep(server->engine->network);
+        engine_end_recovery(server->engine);
         (void)snprintf(server->runtime, sizeof(server->runtime), "%s %s", server->engine->runtime_name,
                        server->engine->runtime_version);
         return 0;

@@ -173,3 +173,15 @@ int engine_recover(Engine *engine, Error *error) {
                 recover_one(list[i]);
         return 0;
 }
+
+void engine_end_recovery(Engine *engine) {
+        if (engine->network)
+                container_network_sweep(engine->network);
+        engine->recovered = true;
+        map_foreach (&engine->by_id, entry) {
+                Container *container = entry->value;
+
+                if (container->state == CONTAINER_RESTARTING)
+                        container_start_restart_timer(container);
+        }
+}

@@ -69,6 +69,7 @@ struct Engine {
         List listeners;
         List sessions; /* of attached clients, all of them */
         size_t unsettled; /* shims not yet heard of, and clearings under way */
+        bool recovered;   /* engine_end_recovery() was called */
         bool stopping;
         bool ending; /* the machine goes down: containers are ended, and none is started again */
         void (*one_ended)(Engine *engine); /* comes while `ending`; may be NULL */
@@ -82,6 +83,10 @@ int engine_new(uv_loop_t *loop, const EngineSettings *settings, ImageStore *imag
 
 /* All containers of earlier runs are known as what they are. */
 bool engine_is_settled(const Engine *engine);
+
+/* Call it once, when the engine has settled. Restart policies wait for this, because until then it is not known which
+ * addresses and ports are in use. */
+void engine_end_recovery(Engine *engine);
 
 /* Containers that run go on; but when the machine goes down, each gets its stop signal, and ENGINE_LAST_SEC later it is
  * killed. The loop must have run between close and free. */
@@ -201,6 +206,7 @@ void container_let_go(Container *container);
 /* life.c */
 extern const ShimLinkEvents container_link_events;
 void container_ended(Container *container, const ShimExit *exit);
+void container_start_restart_timer(Container *container);
 void container_start_failed(Container *container, int r, const Error *error);
 
 /* engine-recover.c */

@@ -237,13 +237,18 @@ static void on_restart_timer(uv_timer_t *timer) {
         start_by_itself(container);
 }
 
+void container_start_restart_timer(Container *container) {
+        (void)uv_timer_start(&container->timer, on_restart_timer, container->backoff / USEC_PER_MSEC, 0);
+}
+
 static void schedule_restart(Container *container) {
         bool ran_well = container->started > 0 && container->finished - container->started > (WallUsec)RAN_WELL;
 
         container->backoff =
                 ran_well || container->backoff == 0 ? BACKOFF_FIRST : min_of(container->backoff * 2, BACKOFF_MAX);
         container->state = CONTAINER_RESTARTING;
-        (void)uv_timer_start(&container->timer, on_restart_timer, container->backoff / USEC_PER_MSEC, 0);
+        if (container->engine->recovered)
+                container_start_restart_timer(container);
 }
 
 /* With the machine down, the next start of the engine goes on with those that always run. */

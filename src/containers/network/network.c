@@ -68,7 +68,7 @@ struct ContainerNetwork {
         Firewall *firewall;    /* likewise */
         char *trouble;         /* with it, as it was last noted */
         void (*note)(const char *text);
-        bool is_swept; /* of the first: all containers that run have made their claims */
+        StringList earlier_tables; /* of the first: what the kernel had at our start; empty after the sweep */
         bool routed; /* `bridge` is then a pattern for the names of its links */
         void (*rules_lost)(void *userdata);
         void *userdata;
@@ -120,6 +120,18 @@ static bool has_store(const ContainerNetwork *network) {
         return (network->first ?: network)->store_at_gateway && !network->internal && !network->routed;
 }
 
+/* `flush ruleset`, the first line of Debian's /etc/nftables.conf, takes our tables away. */
+static bool has_lost_rules(const ContainerNetwork *network, const StringList *tables) {
+        _cleanup_free_ char *name = str_printf("ip %s", network->routed ? RULES_CLUSTER_TABLE : network->table);
+
+        return name && !string_list_contains(tables, name);
+}
+
+/* Until all containers that run have made their claims, only the earlier engine's table knows their ports. */
+static bool keeps_earlier_rules(const ContainerNetwork *network) {
+        return !has_lost_rules(network, &(network->first ?: network)->earlier_tables);
+}
+
 static int format_rules(const ContainerNetwork *network, Buffer *text) {
         _cleanup_free_ PublishedPort *ports = calloc(network->n_ports + 1, sizeof(*ports));
         RulesInput input = {.ipv6 = network->ipv6.gateway[0] != '\0', .table = network->table, .bridge = network->bridge, .subnet = network->subnet,
@@ -130,8 +142,8 @@ static int format_rules(const ContainerNetwork *network, Buffer *text) {
 
         if (!ports)
                 return -ENOMEM;
-        if (network->routed && !network->first->is_swept)
-                return 0; /* the earlier engine's table keeps the ports open meanwhile */
+        if (keeps_earlier_rules(network))
+                return 0;
         map_foreach (&network->members, entry) {
                 const Member *member = entry->value;
 
@@ -155,6 +167,8 @@ static int apply_rules(const ContainerNetwork *network, Error *error) {
 
         if (format_rules(network, &text) < 0 || !buffer_string(&text))
                 return -ENOMEM;
+        if (buffer_length(&text) == 0)
+                return 0;
         return nft_rewrite_table(network->table, network->ipv6.gateway[0] != '\0', buffer_string(&text), error);
 }
 
@@ -203,6 +217,21 @@ static void write_lacking_rules(ContainerNetwork *first) {
         }
 }
 
+static void end_earlier_rules(ContainerNetwork *first) {
+        const bool first_kept = keeps_earlier_rules(first);
+        Error error = ERROR_NONE;
+
+        list_foreach (&first->others, node) {
+                ContainerNetwork *network = container_of(node, ContainerNetwork, link);
+
+                network->lacks_rules |= keeps_earlier_rules(network);
+        }
+        string_list_deinit(&first->earlier_tables);
+        if (first_kept && apply_rules(first, &error) < 0)
+                first->note(error.text);
+        write_lacking_rules(first);
+}
+
 void container_network_update_firewall(ContainerNetwork *first) {
         _cleanup_free_ FirewallOpening *openings = NULL;
         Error error = ERROR_NONE;
@@ -220,13 +249,6 @@ void container_network_update_firewall(ContainerNetwork *first) {
                 openings[n++] = opening_of(container_of(node, ContainerNetwork, link));
         (void)firewall_update(first->firewall, openings, n, &error);
         note_trouble(first, &error);
-}
-
-/* `flush ruleset`, the first line of Debian's /etc/nftables.conf, takes our tables away. */
-static bool has_lost_rules(const ContainerNetwork *network, const StringList *tables) {
-        _cleanup_free_ char *name = str_printf("ip %s", network->routed ? RULES_CLUSTER_TABLE : network->table);
-
-        return name && !string_list_contains(tables, name);
 }
 
 /* Others change rules, too: a firewall that is started or reloaded drops what it does not know, and may have taken ours
@@ -395,6 +417,9 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
                 container_network_free(network, false);
                 return r;
         }
+        /* A table that is missed here is only written sooner. */
+        if (!network->first && link_exists(network->bridge))
+                (void)nft_list_filtering_tables(&network->earlier_tables);
         r = make_bridge(network, error);
         if (r >= 0 && network->first)
                 list_append(&network->first->others, &network->link);
@@ -463,6 +488,7 @@ ContainerNetwork *container_network_free(ContainerNetwork *network, bool remove)
         free(network->bridge);
         free(network->table);
         free(network->trouble);
+        string_list_deinit(&network->earlier_tables);
         free(network->directory);
         free(network);
         return NULL;
@@ -1008,8 +1034,5 @@ void container_network_sweep(ContainerNetwork *network) {
         }
         if (directory)
                 (void)closedir(directory);
-        network->is_swept = true;
-        list_foreach (&network->others, node)
-                container_of(node, ContainerNetwork, link)->lacks_rules |= container_of(node, ContainerNetwork, link)->routed;
-        write_lacking_rules(network);
+        end_earlier_rules(network);
 }

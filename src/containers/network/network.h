@@ -120,6 +120,6 @@ bool container_network_is_internal(const ContainerNetwork *network);
 /* Whether two networks have addresses in common. */
 bool container_network_overlaps(const ContainerNetwork *network, const char *address);
 
-/* Removes the namespaces and veths of all containers that have no claim: after a crash. Only now is a routed network's
- * table of ports written. */
+/* Removes the namespaces and veths of all containers that have no claim: after a crash. Only now are the tables
+ * that an earlier engine has left rewritten. No container may join before, because their ports could lead to its address. */
 void container_network_sweep(ContainerNetwork *network);
