@@ -19,7 +19,11 @@
 #define TUNNEL "\"" RULES_CLUSTER_TUNNEL "*\""
 
 /* There are always maps for this many networks of a member, and chains for this many instances of a service. */
-enum { USUAL_NETWORKS = 4, USUAL_INSTANCES = 8, TCP_IP_HEADERS = 40 };
+enum { USUAL_NETWORKS = 4, USUAL_INSTANCES = 8, TCP_IP_HEADERS = 40, DSTNAT_PRIORITY = -100 };
+
+/* If a change comes between two look-ups that belong together, the second can find nothing. The next try sees only the new
+ * elements. See docs/decisions/network-rules.md. */
+enum { TRIES = 2 };
 
 void cluster_rules_deinit(ClusterRules *rules) {
         free(rules->chains);
@@ -72,20 +76,29 @@ static int format_spreading(const ClusterDocument *document, Buffer *to) {
 
 /* `here` and `there` are "saddr" and "daddr": the end that is on this machine, and the other. */
 static void format_common_network(size_t n_networks, const char *here, const char *there, Buffer *to) {
-        for (size_t i = 0; i < n_networks; i++)
+        for (size_t i = 0; i < TRIES * n_networks; i++)
                 (void)buffer_printf(to,
                                     "    meta priority set ip %s map @network_%zu meta priority . ip %s @members meta "
                                     "priority set none accept\n",
-                                    here, i, there);
+                                    here, i % n_networks, there);
 }
 
-static void format_translation(const char *range, const char *services, Buffer *to) {
+/* Each try has chains of its own, because a packet sees new rules only from the next chain at a hook on, and a new element
+ * may lead to new rules. A packet that has been translated skips the other tries. */
+static void format_services(Buffer *to) {
+        for (int i = 0; i < TRIES; i++)
+                (void)buffer_printf(to,
+                                    "  chain prerouting%s {\n    type nat hook prerouting priority %d; policy accept;\n"
+                                    "    iifname " VETHS " ip daddr vmap @services\n  }\n"
+                                    "  chain output%s {\n    type nat hook output priority %d; policy accept;\n"
+                                    "    ip daddr vmap @services\n  }\n",
+                                    i > 0 ? "_again" : "", DSTNAT_PRIORITY + i, i > 0 ? "_again" : "",
+                                    DSTNAT_PRIORITY + i);
+}
+
+static void format_masquerading(const char *range, const char *services, Buffer *to) {
         (void)buffer_printf(
                 to,
-                "  chain prerouting {\n    type nat hook prerouting priority dstnat; policy accept;\n"
-                "    iifname " VETHS " ip daddr vmap @services\n  }\n"
-                "  chain output {\n    type nat hook output priority -100; policy accept;\n"
-                "    ip daddr vmap @services\n  }\n"
                 "  chain postrouting {\n    type nat hook postrouting priority srcnat; policy accept;\n"
                 "    ip saddr %s ip daddr != %s oifname != \"lo\" masquerade\n"
                 /* Without the next two, the answer would not come back the way that undoes the translation. */
@@ -169,7 +182,8 @@ static char *format_chains(const ClusterDocument *document) {
         (void)buffer_append_string(&text, "  chain refuse { meta l4proto tcp reject with tcp reset; reject; }\n");
         if (!services || format_spreading(document, &text) < 0)
                 return NULL;
-        format_translation(document->range, services, &text);
+        format_services(&text);
+        format_masquerading(document->range, services, &text);
         format_borders(document->range, &text);
         format_machine(services, &text);
         format_forward(document, services, n_networks, &text);
