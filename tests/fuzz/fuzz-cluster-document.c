@@ -10,8 +10,7 @@ static void check_rules(const ClusterDocument *document) {
         _cleanup_cluster_rules_ ClusterRules rules = {0}, again = {0};
         _cleanup_buffer_ Buffer change = BUFFER_INIT;
 
-        if (cluster_rules_make(document, &(ClusterRules){0}, &rules) < 0 ||
-            cluster_rules_make(document, &rules, &again) < 0 ||
+        if (cluster_rules_make(document, &rules) < 0 || cluster_rules_make(document, &again) < 0 ||
             cluster_rules_format_change(&rules, &again, &change) < 0)
                 return;
         assert(buffer_length(&change) == 0);

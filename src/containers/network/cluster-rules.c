@@ -13,6 +13,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/crc32c.h"
+
 #define TABLE "ip " RULES_CLUSTER_TABLE
 #define LINKS "\"" RULES_CLUSTER_LINKS "*\""
 #define VETHS "\"" RULES_CLUSTER_VETHS "*\""
@@ -199,15 +201,27 @@ static uint32_t number_of(const ClusterRules *rules, const char *network) {
         return (uint32_t)json_integer_value(json_object_get(rules->numbers, network));
 }
 
-static int add_own_member(ClusterRules *rules, const ClusterRules *before, const ClusterMember *member) {
+/* The number comes from the name, so that the next engine chooses the same. Otherwise a packet could take its number from
+ * the old elements, and find another network's members under it in the new ones. 0: there is no memory. */
+static uint32_t take_number(json_t *taken, const char *network) {
+        for (uint32_t number = crc32c(0, network, strlen(network));; number++) {
+                char key[sizeof("ffffffff")];
+
+                (void)snprintf(key, sizeof(key), "%x", number);
+                if (number > 0 && !json_object_get(taken, key))
+                        return json_object_set_new(taken, key, json_true()) < 0 ? 0 : number;
+        }
+}
+
+static int add_own_member(ClusterRules *rules, json_t *taken, const ClusterMember *member) {
         char address[ADDRESS_TEXT];
 
         (void)cluster_address_format(member->address, address);
         for (size_t i = 0; i < json_array_size(member->networks); i++) {
                 const char *network = json_string_value(json_array_get(member->networks, i));
-                const uint32_t number = number_of(rules, network) ?: number_of(before, network) ?: ++rules->last_number;
+                const uint32_t number = number_of(rules, network) ?: take_number(taken, network);
 
-                if (json_object_set_new(rules->numbers, network, json_integer(number)) < 0 ||
+                if (number == 0 || json_object_set_new(rules->numbers, network, json_integer(number)) < 0 ||
                     add_element(rules, "network_%zu %s : %x:%x", i, address, number >> 16, number & UINT16_MAX) < 0)
                         return -ENOMEM;
         }
@@ -216,11 +230,12 @@ static int add_own_member(ClusterRules *rules, const ClusterRules *before, const
         return add_element(rules, "itself %s . %s", address, address);
 }
 
-static int add_members(ClusterRules *rules, const ClusterRules *before, const ClusterDocument *document) {
+static int add_members(ClusterRules *rules, const ClusterDocument *document) {
+        json_auto_t *taken = json_object();
         char room[ADDRESS_TEXT];
 
         for (size_t i = 0; i < document->n_members; i++)
-                if (document->members[i].unit && add_own_member(rules, before, &document->members[i]) < 0)
+                if (document->members[i].unit && add_own_member(rules, taken, &document->members[i]) < 0)
                         return -ENOMEM;
         for (size_t i = 0; i < document->n_members; i++) {
                 const ClusterMember *member = &document->members[i];
@@ -281,10 +296,9 @@ static void remove_repeats(StringList *sorted) {
         sorted->length = n;
 }
 
-int cluster_rules_make(const ClusterDocument *document, const ClusterRules *before, ClusterRules *ret) {
-        *ret = (ClusterRules){
-                .chains = format_chains(document), .numbers = json_object(), .last_number = before->last_number};
-        if (!ret->chains || !ret->numbers || add_machines(ret, document) < 0 || add_members(ret, before, document) < 0)
+int cluster_rules_make(const ClusterDocument *document, ClusterRules *ret) {
+        *ret = (ClusterRules){.chains = format_chains(document), .numbers = json_object()};
+        if (!ret->chains || !ret->numbers || add_machines(ret, document) < 0 || add_members(ret, document) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < document->n_services; i++)
                 if (add_service(ret, &document->services[i]) < 0)

@@ -9,15 +9,13 @@ typedef struct ClusterRules {
         char *chains;        /* commands that write the table in place, and leave its sets empty */
         StringList elements; /* sorted; each is the name of a set or map, a blank, and the element */
         json_t *numbers;     /* of the networks that have a member on this machine, by name */
-        uint32_t last_number;
 } ClusterRules;
 
 void cluster_rules_deinit(ClusterRules *rules);
 #define _cleanup_cluster_rules_ _cleanup_(cluster_rules_deinit)
 
-/* Fills the zeroed *ret, which the caller releases also after a failure. Networks keep the numbers that they have in `before`.
- * -ENOMEM. */
-int cluster_rules_make(const ClusterDocument *document, const ClusterRules *before, ClusterRules *ret);
+/* Fills the zeroed *ret, which the caller releases also after a failure. -ENOMEM. */
+int cluster_rules_make(const ClusterDocument *document, ClusterRules *ret);
 
 /* Appends commands for one transaction, and none if nothing differs. If `before` is zeroed, they rewrite the table. -ENOMEM. */
 int cluster_rules_format_change(const ClusterRules *before, const ClusterRules *rules, Buffer *to);

@@ -51,7 +51,7 @@ static int apply_change(const ClusterRules *before, const ClusterRules *rules, E
 
 static int write_rules(ClusterNetwork *cluster, const ClusterDocument *document, Error *error) {
         _cleanup_cluster_rules_ ClusterRules rules = {0};
-        int r = cluster_rules_make(document, &cluster->rules, &rules);
+        int r = cluster_rules_make(document, &rules);
 
         if (r < 0)
                 return r;

@@ -11,8 +11,8 @@ static char *change_to(const char *changes) {
         _cleanup_cluster_rules_ ClusterRules before = {0}, rules = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        assert_int_equal(cluster_rules_make(sample, &(ClusterRules){0}, &before), 0);
-        assert_int_equal(cluster_rules_make(document, &before, &rules), 0);
+        assert_int_equal(cluster_rules_make(sample, &before), 0);
+        assert_int_equal(cluster_rules_make(document, &rules), 0);
         assert_int_equal(cluster_rules_format_change(&before, &rules, &text), 0);
         return buffer_steal_string(&text, NULL);
 }
@@ -43,8 +43,17 @@ static void test_networks_keep_their_numbers(void **state) {
 
         (void)state;
         assert_string_equal(text, "add" TABLE "itself {\n 10.210.1.3 . 10.210.1.3,\n}\n"
-                                  "add" TABLE "members {\n 0:3 . 10.210.1.3,\n 0:3 . 10.210.2.3,\n}\n"
-                                  "add" TABLE "network_0 {\n 10.210.1.3 : 0:3,\n}\n");
+                                  "add" TABLE "members {\n d9c4:1a4a . 10.210.1.3,\n d9c4:1a4a . 10.210.2.3,\n}\n"
+                                  "add" TABLE "network_0 {\n 10.210.1.3 : d9c4:1a4a,\n}\n");
+}
+
+static void test_names_with_one_checksum_get_different_numbers(void **state) {
+        _cleanup_free_ char *text =
+                change_to("{'services':[],'members':[{'address':'10.210.1.2','networks':['vrsvxkqp'],'unit':'a'},"
+                          "{'address':'10.210.1.3','networks':['edknxurb'],'unit':'b'}]}");
+
+        (void)state;
+        assert_non_null(strstr(text, "network_0 {\n 10.210.1.2 : a1e8:2736,\n 10.210.1.3 : a1e8:2737,\n}\n"));
 }
 
 static void test_new_chains_are_written_in_place(void **state) {
@@ -61,6 +70,7 @@ int main(void) {
                 cmocka_unit_test(test_nothing_is_written_for_what_the_rules_do_not_show),
                 cmocka_unit_test(test_an_instance_moves),
                 cmocka_unit_test(test_networks_keep_their_numbers),
+                cmocka_unit_test(test_names_with_one_checksum_get_different_numbers),
                 cmocka_unit_test(test_new_chains_are_written_in_place),
         };
 
