@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/cleanup.h"
+#include "base/random.h"
 #include "base/str.h"
 #include "os/file.h"
 
@@ -85,7 +86,7 @@ static int find_index(const char *name, unsigned *ret, Error *error) {
 
 /* ---- links ---- */
 
-static int add_link(const char *name, const char *kind, Error *error) {
+static int add_link(const char *name, const char *kind, const uint8_t *mac, Error *error) {
         LinkMessage message;
         struct nlmsghdr *header = message_begin(&message, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL);
         struct nlattr *info;
@@ -95,6 +96,8 @@ static int add_link(const char *name, const char *kind, Error *error) {
                 return r;
         (void)mnl_nlmsg_put_extra_header(header, sizeof(struct ifinfomsg));
         mnl_attr_put_strz(header, IFLA_IFNAME, name);
+        if (mac)
+                mnl_attr_put(header, IFLA_ADDRESS, LINK_MAC_LENGTH, mac);
         info = mnl_attr_nest_start(header, IFLA_LINKINFO);
         mnl_attr_put_strz(header, IFLA_INFO_KIND, kind);
         mnl_attr_nest_end(header, info);
@@ -103,11 +106,14 @@ static int add_link(const char *name, const char *kind, Error *error) {
 }
 
 int link_add_bridge(const char *name, Error *error) {
-        return add_link(name, "bridge", error);
+        uint8_t mac[LINK_MAC_LENGTH] = {0x02}; /* unicast, and locally administered */
+
+        random_secret(mac + 1, sizeof(mac) - 1);
+        return add_link(name, "bridge", mac, error);
 }
 
 int link_add_wireguard(const char *name, Error *error) {
-        return add_link(name, "wireguard", error);
+        return add_link(name, "wireguard", NULL, error);
 }
 
 int link_add_veth(const char *name, const char *peer, int peer_namespace, const uint8_t *peer_mac, Error *error) {

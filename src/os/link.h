@@ -13,7 +13,8 @@
 #define LINK_NAME_MAX 15
 #define LINK_MAC_LENGTH 6
 
-/* A bridge. -EEXIST: there is a link of that name. */
+/* A bridge with a hardware address of its own. Otherwise it would take the lowest of its ports, and its neighbours would
+ * send to the old address after a port has come or gone. -EEXIST: there is a link of that name. */
 int link_add_bridge(const char *name, Error *error);
 
 /* A link of the kernel's WireGuard. -EOPNOTSUPP: the kernel has none. */

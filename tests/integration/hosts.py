@@ -475,7 +475,7 @@ class Hosts:
             mkdir -p /run/netns {self.base}
             mount -t tmpfs tmpfs {self.base}
             ip link set lo up
-            ip link add br0 type bridge
+            ip link add br0 address 02:00:00:00:00:fe type bridge
             ip addr add {self.address(1)}{self.prefix} dev br0
             ip link set br0 up
             """

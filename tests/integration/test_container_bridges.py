@@ -37,6 +37,17 @@ def subnets(*texts: str, **more: str) -> dict:
     return {"IPAM": {"Config": [{"Subnet": text, **more} for text in texts]}, "EnableIPv6": ":" in texts[-1]}
 
 
+def test_a_bridge_keeps_its_hardware_address(engine: Engine):
+    """Containers remember it as their gateway's."""
+    def address() -> str:
+        return engine.run("ip", "-br", "link", "show", "steady").stdout.split()[2]
+
+    create(engine, "n", Options={BRIDGE + "name": "steady"})
+    before = address()
+    engine.start_container("sleep", "1000", **on("n"))
+    assert address() == before
+
+
 @pytest.mark.parametrize("internal", [False, True])
 def test_containers_without_icc_do_not_reach_each_other(engine: Engine, internal: bool):
     create(engine, "n", Options={BRIDGE + "enable_icc": "false"}, Internal=internal, **subnets("10.30.0.0/24"))
