@@ -21,14 +21,19 @@ ROOM = 16 << 20
 SO_RCVBUFFORCE, CLONE_NEWNET = 33, 0x40000000
 
 
+def enter_network(where: int | str) -> None:
+    """Moves the calling thread into the network namespace of that process, or at that path."""
+    namespace = os.open(f"/proc/{where}/ns/net" if isinstance(where, int) else where, os.O_RDONLY)
+    try:
+        assert ctypes.CDLL(None).setns(namespace, CLONE_NEWNET) == 0
+    finally:
+        os.close(namespace)
+
+
 def socket_in(where: int | str, kind: int) -> socket.socket:
-    """A socket in the network namespace of that process, or at that path. A thread of its own goes there."""
+    """A socket in that network namespace. A thread of its own goes there."""
     def make() -> socket.socket:
-        namespace = os.open(f"/proc/{where}/ns/net" if isinstance(where, int) else where, os.O_RDONLY)
-        try:
-            assert ctypes.CDLL(None).setns(namespace, CLONE_NEWNET) == 0
-        finally:
-            os.close(namespace)
+        enter_network(where)
         return socket.socket(socket.AF_INET, kind)
     with ThreadPoolExecutor(1) as thread:
         made = thread.submit(make).result()
