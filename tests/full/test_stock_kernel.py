@@ -37,6 +37,7 @@ while True:
 """
 # firewalld's unit is active before it answers.
 HAS_ZONE = "firewall-cmd --zone=trusted --query-interface=faering0"
+OUR_TABLES = "nft --handle list ruleset | grep '^table ip faering.* handle '"
 SERVER = "bb sh -c 'mkdir /www; echo page >/www/index.html; httpd -h /www; echo ready; exec sleep 100000'"
 
 
@@ -192,9 +193,11 @@ def test_the_cluster_network_with_the_kernels_wireguard_and_ufw(guest: StockGues
     assert guest.ssh("systemctl is-active haproxy.service").stdout == "inactive\n"
     guest.sh(f"ufw allow proto udp from {NET}.2 to any port 2372")
     with cluster_network(guest, tmp_path) as check:
+        tables = guest.sh(OUR_TABLES)
         for change in ("true", "ufw reload; systemctl restart faering-containers"):
             guest.sh(change)
             check()
+        assert guest.sh(OUR_TABLES) == tables, "this kernel and this nftables let the engine rewrite its tables in place"
         assert json.loads(guest.sh(ENGINE)).items() >= {"tunnel": "kernel", "silent": []}.items()
         assert "faering-wg+" in guest.sh("iptables -S INPUT"), "iptables can read our rules"
 
