@@ -240,16 +240,19 @@ def test_start_names_the_reason_that_reaches_the_journal_late(hosts, service, wo
     assert start.returncode == 1 and words in said, said
 
 
-@pytest.mark.parametrize("second", ["exec docker run {image}", "while [ -e /run/hold ]; do sleep 0.05; done; exit 125"],
-                         ids=["has-failed", "is-under-way"])
-def test_late_reason_is_found_after_a_restart(hosts, second):
-    """The journal dates the first attempt's lines after the start of the second."""
+HELD = "while [ -e /run/hold ]; do sleep 0.05; done; exit 125"
+
+
+@pytest.mark.parametrize(("failures", "last"), [(1, f"exec docker run {NOWHERE}"), (1, HELD), (2, HELD)],
+                         ids=["has-failed", "is-under-way", "is-the-third"])
+def test_late_reason_is_found_after_a_restart(hosts, failures, last):
+    """The journal dates the lines of the first attempts after the start of the last."""
     host = hosts[0]
-    script = f"mkdir /run/first 2>&- && exec docker run {NOWHERE}; touch /run/second; {second.format(image=NOWHERE)}"
-    host.sh("rm -rf /run/first /run/second; touch /run/hold")
+    script = "".join(f"mkdir /run/failure{n} 2>&- && exec docker run {NOWHERE}; " for n in range(failures)) + f"touch /run/last; {last}"
+    host.sh("rm -rf /run/failure? /run/last; touch /run/hold")
     with journal_stopped(host):
         host.ok(*FLEET, "start", "--no-block", unit(host, "late", f"ExecStart=/bin/sh -c '{script}'\nRestart=always"))
-        wait_until("the second attempt has begun", lambda: host.run("test", "-e", "/run/second").returncode == 0)
+        wait_until("the last attempt has begun", lambda: host.run("test", "-e", "/run/last").returncode == 0)
     host.ok("journalctl", "--sync")
     found = state(host, "late")
     assert found.get("progress") == "reading its log" or found.get("retries"), found

@@ -61,7 +61,8 @@ static void close_log(Attempt *attempt) {
 static void end_readings(Attempt *attempt) {
         close_log(attempt);
         attempt->read_at = 0;
-        attempt->undecided = attempt->deferred = false;
+        attempt->undecided = false;
+        attempt->deferred = 0;
 }
 
 static void forget_setbacks(Attempt *attempt) {
@@ -183,6 +184,19 @@ static void on_line(void *userdata, const SupervisorLogLine *line) {
                 setback_read(&attempt->setback, &attempt->use, line->text);
 }
 
+/* The journal dates a line when it stores it. After quick restarts the words may therefore lie in any later attempt, up to
+ * the one that is under way when the journal first answers. */
+static bool defer_verdict(Attempt *attempt) {
+        AgentMachine *host = attempt->unit->agent->host;
+
+        if (attempt->read.until == 0)
+                return false;
+        if (attempt->deferred > 0)
+                return attempt->read.until < attempt->deferred;
+        attempt->deferred = host->wall(host);
+        return true;
+}
+
 static void on_log_end(void *userdata, int r, const Error *error) {
         Attempt *attempt = userdata;
         SetbackKind kind = setback_judge(&attempt->setback, &attempt->use, &attempt->read.state);
@@ -200,10 +214,9 @@ static void on_log_end(void *userdata, int r, const Error *error) {
         agent_record_failure(attempt->unit, attempt->unit->ended);
         if (attempt->read_at) /* it has failed again meanwhile */
                 attempt_plan(attempt, &attempt->read_at, 0);
-        /* The journal dates a line when it stores it, so after a quick restart the words may lie in the next attempt. */
-        attempt->deferred = attempt->read.until > 0 && !attempt->deferred;
-        if (attempt->deferred)
+        if (defer_verdict(attempt))
                 return;
+        attempt->deferred = 0;
         attempt->undecided = false;
         forget_setbacks(attempt);
         agent_touch_state(attempt->unit);

@@ -41,7 +41,7 @@ struct Attempt {
         Usec read_at;      /* when to read its log; 0: that is not planned */
         AttemptEnd read;   /* of the attempt whose log is being read */
         bool undecided;    /* the reason for the failure is not known yet */
-        bool deferred;     /* the verdict waits for the end of the next attempt */
+        WallUsec deferred; /* the verdict waits for the end of the attempt that was under way then; 0: it does not */
         Setback setback;
         SupervisorLog *log; /* being read */
 
