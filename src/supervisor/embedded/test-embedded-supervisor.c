@@ -103,22 +103,31 @@ static void test_notify_makes_it_ready_and_tells_its_status(void **state) {
         assert_non_null(strstr(m->states, "note:start note:running"));
 }
 
-static void test_a_silent_service_is_aborted(void **state) {
+static void test_a_service_is_told_of_its_watchdog(void **state) {
         Machine *m = *state;
-        char text[128], wanted[64];
+        char text[128];
 
         load_in(m, "dog.service",
-                "[Service]\nWatchdogSec=200ms\nStandardOutput=append:@/out\n"
-                "ExecStart=/bin/sh -c 'echo $$WATCHDOG_USEC $$WATCHDOG_PID $$$$ $${NOTIFY_SOCKET##*/}; exec sleep 60'\n"
+                "[Service]\nWatchdogSec=10min\nRemainAfterExit=yes\nStandardOutput=append:@/out\n"
+                "ExecStart=/bin/sh -c 'test $$WATCHDOG_PID = $$$$ && echo $$WATCHDOG_USEC $${NOTIFY_SOCKET##*/}'\n");
+        assert_int_equal(start(m, "dog.service", NULL), 0);
+        wait_sub(m, "exited");
+        assert_string_equal(read_file(m, "out", text, sizeof(text)), "600000000 notify\n");
+}
+
+static void test_a_silent_service_is_aborted(void **state) {
+        Machine *m = *state;
+        char text[128];
+
+        load_in(m, "dog.service",
+                "[Service]\nWatchdogSec=200ms\nStandardOutput=append:@/out\nExecStart=/bin/sleep 60\n"
                 "ExecStopPost=/bin/sh -c 'echo $$SERVICE_RESULT $$EXIT_STATUS $${WATCHDOG_USEC-none}'\n");
         assert_int_equal(start(m, "dog.service", NULL), 0);
-        wait_sub(m, "running");
-        (void)snprintf(wanted, sizeof(wanted), "200000 %d %d notify\nwatchdog ABRT none\n", m->last.main_pid, m->last.main_pid);
         wait_sub(m, "failed");
         assert_string_equal(m->last.result, "watchdog");
         assert_non_null(strstr(m->last.text, "no watchdog message"));
         assert_non_null(strstr(m->states, "dog:running dog:stop-watchdog"));
-        assert_string_equal(read_file(m, "out", text, sizeof(text)), wanted);
+        assert_string_equal(read_file(m, "out", text, sizeof(text)), "watchdog ABRT none\n");
 }
 
 static void test_a_service_sets_its_own_watchdog(void **state) {
@@ -449,6 +458,7 @@ int main(int argc, char **argv) {
                 TEST(test_environment_files_are_read_at_each_start),
                 TEST(test_a_missing_program_is_explained),
                 TEST(test_notify_makes_it_ready_and_tells_its_status),
+                TEST(test_a_service_is_told_of_its_watchdog),
                 TEST(test_a_silent_service_is_aborted),
                 TEST(test_a_service_sets_its_own_watchdog),
                 TEST(test_forking_finds_its_main_process_by_the_pid_file),
