@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from applications import BUSYBOX
 from fleets import wait_for
-from hosts import NET, Host, Hosts, needs_hosts, wait_until
+from hosts import NET, RUN_SECONDS, Host, Hosts, needs_hosts, wait_until
 from stores import BUILD
 from test_hosts_addresses import move
 from test_hosts_cluster import roles
@@ -32,10 +32,12 @@ echo $good $bad"""
 
 
 def write_unit(host: Host, name: str, *keys: str) -> None:
+    """Its health depends on its answer alone. With the default time limit it would also depend on how busy this machine is."""
     host.write(f"/root/{name}.service", "\n".join([
         "[Service]", "ExecStartPre=-docker rm -f %p%i",
         "ExecStart=docker run --rm --init --name %p%i --network cluster:%n -v /srv/server:/server bb /server %p%i",
-        "Restart=always", "[X-Fleet]", "HealthCheck=exec:docker exec %p%i wget -q -O /dev/null http://127.0.0.1/cgi-bin/who", "HealthInterval=1s", *keys, ""]))
+        "Restart=always", "[X-Fleet]", "HealthCheck=exec:docker exec %p%i wget -q -O /dev/null http://127.0.0.1/cgi-bin/who", "HealthInterval=1s",
+        f"HealthTimeout={RUN_SECONDS}s", *keys, ""]))
 
 
 def fleet(host: Host, words: str) -> str:
