@@ -102,6 +102,9 @@ int firewall_update(Firewall *firewall, const FirewallOpening *openings, size_t 
                 return 0; /* `changed` follows */
         if (result < 0)
                 return error_set_errno(error, result, "cannot list the firewall's tables");
+        /* Somebody has just flushed the ruleset. Our tables guard the openings, so they come first: `changed` follows. */
+        if (n_openings > 0 && !string_list_contains(&tables, "ip " RULES_TABLE))
+                return 0;
         for (size_t i = 0; i < n_openings; i++)
                 if (string_list_add(&bridges, openings[i].bridge) < 0)
                         return -ENOMEM;
