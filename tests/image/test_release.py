@@ -21,8 +21,8 @@ def out(packages, tmp_path_factory):
 
 def test_sizes(out):
     _, compressed, usr, kernel = ((out / name).stat().st_size for name in FILES)
-    assert compressed < 100 * MB
-    assert usr + kernel < 100 * MB
+    assert compressed < 110 * MB
+    assert usr + kernel < 110 * MB
 
 
 def test_the_same_packages_give_the_same_bytes(out, packages):

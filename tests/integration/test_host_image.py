@@ -71,7 +71,7 @@ def test_usr_is_small_read_only_and_without_a_package_manager(host, out):
     assert "Read-only" in host.ssh("sudo touch /usr/x").stderr
     assert host.ssh("command -v apt-get dpkg perl").stdout == ""
     sizes = {name: float(size) for size, _, name in (line.split(None, 2) for line in (out / "sizes_7.txt").read_text().splitlines())}
-    assert 1 < sizes["faering"] < sizes["/usr, unpacked"] < 160 + (sizes["faering"] if SANITIZED else 0)
+    assert 1 < sizes["faering"] < sizes["/usr, unpacked"] < 175 + (sizes["faering"] if SANITIZED else 0)
 
 
 def test_it_copies_a_volume(host):

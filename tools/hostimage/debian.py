@@ -27,7 +27,7 @@ class Debian:
             self.host = list(pool.map(self.unpack, sorted(packages.glob("host/*.deb"))))
             list(pool.map(self.unpack, sorted(packages.glob("tools/*.deb"))))
         self.time = int(max(path.stat().st_mtime for path in regular_files(root / "usr")))
-        self.kernel = next((root / "usr/lib/modules").iterdir()).name
+        self.kernel, self.cloud_kernel = sorted(os.listdir(root / "usr/lib/modules"), key=lambda name: "cloud" in name)
 
     def unpack(self, file: Path) -> Package:
         name, version = run("dpkg-deb", "--show", file).split()

@@ -5,7 +5,8 @@ import stat
 import sys
 from pathlib import Path
 
-from .common import IMAGE, put, read_rows, run
+from . import drivers
+from .common import IMAGE, put, run
 from .debian import LOADER, Debian
 
 # panic and crash_action: a version that dies has used a try, and the machine goes on to the next.
@@ -29,16 +30,14 @@ def initrd_files(debian: Debian, tree: Path) -> dict[str, bytes]:
     files = {"init": (IMAGE / "initrd/init").read_bytes(), "bin/busybox": (tree / "usr/bin/busybox").read_bytes()}
     libraries = re.findall(r"/(\S+) (?:\(0x|=>)", run("chroot", debian.root, f"/{LOADER}", "--list", "/usr/sbin/dmsetup"))
     files |= {name: (debian.root / name).read_bytes() for name in ["usr/sbin/dmsetup", *libraries] if name != LOADER}
-    wanted = [name for row in read_rows(IMAGE / "initrd/modules") for name in row]
-    plan = debian.run("sbin/modprobe", "--config=/dev/null", f"--dirname={tree}/usr", f"--set-version={debian.kernel}", "--show-depends",
-                      "--all", *wanted)
-    folder = f"lib/modules/{debian.kernel}"
-    modules = list(dict.fromkeys(re.findall(rf"^insmod .*/{re.escape(folder)}/(\S+\.ko)\.xz", plan, re.M)))
+    folder = Path("usr/lib/modules", debian.kernel)
+    needs = {line.split(":")[0]: line for line in (tree / folder / "modules.dep").read_text(encoding="ascii").splitlines(True)}
+    modules = drivers.with_dependencies(debian, tree, drivers.listed("initrd/modules"))
+    files["modules"] = " ".join(module.name.split(".")[0] for module in modules).encode()
     # Unpacked, as the archive is compressed as a whole.
-    files |= {f"{folder}/{name}": lzma.decompress((tree / "usr" / folder / f"{name}.xz").read_bytes()) for name in modules}
-    needs = (tree / "usr" / folder / "modules.dep").read_text(encoding="ascii").replace(".ko.xz", ".ko").splitlines(True)
-    files[f"{folder}/modules.dep"] = "".join(line for line in needs if line.split(":")[0] in modules).encode()
-    files["modules"] = " ".join(Path(name).stem for name in modules).encode()
+    files |= {str(module.relative_to("usr").with_suffix("")): lzma.decompress((tree / module).read_bytes()) for module in modules}
+    index = "".join(needs[str(module.relative_to(folder))] for module in modules)
+    files[f"lib/modules/{debian.kernel}/modules.dep"] = index.replace(".ko.xz", ".ko").encode()
     return files
 
 

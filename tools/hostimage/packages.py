@@ -7,7 +7,8 @@ from pathlib import Path
 from .common import IMAGE, Failure, put, read_rows, run
 
 SUITE = "trixie"
-KERNEL = "linux-image-cloud-amd64"
+KERNEL = "linux-image-amd64"
+CLOUD_KERNEL = "linux-image-cloud-amd64"  # only for the names of its modules
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 
 
@@ -15,12 +16,12 @@ def listed(*kinds: str) -> list[str]:
     return [name for kind, *names in read_rows(IMAGE / "packages") if kind in kinds for name in names]
 
 
-def find_sources(suite: str = SUITE) -> str:
+def find_sources(suite: str = SUITE, components: str = "main") -> str:
     """This machine's sources of Debian itself, with the release `suite` in place of its own."""
     lines = set()
     for line in run("apt-get", "indextargets", "--format", "$(REPO_URI) $(CODENAME)", "Origin: Debian", "Component: main").splitlines():
         if found := re.fullmatch(r"(\S+) [a-z]+(|-updates|-security)", line):
-            lines.add(f"deb [signed-by={KEYRING}] {found[1]} {suite}{found[2]} main\n")
+            lines.add(f"deb [signed-by={KEYRING}] {found[1]} {suite}{found[2]} {components}\n")
     if not lines:
         raise Failure("apt knows no source of Debian's packages on this machine: run apt-get update, or give --packages")
     return "".join(sorted(lines))
@@ -29,11 +30,11 @@ def find_sources(suite: str = SUITE) -> str:
 class Apt:
     """apt with this machine's proxies and credentials, but with lists of its own and nothing installed."""
 
-    def __init__(self, folder: Path, suite: str = SUITE) -> None:
+    def __init__(self, folder: Path, suite: str = SUITE, components: str = "main") -> None:
         for name in ("lists/partial", "archives/partial", "empty"):
             (folder / name).mkdir(parents=True)
         put(folder / "status", "")
-        put(folder / "sources.list", find_sources(suite))
+        put(folder / "sources.list", find_sources(suite, components))
         self.settings = folder / "apt.conf"
         put(self.settings, f"""
 #clear APT::Update;
@@ -57,8 +58,8 @@ Dir::Etc::preferencesparts "{folder}/empty";
         plan = run("apt-get", "-c", self.settings, "--simulate", "install", *names)
         return set(re.findall(r"^Inst (\S+)", plan, re.M)) - set(listed("without"))
 
-    def kernel(self) -> set[str]:
-        return set(re.findall(r"Depends: (linux-\S+)", run("apt-cache", "-c", self.settings, "depends", KERNEL)))
+    def kernel(self, name: str) -> set[str]:
+        return set(re.findall(r"Depends: (linux-\S+)", run("apt-cache", "-c", self.settings, "depends", name)))
 
     def download(self, names: set[str], folder: Path) -> None:
         folder.mkdir(parents=True)
@@ -71,10 +72,10 @@ def checksums(folder: Path) -> list[str]:
 
 def download(folder: Path, work: Path) -> None:
     """Replaces `folder`, once everything has arrived."""
-    apt, fresh = Apt(work / "apt"), work / "packages"
-    host = apt.resolve(listed("host")) | set(listed("part")) | apt.kernel()
+    apt, fresh = Apt(work / "apt", components="main non-free-firmware"), work / "packages"
+    host = apt.resolve(listed("host")) | set(listed("part", "some")) | apt.kernel(KERNEL)
     apt.download(host, fresh / "host")
-    apt.download((apt.resolve(listed("tool")) | set(listed("script"))) - host, fresh / "tools")
+    apt.download((apt.resolve(listed("tool")) | set(listed("script")) | apt.kernel(CLOUD_KERNEL)) - host, fresh / "tools")
     put(fresh / "SHA256SUMS", "".join(checksums(fresh)))
     shutil.rmtree(folder, ignore_errors=True)
     fresh.rename(folder)
@@ -87,6 +88,6 @@ def verify(folder: Path) -> None:
     odd = {line.split()[-1] for line in set(sums.read_text(encoding="utf-8").splitlines(True)) ^ set(checksums(folder)) if line.strip()}
     if odd:
         raise Failure(f"changed, added or missing since {sums} was written: {', '.join(sorted(odd))}; restore them, or build without --packages")
-    lacking = set(listed("host", "part", "tool", "script")) - {path.name.split("_")[0] for path in folder.glob("*/*.deb")}
+    lacking = set(listed("host", "part", "some", "tool", "script")) - {path.name.split("_")[0] for path in folder.glob("*/*.deb")}
     if lacking:
         raise Failure(f"{folder} lacks {', '.join(sorted(lacking))}, which image/packages lists: build without --packages")

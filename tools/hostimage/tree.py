@@ -4,9 +4,10 @@ import os
 import re
 from pathlib import Path
 
+from . import drivers
 from .common import IMAGE, Failure, link, put, read_rows, regular_files, run
 from .debian import LIBRARIES, Debian
-from .packages import SUITE
+from .packages import SUITE, listed
 
 DEFAULTS = "usr/share/faering/etc"
 
@@ -16,10 +17,20 @@ def begins_with(path: Path, pattern: bytes) -> bool:
         return re.match(pattern, file.read(40)) is not None
 
 
+def wanted_files(debian: Debian) -> set[str]:
+    """With their folders. Of the kernel's modules, and of the packages that image/packages marks with "some", only those that are asked for."""
+    asked, partly = drivers.choose(debian) | set(listed("file")), listed("some")
+    names = {name for package in debian.host for name in package.files
+             if name in asked or name.endswith("/copyright") or not (package.name in partly or f"/{debian.kernel}/kernel/" in name)}
+    if missing := asked - names:
+        raise Failure(f"no package of the image has {', '.join(sorted(missing))}: correct image/packages")
+    return names | {str(folder) for name in names for folder in Path(name).parents}
+
+
 def take_packages(debian: Debian, tree: Path) -> None:
     patterns = [word + end for row in read_rows(IMAGE / "exclude") for word in row for end in ("", "/*")]
     excluded = re.compile("|".join(map(fnmatch.translate, patterns)))
-    for name in sorted({name for package in debian.host for name in package.files}):
+    for name in sorted(wanted_files(debian)):
         source, target = debian.root / name, tree / name
         if name.split("/")[0] not in ("usr", "etc") or (excluded.match(name) and not Path(name).match("usr/share/doc/*/copyright")):
             continue
