@@ -27,7 +27,8 @@ def cpio(files: dict[str, bytes]) -> bytes:
 
 
 def initrd_files(debian: Debian, tree: Path) -> dict[str, bytes]:
-    files = {"init": (IMAGE / "initrd/init").read_bytes(), "bin/busybox": (tree / "usr/bin/busybox").read_bytes()}
+    files = {name: (IMAGE / "initrd" / name).read_bytes() for name in ("init", "disk")}
+    files["bin/busybox"] = (tree / "usr/bin/busybox").read_bytes()
     libraries = re.findall(r"/(\S+) (?:\(0x|=>)", run("chroot", debian.root, f"/{LOADER}", "--list", "/usr/sbin/dmsetup"))
     files |= {name: (debian.root / name).read_bytes() for name in ["usr/sbin/dmsetup", *libraries] if name != LOADER}
     folder = Path("usr/lib/modules", debian.kernel)
