@@ -5,7 +5,7 @@ from pathlib import Path
 from .common import IMAGE, Failure, read_rows, run
 from .debian import Debian
 
-LISTS = ("drivers", "initrd/modules")
+LISTS = ("drivers", "initrd/modules", "initrd/watchdogs")
 
 
 def listed(file: str) -> list[str]:

@@ -9,9 +9,10 @@ from . import drivers
 from .common import IMAGE, put, run
 from .debian import LOADER, Debian
 
-# panic and crash_action: a version that dies has used a try, and the machine goes on to the next.
+# The panics and crash_action: a version that dies or locks up has used a try, and the machine goes on to the next.
 # For transparent huge pages the kernel would hold back a tenth of a small machine's memory.
-COMMAND_LINE = "console=tty0 console=ttyS0,115200 quiet rw panic=10 systemd.crash_action=reboot transparent_hugepage=never"
+COMMAND_LINE = ("console=tty0 console=ttyS0,115200 quiet rw panic=10 softlockup_panic=1 nmi_watchdog=panic systemd.crash_action=reboot "
+                "transparent_hugepage=never")
 
 
 def cpio(files: dict[str, bytes]) -> bytes:
@@ -27,14 +28,15 @@ def cpio(files: dict[str, bytes]) -> bytes:
 
 
 def initrd_files(debian: Debian, tree: Path) -> dict[str, bytes]:
-    files = {name: (IMAGE / "initrd" / name).read_bytes() for name in ("init", "disk")}
+    files = {name: (IMAGE / "initrd" / name).read_bytes() for name in ("init", "disk", "trial")}
     files["bin/busybox"] = (tree / "usr/bin/busybox").read_bytes()
     libraries = re.findall(r"/(\S+) (?:\(0x|=>)", run("chroot", debian.root, f"/{LOADER}", "--list", "/usr/sbin/dmsetup"))
     files |= {name: (debian.root / name).read_bytes() for name in ["usr/sbin/dmsetup", *libraries] if name != LOADER}
     folder = Path("usr/lib/modules", debian.kernel)
     needs = {line.split(":")[0]: line for line in (tree / folder / "modules.dep").read_text(encoding="ascii").splitlines(True)}
-    modules = drivers.with_dependencies(debian, tree, drivers.listed("initrd/modules"))
-    files["modules"] = " ".join(module.name.split(".")[0] for module in modules).encode()
+    lists = {name: drivers.with_dependencies(debian, tree, drivers.listed(f"initrd/{name}")) for name in ("watchdogs", "modules")}
+    files |= {name: " ".join(module.name.split(".")[0] for module in some).encode() for name, some in lists.items()}
+    modules = sorted({module for some in lists.values() for module in some})
     # Unpacked, as the archive is compressed as a whole.
     files |= {str(module.relative_to("usr").with_suffix("")): lzma.decompress((tree / module).read_bytes()) for module in modules}
     index = "".join(needs[str(module.relative_to(folder))] for module in modules)
