@@ -1,6 +1,11 @@
 #include "cli/host/host.h"
 
 #include "cli/group.h"
+#include "cli/install/install.h"
+
+static int host_verb_install(void *userdata, int argc, char **argv) {
+        return install_main(verb_find(host_verbs, "install", false), userdata, argc, argv);
+}
 
 const Verb host_verbs[] = {
         {"status", "", "show this machine's version, and what its update waits for", host_verb_status, "status"},
@@ -10,6 +15,8 @@ const Verb host_verbs[] = {
         {"unlock", "MACHINE", "take the reboot lock from a machine that is gone", host_verb_unlock, "unlock m3"},
         {"identity", "[keep|new]", "decide which machine this is, after its disk was copied", host_verb_identity,
          "identity new"},
+        {"install", "[DISK]", "in the installer: erase a disk and put Faering on it", host_verb_install,
+         "install /dev/nvme0n1 --config user-data --yes"},
         {0},
 };
 

@@ -1,0 +1,15 @@
+#pragma once
+/* The public SSH keys that a user names: pasted, in a file, or on a server. */
+#include "base/buffer.h"
+#include "base/error.h"
+
+enum { PUBLIC_KEYS_MAX = 64 };
+
+/* Adds the keys of a file, one a line, made printable. Pure. -EINVAL with `error`: it has none, or something else. */
+int public_keys_split(Slice file, StringList *keys, Error *error);
+
+/* Whether the answer names a server. */
+bool public_keys_are_remote(const char *answer);
+
+/* `answer` is a key, a file, a URL or gh:NAME. Adds the keys, and appends a line with the fingerprint of each. */
+int public_keys_load(const char *answer, StringList *keys, Buffer *fingerprints, Error *error);
