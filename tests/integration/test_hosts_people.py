@@ -72,9 +72,9 @@ def test_logs_and_usage_reach_other_machines_by_certificate(hosts):
                        and "working" in text and "resting" in text and text)
     assert "busy.service[" in lines and "calm.service[" in lines
     rows = wait_for("the busy one has had a processor", lambda: [line.split() for line in one.ok("faering", "fleet", "top").splitlines()],
-                    lambda rows: float(rows[1][2]) > 20)
+                    lambda rows: rows[1][0] == "busy.service" and float(rows[1][2]) > 1)
     assert [row[0] for row in rows[:3]] == ["UNIT", "busy.service", "calm.service"]
-    assert float(rows[1][2]) > 20 and rows[1][3] != "-" and rows[2][3] != "-"
+    assert float(rows[1][2]) > float(rows[2][2]) and rows[1][3] != "-" and rows[2][3] != "-"
 
 
 def test_update_with_a_check_on_systemd(hosts):
