@@ -28,6 +28,10 @@ static const char bookkeeping[] =
 /* apt itself waits only for dpkg's lock, and not for those of its lists and archives. Changed settings files stay. */
 static const char package_functions[] =
         "apt() {\n"
+        "        if grep -sqx IMAGE_ID=faering /usr/lib/os-release; then # Proxmox asks for an upgrade by default\n"
+        "                echo \"Not run: apt $*. The host image has no apt, and is updated as a whole.\"\n"
+        "                [ \"$1\" != install ]; return\n"
+        "        fi\n"
         "        trap 'exit 1' TERM # a shutdown waits for dpkg\n"
         "        errors=$result.$$.apt waiting=no\n"
         "        while :; do\n"
