@@ -7,16 +7,21 @@ from pathlib import Path
 from .common import IMAGE, MIB, Failure, run
 from .debian import Debian
 
-ESP_MIB = 256
+DEFAULT_LOADER = "EFI/BOOT/BOOTX64.EFI"
+ESP_MIB = 260  # with 4K sectors, 256 would have too few clusters for FAT32
 SLOT_MIB = 512  # as in repart.d; the slots of a machine cannot grow
 USR_TYPE = "8484680C-9521-48C6-9C11-B0720656F69E"  # of the Discoverable Partitions Specification, for x86-64
 
 
-def make_esp(debian: Debian, file: Path, loader: Path, kernel: Path) -> None:
-    debian.run("sbin/mkfs.fat", "--invariant", "-C", "-F", "32", "-n", "ESP", file, str(ESP_MIB * 1024))
-    debian.run("bin/mmd", "-i", file, "::EFI", "::EFI/BOOT", "::EFI/Linux", "::loader")
-    # The first version has no counter of tries: there is nothing to fall back to.
-    for source, name in ((loader, "EFI/BOOT/BOOTX64.EFI"), (IMAGE / "loader.conf", "loader/loader.conf"), (kernel, f"EFI/Linux/{kernel.name}")):
+def esp_files(loader: Path, kernel: Path) -> dict[str, Path]:
+    """The first version has no counter of tries: there is nothing to fall back to."""
+    return {DEFAULT_LOADER: loader, "loader/loader.conf": IMAGE / "loader.conf", f"EFI/Linux/{kernel.name}": kernel}
+
+
+def make_fat(debian: Debian, file: Path, label: str, mib: int, files: dict[str, Path]) -> None:
+    debian.run("sbin/mkfs.fat", "--invariant", "-C", "-F", "32", "-s", "1", "-n", label, file, str(mib * 1024))
+    debian.run("bin/mmd", "-i", file, *sorted({f"::{folder}" for name in files for folder in Path(name).parents[:-1]}))
+    for name, source in files.items():
         debian.run("bin/mcopy", "-i", file, source, f"::{name}")
 
 
@@ -24,7 +29,7 @@ def make(debian: Debian, file: Path, loader: Path, kernel: Path, usr: Path) -> N
     if usr.stat().st_size > SLOT_MIB * MIB:
         raise Failure(f"/usr takes {usr.stat().st_size // MIB} MiB, and a slot has {SLOT_MIB}: move what was added into an extension")
     esp = file.with_name("esp")
-    make_esp(debian, esp, loader, kernel)
+    make_fat(debian, esp, "ESP", ESP_MIB, esp_files(loader, kernel))
     file.touch()
     os.truncate(file, (1 + ESP_MIB + SLOT_MIB + 1) * MIB)
     seed = uuid.UUID(bytes=hashlib.sha256(kernel.read_bytes()).digest()[:16])

@@ -44,13 +44,16 @@ def initrd_files(debian: Debian, tree: Path) -> dict[str, bytes]:
     return files
 
 
-def make(debian: Debian, tree: Path, file: Path, verity: str) -> None:
-    """The command line names the slot and its root hash, so a kernel boots no /usr but its own."""
-    initrd = file.with_name("initrd")
-    put(initrd, cpio(initrd_files(debian, tree)))
-    debian.run("bin/zstd", "-q", "-12", initrd)
+def make_initrd(debian: Debian, file: Path, files: dict[str, bytes], level: int) -> Path:
+    put(file, cpio(files))
+    debian.run("bin/zstd", "-q", "--rm", f"-{level}", file)
+    return Path(f"{file}.zst")
+
+
+def make(debian: Debian, tree: Path, file: Path, initrds: list[Path], arguments: str) -> None:
+    """`arguments` begin the command line. A file of a later initrd replaces that of an earlier one."""
     run(sys.executable, debian.root / "usr/bin/ukify", "build", "--config=/dev/null", f"--linux={debian.root}/boot/vmlinuz-{debian.kernel}",
-        f"--initrd={initrd}.zst", f"--cmdline=faering.usr={file.stem} faering.verity={verity} {COMMAND_LINE}",
+        *(f"--initrd={initrd}" for initrd in initrds), f"--cmdline={arguments} {COMMAND_LINE}",
         f"--os-release=@{tree}/usr/lib/os-release", f"--uname={debian.kernel}",
         f"--stub={debian.root}/usr/lib/systemd/boot/efi/linuxx64.efi.stub", f"--output={file}",
         env={"PYTHONPATH": f"{debian.root}/usr/lib/python3/dist-packages"})

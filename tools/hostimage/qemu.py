@@ -24,7 +24,7 @@ class Emulated(Machine):
 
     def __init__(self, lab: Lab, number: int, user_data: str, firmware: str) -> None:
         super().__init__(lab, number, user_data)
-        self.firmware = firmware
+        self.firmware, self.serial = firmware, "stdio"
         self.devices: list[str] = []
         limits = ("systemd.default_timeout_start_sec", "systemd.default_device_timeout_sec", "faering.trial_seconds")
         self.kernel_arguments = [EMULATED, *(f"{name}={lab.seconds:.0f}" for name in limits)]
@@ -33,7 +33,7 @@ class Emulated(Machine):
 
     def command(self) -> list[str | Path]:
         return ["qemu-system-x86_64", "-accel", "tcg", "-machine", "q35", "-cpu", PROCESSOR, "-m", str(MEMORY_MIB),
-                "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci",
+                "-nodefaults", "-no-user-config", "-display", "none", "-serial", self.serial, "-device", "virtio-rng-pci",
                 "-smbios", f"type=11,value=io.systemd.stub.kernel-cmdline-extra={' '.join(self.kernel_arguments)}",
                 "-drive", f"if=pflash,format=raw,readonly=on,file={FIRMWARE}/OVMF_CODE_4M{self.firmware}.fd",
                 "-drive", f"if=pflash,format=raw,file={self.folder}/variables.fd",
@@ -54,7 +54,7 @@ class Emulated(Machine):
 
     def pull_plug(self) -> None:
         """What the guest has not written to its disk is lost."""
-        if self.process:
+        if self.process and self.process.poll() is None:
             os.kill(child_of(self.process.pid), signal.SIGKILL)
             self.process.wait()
             self.process = None
