@@ -5,6 +5,7 @@
 
 #include "base/utf16.h"
 #include "cli/boot/boot.h"
+#include "cli/install/keys.h"
 #include "os/file.h"
 
 #define OEM_CONFIG "/usr/share/oem/cloud-config.yml"
@@ -81,6 +82,40 @@ static bool has_mistakes(const BootPlan *plan, const Report *report) {
         return plan->problems.length > 0;
 }
 
+/* A plan takes every key for good. One that was cut short when it was copied would lock its owner out. */
+static int check_keys(const char *program, const BootPlan *plan, Error *error) {
+        size_t count = 0, damaged = 0;
+
+        for (size_t i = 0; i < plan->length; i++) {
+                const Step *step = &plan->steps[i];
+                Slice rest = {step->text, step->text_length}, line;
+
+                for (size_t number = 1; step->kind == STEP_KEYS && rest.data && slice_split(&rest, '\n', &line);
+                     number++) {
+                        _cleanup_buffer_ Buffer description = BUFFER_INIT;
+                        int r;
+
+                        if (line.length == 0 || line.data[0] == '#')
+                                continue;
+                        count++;
+                        r = public_key_describe(line, &description, error);
+                        if (r >= 0)
+                                continue;
+                        if (r != -EIO)
+                                return r;
+                        damaged++;
+                        cli_complain(program,
+                                     "warning: SSH key %zu of the user %s is damaged, or of a type that sshd does not "
+                                     "accept",
+                                     number, step->user);
+                }
+        }
+        if (damaged > 0 && damaged == count)
+                return error_set(error, -EINVAL,
+                                 "no SSH key of the cloud-config works; copy the whole line of your .pub file");
+        return 0;
+}
+
 int install_config_check(const char *program, Slice user_data, bool has_cloud_drive, Error *error) {
         _cleanup_boot_session_ BootSession session = {.files.fd = -1};
         _cleanup_report_ Report report = {0};
@@ -106,5 +141,5 @@ int install_config_check(const char *program, Slice user_data, bool has_cloud_dr
                                      "warning: line %u: if the cloud-init drive has another host name, the "
                                      "machine's name changes between boots; set it in one place",
                                      session.plan.steps[i].line);
-        return 0;
+        return check_keys(program, &session.plan, error);
 }

@@ -27,8 +27,17 @@ static void wait_for_udev(void) {
         (void)run_program((const char *[]){"udevadm", "settle", "--timeout=50", NULL}, slice_from(""), NULL);
 }
 
-int devices_list(Disks *disks, Error *error) {
-        static const char *const argv[] = {"lsblk", "--json", "--bytes", "--paths", "--output", DISKS_COLUMNS, NULL};
+/* Lists all disks as udev knows them, or else reads the labels and UUIDs from the disk `probed` itself. */
+static int list(const char *probed, Disks *disks, Error *error) {
+        const char *argv[] = {"lsblk",
+                              "--json",
+                              "--bytes",
+                              "--paths",
+                              "--output",
+                              DISKS_COLUMNS,
+                              probed ? "--properties-by=blkid" : NULL,
+                              probed,
+                              NULL};
         _cleanup_buffer_ Buffer listing = BUFFER_INIT, booted = BUFFER_INIT;
         int r = firmware_read_booted(&booted, error);
 
@@ -41,6 +50,10 @@ int devices_list(Disks *disks, Error *error) {
         if (r < 0)
                 return error_prefix(error, r, "cannot list the disks");
         return disks_parse(buffer_text(&listing), text_of(&booted), disks, error);
+}
+
+int devices_list(Disks *disks, Error *error) {
+        return list(NULL, disks, error);
 }
 
 const Disk *devices_choose(const Disks *disks, const char *name, Error *error) {
@@ -109,12 +122,17 @@ int device_find_data(const Disk *disk, Buffer *content, Error *error) {
 }
 
 int device_check_again(const Disk *disk, Error *error) {
-        _cleanup_disks_ Disks disks = {0};
+        _cleanup_disks_ Disks disks = {0}, probed = {0};
         _cleanup_close_ int fd = -1;
         const Disk *now;
         off_t size;
-        int r = devices_list(&disks, error);
+        int r = list(disk->path, &probed, error);
 
+        if (r < 0)
+                return r;
+        if (!disks_choose(&probed, disk->path, error)) /* udev may have missed a label */
+                return -EPERM;
+        r = devices_list(&disks, error);
         if (r < 0)
                 return r;
         now = disks_choose(&disks, disk->path, error);

@@ -60,10 +60,10 @@ static int look_around(Install *install, Error *error) {
         /* the condition of media-cidata.mount */
         install->answers.has_cloud_drive = run_program(in_vm, slice_from(""), NULL) >= 0;
         if (install->answers.has_cloud_drive)
-                printf("The machine will take its name and SSH keys from the cloud-init drive.\n\n");
+                printf("The machine will take its name and SSH keys from the cloud-init drive.\n");
         else
                 printf("Only virtual machines read a cloud-init drive. To use the one that is attached,\n"
-                       "mount it and give its user-data with --config.\n\n");
+                       "mount it and give its user-data with --config.\n");
         cli_flush();
         return 0;
 }

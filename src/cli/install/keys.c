@@ -79,11 +79,16 @@ static int read_answer(const char *answer, Buffer *to, Error *error) {
         return error_set(error, -EINVAL, "type gh:NAME, a URL with http:// or https://, a file, or a public key");
 }
 
-static int add_fingerprint(const char *key, size_t number, Buffer *fingerprints, Error *error) {
+int public_key_describe(Slice key, Buffer *to, Error *error) {
         static const char *const argv[] = {"ssh-keygen", "-l", "-f", "-", NULL};
+
+        return run_program_output(argv, key, FILE_SMALL_MAX, to, error);
+}
+
+static int add_fingerprint(const char *key, size_t number, Buffer *fingerprints, Error *error) {
         _cleanup_buffer_ Buffer output = BUFFER_INIT;
         _cleanup_free_ char *line = NULL;
-        int r = run_program_output(argv, slice_from(key), FILE_SMALL_MAX, &output, error);
+        int r = public_key_describe(slice_from(key), &output, error);
 
         if (r == -EIO)
                 return error_set(error, -EINVAL, "key %zu is damaged, or of a type that sshd does not accept", number);

@@ -8,6 +8,9 @@ enum { PUBLIC_KEYS_MAX = 64 };
 /* Adds the keys of a file, one a line, made printable. Pure. -EINVAL with `error`: it has none, or something else. */
 int public_keys_split(Slice file, StringList *keys, Error *error);
 
+/* Appends what ssh-keygen says of one line of authorized_keys. -EIO: it is no key that sshd accepts. */
+int public_key_describe(Slice key, Buffer *to, Error *error);
+
 /* Whether the answer names a server. */
 bool public_keys_are_remote(const char *answer);
 
