@@ -5,6 +5,7 @@
 #include "app/publish.h"
 #include "cli/app/claims.h"
 #include "cli/app/engine.h"
+#include "cli/app/fitness.h"
 #include "cli/app/images.h"
 #include "cli/app/project.h"
 #include "cli/app/takeover.h"
@@ -224,6 +225,7 @@ static int run(Deploy *deploy) {
 
         if (code != 0)
                 return code;
+        app_warn_of_unfit_machines(app, &deploy->project.draft);
         if (!changes && !deploy->pull)
                 printf("Each tag keeps the image that it had; --pull looks for newer ones.\n");
         if (changes)

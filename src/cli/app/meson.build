@@ -8,6 +8,7 @@ cli_sources += files(
   'deploy.c',
   'engine.c',
   'exec.c',
+  'fitness.c',
   'forecast.c',
   'former.c',
   'images.c',

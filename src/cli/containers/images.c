@@ -253,5 +253,8 @@ int containers_verb_info(void *userdata, int argc, char **argv) {
                        (long long)json_integer_value(json_object_get(answer.json, numbers[i])));
         for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
                 printf("%-18s %s\n", texts[i], cli_text(answer.json, texts[i]));
+        cli_flush();
+        for (size_t i = 0; i < json_array_size(json_object_get(answer.json, "Warnings")); i++)
+                (void)fprintf(stderr, "%s\n", json_string_value(json_array_get(json_object_get(answer.json, "Warnings"), i)) ?: "");
         return CLI_OK;
 }

@@ -256,6 +256,38 @@ static bool joins_another(const json_t *body) {
         return json_array_size(json_object_get(host, "VolumesFrom")) > 0;
 }
 
+static void print_warnings(const CliAnswer *answer) {
+        const json_t *warnings = json_object_get(answer->json, "Warnings");
+
+        for (size_t i = 0; i < json_array_size(warnings); i++)
+                (void)fprintf(stderr, "WARNING: %s\n", app_item(warnings, i));
+}
+
+/* An engine drops memory limits that its kernel cannot apply. After a reboot it may take them; otherwise it warns again. */
+static int restore_memory_limits(Making *making, const json_t *container) {
+        const json_t *wanted = json_object_get(making->body, "HostConfig"),
+                     *kept = json_object_get(container, "HostConfig");
+        const json_int_t limit = app_number(wanted, "Memory"), reservation = app_number(wanted, "MemoryReservation");
+        _cleanup_cli_answer_ CliAnswer answer = {0};
+        json_auto_t *body = NULL;
+        int code;
+
+        if ((limit <= 0 && reservation <= 0) || app_number(kept, "Memory") > 0 ||
+            app_number(kept, "MemoryReservation") > 0)
+                return 0;
+        body = json_pack("{s:I, s:I, s:I}", "Memory", limit, "MemoryReservation", reservation, "MemorySwap",
+                         app_number(wanted, "MemorySwap"));
+        if (!body)
+                return out_of_memory(making);
+        code = containers_ask_about(making->group, "POST", "containers", cli_text(container, "Id"), "/update", body,
+                                    &answer);
+        if (code == 0 && answer.status >= 400) /* Docker's engine wants a swap limit with it */
+                (void)fprintf(stderr, "WARNING: the container has no memory limit: %s\n",
+                              cli_text(answer.json, "message"));
+        print_warnings(&answer);
+        return code;
+}
+
 /* *ret_id stays NULL unless the container of an earlier start can run again. */
 static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
@@ -277,12 +309,15 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
                 return code
                                ?: containers_ask_about(making->group, "DELETE", "containers", id, "?force=1&v=1", NULL,
                                                        &answer);
+        code = restore_memory_limits(making, found.json);
+        if (code != 0)
+                return code;
         *ret_id = strdup(id);
         return *ret_id ? 0 : out_of_memory(making);
 }
 
 static int provide_container(Making *making, char **ret_id) {
-        json_t *labels = json_object_get(making->body, "Labels"), *warning;
+        json_t *labels = json_object_get(making->body, "Labels");
         json_auto_t *all = complete_body(making) < 0 ? NULL : json_pack("[O, O]", making->plan, making->networks);
         _cleanup_buffer_ Buffer action = BUFFER_INIT, conflicts = BUFFER_INIT;
         _cleanup_cli_answer_ CliAnswer answer = {0};
@@ -304,8 +339,7 @@ static int provide_container(Making *making, char **ret_id) {
                                     &answer);
         if (code != 0 || answer.status >= 400)
                 return code ?: containers_complain(making->group, &answer);
-        json_array_foreach (json_object_get(answer.json, "Warnings"), i, warning)
-                (void)fprintf(stderr, "WARNING: %s\n", json_string_value(warning) ?: "");
+        print_warnings(&answer);
         *ret_id = strdup(cli_text(answer.json, "Id"));
         return *ret_id ? 0 : out_of_memory(making);
 }

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "cli/fleet/log-tail.h"
+#include "cli/fleet/memory-limits.h"
 #include "cli/fleet/names.h"
 #include "fleet/unit/resources.h"
 #include "fleet/unit/unit.h"
@@ -141,6 +142,8 @@ static void add_usage(FleetGroup *group, const char *name, json_t *state) {
         json_array_foreach(json_object_get(answer.json, "units"), i, unit)
                 if (str_equals(cli_text(unit, "unit"), name) && json_object_get(unit, "memory"))
                         (void)json_object_set(state, "usage", unit);
+        if (json_is_false(json_object_get(answer.json, "memoryLimits")))
+                (void)json_object_set_new(state, "memoryLimits", json_false());
 }
 
 static void print_usage(const json_t *usage) {
@@ -196,6 +199,8 @@ static void print_place(json_t *state) {
                 printf("   health: %s%s%s\n", health, *why ? ": " : "", why);
         if (json_object_get(state, "usage"))
                 print_usage(json_object_get(state, "usage"));
+        if (json_is_false(json_object_get(state, "memoryLimits")))
+                printf("     note: memory limits are not enforced there: " MEMORY_LIMITS_REASON "\n");
 }
 
 static void print_state(json_t *unit, json_t *states, json_t *explanation) {

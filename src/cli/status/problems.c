@@ -2,6 +2,7 @@
 #include <stdarg.h>
 
 #include "cli/backup/record.h"
+#include "cli/fleet/memory-limits.h"
 #include "cli/offsite/notes.h"
 #include "cli/request.h"
 #include "cli/status/amounts.h"
@@ -175,6 +176,20 @@ static void judge_disk(Judge *judge, const json_t *machine) {
                         name));
 }
 
+/* A note, since such a machine works well as long as no unit needs a limit. */
+static void judge_memory_limits(Judge *judge) {
+        const json_t *usage = json_object_get(judge->facts, "usage"), *machine;
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        size_t i;
+
+        json_array_foreach (judge->machines, i, machine)
+                if (json_is_false(json_object_get(json_object_get(usage, cli_text(machine, "id")), "memoryLimits")))
+                        text_list(&names, cli_text(machine, "name"));
+        if (buffer_length(&names) > 0)
+                judge_add_note(judge, "Memory limits are not enforced on %s: " MEMORY_LIMITS_REASON ".",
+                               text_of(&names));
+}
+
 static void judge_versions(Judge *judge) {
         json_auto_t *versions = json_object(); /* for each version, the names of its machines as one text */
         _cleanup_buffer_ Buffer list = BUFFER_INIT;
@@ -296,6 +311,7 @@ static void judge_all(Judge *judge) {
         judge_margin(judge);
         json_array_foreach (judge->machines, i, item)
                 judge_disk(judge, item);
+        judge_memory_limits(judge);
         judge_network(judge);
         judge_data(judge);
         json_array_foreach (json_object_get(judge->fleet, "troubles"), i, item)

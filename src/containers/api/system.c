@@ -149,7 +149,7 @@ static void write_members(JsonWriter *json, json_t *object) {
         json_decref(object);
 }
 
-static void write_registries(JsonWriter *json) {
+static void write_registries_and_warnings(JsonWriter *json, const Engine *engine) {
         _cleanup_registry_config_ RegistryConfig config = {0};
         _cleanup_string_list_ StringList warnings = {0};
         Error error = ERROR_NONE;
@@ -157,6 +157,10 @@ static void write_registries(JsonWriter *json) {
         if (registry_config_read(&config, &error) < 0)
                 (void)string_list_take(&warnings, str_printf("WARNING: %s", error.text));
         write_members(json, info_registries(&config));
+        if (!(engine->host.cgroup_abilities & CGROUP_CAN_MEMORY))
+                (void)string_list_add(&warnings, "WARNING: No memory limit support. " ADVICE_MEMORY_CGROUP);
+        if (!(engine->host.cgroup_abilities & CGROUP_CAN_SWAP))
+                (void)string_list_add(&warnings, "WARNING: No swap limit support");
         if (warnings.length > 0)
                 json_field_strings(json, "Warnings", &warnings);
         else
@@ -266,7 +270,7 @@ void api_info(ContainersApi *api, HttpRequest *request, const char *argument) {
         json_field_string(&json, "KernelVersion", host.release);
         write_system_name(&json);
         write_process(&json, engine);
-        write_registries(&json);
+        write_registries_and_warnings(&json, engine);
         json_field_string(&json, "OSType", "linux");
         json_field_string(&json, "Architecture", host.machine);
         json_field_i64(&json, "NCPU", sysconf(_SC_NPROCESSORS_ONLN));

@@ -157,6 +157,7 @@ int build_start(Engine *engine, const BuildOptions *options, const BuildEvents *
         r = copy_options(build, options) ?: make_folder(build, error);
         if (r < 0)
                 return r;
+        spec_discard_limits(build->host_config, engine->host.cgroup_abilities, &build->warnings);
         r = build_work(build, read_context, on_context, error);
         if (r >= 0)
                 *ret = take_ptr(build);

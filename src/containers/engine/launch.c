@@ -210,6 +210,19 @@ static int write_json(const char *path, const json_t *object, Error *error) {
         return text ? file_replace(path, 0600, slice_from(text), false, error) : -ENOMEM;
 }
 
+/* Docker's API has no warnings for a start. */
+static void note_lost_limit(const Container *container) {
+        _cleanup_free_ char *text = NULL;
+
+        if (container->engine->host.cgroup_abilities & CGROUP_CAN_MEMORY ||
+            (container->spec.memory <= 0 && container->spec.memory_reservation <= 0))
+                return;
+        text = str_printf("%s starts without its memory limit: the kernel's memory cgroup is off. " ADVICE_MEMORY_CGROUP,
+                          container->name);
+        if (text)
+                container->engine->settings->note(text);
+}
+
 static int write_bundle(Container *container, const StringList *environment, Error *error) {
         Engine *engine = container->engine;
         _cleanup_free_ char *bundle = str_printf("%s/bundle", container->directory),
@@ -243,6 +256,7 @@ static int write_bundle(Container *container, const StringList *environment, Err
                 r = prepare_ipc(container, &ipc, &shared_memory, error);
         if (r < 0)
                 return r;
+        note_lost_limit(container);
         input.network_namespace = namespace;
         input.pid_namespace = processes;
         input.ipc_namespace = ipc;

@@ -209,7 +209,7 @@ static int tell_runtime(Container *container, json_t *host_config, Error *error)
 
         if (r < 0)
                 return r;
-        resources = bundle_resources(&spec);
+        resources = bundle_resources(&spec, &container->engine->host);
         add_lifted_limits(&container->spec, &spec, resources);
         text = resources ? json_dumps(resources, 0) : NULL;
         r = path && text ? file_replace(path, 0600, slice_from(text), false, error) : -ENOMEM;

@@ -80,6 +80,26 @@ static void read_cpu(const Container *container, Usage *usage) {
 
 /* ---- memory, processes, disks ---- */
 
+/* For a kernel that does not count memory by group. Pages that processes share count once for each. See proc_pid_statm(5). */
+static uint64_t add_up_resident(const Container *container) {
+        _cleanup_cgroup_ Cgroup group = {0};
+        _cleanup_pid_list_ PidList pids = {0};
+        uint64_t sum = 0;
+
+        if (container_group_open(container, &group) < 0 || cgroup_list_pids(&group, &pids) < 0)
+                return 0;
+        for (size_t i = 0; i < pids.length; i++) {
+                _cleanup_free_ char *path = str_printf("/proc/%d/statm", (int)pids.items[i]);
+                _cleanup_buffer_ Buffer text = BUFFER_INIT;
+                unsigned long long pages;
+
+                if (path && file_read(path, FILE_SMALL_MAX, &text, NULL) >= 0 &&
+                    sscanf(buffer_string(&text) ?: "", "%*u %llu", &pages) == 1)
+                        sum += pages;
+        }
+        return sum * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
 static void read_memory(const Container *container, Usage *usage) {
         _cleanup_buffer_ Buffer details = BUFFER_INIT;
         struct sysinfo machine;
@@ -87,6 +107,11 @@ static void read_memory(const Container *container, Usage *usage) {
 
         (void)sysinfo(&machine);
         all = (uint64_t)machine.totalram * machine.mem_unit;
+        if (!(container->engine->host.cgroup_abilities & CGROUP_CAN_MEMORY)) {
+                usage->memory = add_up_resident(container);
+                usage->memory_limit = all;
+                return;
+        }
         usage->memory = read_number(container, "memory", usage->unified ? "memory.current" : "memory.usage_in_bytes");
         usage->memory_most =
                 read_number(container, "memory", usage->unified ? "memory.peak" : "memory.max_usage_in_bytes");

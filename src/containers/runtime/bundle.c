@@ -338,10 +338,11 @@ static void set_cpu(const ContainerSpec *spec, json_t *resources) {
                 json_decref(cpu);
 }
 
-json_t *bundle_resources(const ContainerSpec *spec) {
+json_t *bundle_resources(const ContainerSpec *spec, const BundleHost *host) {
         json_t *resources = json_object();
 
-        set_memory(spec, resources);
+        if (host->cgroup_abilities & CGROUP_CAN_MEMORY)
+                set_memory(spec, resources);
         set_cpu(spec, resources);
         if (spec->block_weight > 0)
                 (void)json_object_set_new(resources, "blockIO", json_pack("{s:i}", "weight", (int)spec->block_weight));
@@ -483,7 +484,7 @@ static int make_linux(const BundleInput *input, uint64_t capabilities, json_t **
         _cleanup_json_ json_t *linux_part = NULL;
 
         resources = json_pack("{s:o}", "devices", rules);
-        (void)json_object_update_new(resources, bundle_resources(spec));
+        (void)json_object_update_new(resources, bundle_resources(spec, input->host));
         linux_part = json_pack("{s:s, s:o, s:o, s:o, s:o}", "cgroupsPath", input->cgroup, "namespaces",
                                make_namespaces(input), "resources", resources, "devices", devices, "sysctl",
                                make_sysctls(spec));

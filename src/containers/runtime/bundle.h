@@ -55,8 +55,9 @@ bool bundle_has_cgroup_namespace(const ContainerSpec *spec, const BundleHost *ho
 json_t *bundle_masked_paths(void);
 json_t *bundle_read_only_paths(void);
 
-/* The limits alone, as the runtime's update takes them. NULL without memory. */
-json_t *bundle_resources(const ContainerSpec *spec);
+/* The limits alone, as the runtime's update takes them. NULL without memory. Memory limits are left out if the host cannot apply them:
+ * the container may have been created before a reboot. */
+json_t *bundle_resources(const ContainerSpec *spec, const BundleHost *host);
 
 /* The "process" object of a command executed in the container. `environment`: in addition. */
 typedef struct BundleExec {

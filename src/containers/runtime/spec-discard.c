@@ -9,11 +9,13 @@ static const struct {
         unsigned needs;      /* CgroupAbility; 0: it is never applied */
         const char *warning; /* follows "Your kernel does not support "; NULL: another row has said it */
 } rows[] = {
-        {"Memory", CGROUP_CAN_MEMORY, "memory limit capabilities" NOT_MOUNTED "Limitation discarded."},
+        {"Memory", CGROUP_CAN_MEMORY,
+         "memory limit capabilities" NOT_MOUNTED "Limitation discarded. " ADVICE_MEMORY_CGROUP},
         {"MemorySwap", CGROUP_CAN_MEMORY, NULL},
         {"MemorySwappiness", CGROUP_CAN_SWAPPINESS,
          "memory swappiness capabilities" NOT_MOUNTED "Memory swappiness discarded."},
-        {"MemoryReservation", CGROUP_CAN_MEMORY, "memory soft limit capabilities" NOT_MOUNTED "Limitation discarded."},
+        {"MemoryReservation", CGROUP_CAN_MEMORY,
+         "memory soft limit capabilities" NOT_MOUNTED "Limitation discarded. " ADVICE_MEMORY_CGROUP},
         {"KernelMemory", 0, "kernel memory limit capabilities" NOT_MOUNTED "Limitation discarded."},
         {"KernelMemoryTCP", 0, "kernel memory TCP limit capabilities" NOT_MOUNTED "Limitation discarded."},
         {"OomKillDisable", CGROUP_CAN_SPARE_OOM, "OomKillDisable. OomKillDisable discarded."},

@@ -214,6 +214,10 @@ typedef enum CgroupAbility {
         CGROUP_CAN_IO_RATE = 1 << 8,
 } CgroupAbility;
 
+/* Raspberry Pi OS boots with the memory controller switched off. */
+#define ADVICE_MEMORY_CGROUP \
+        "Add cgroup_enable=memory to the kernel's command line (on a Raspberry Pi, in /boot/firmware/cmdline.txt), and reboot."
+
 /* Removes the limits that need more than `abilities` from a HostConfig, or from an update, and adds a warning for each. */
 void spec_discard_limits(json_t *host_config, unsigned abilities, StringList *warnings);
 

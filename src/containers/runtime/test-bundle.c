@@ -18,6 +18,7 @@
 static const BundleHost host = {
         .cgroup_unified = true,
         .cgroup_namespaces = true,
+        .cgroup_abilities = CGROUP_CAN_MEMORY,
         .capability_bound = (1ULL << CAPABILITY_COUNT) - 1,
         .kernel = 6 << 16 | 1,
         .cpus = 2,

@@ -94,6 +94,20 @@ static void write_memory(JsonWriter *json) {
         (void)fclose(file);
 }
 
+/* Version 2 of control groups lists its controllers. Version 1 mounts each by itself. */
+static bool can_limit_memory(void) {
+        FILE *file = fopen("/sys/fs/cgroup/cgroup.controllers", "re");
+        bool found = false;
+        char word[32];
+
+        if (!file)
+                return access("/sys/fs/cgroup/memory/memory.limit_in_bytes", F_OK) == 0;
+        while (!found && fscanf(file, "%31s", word) == 1)
+                found = str_equals(word, "memory");
+        (void)fclose(file);
+        return found;
+}
+
 static void write_machine(const FleetApi *api, JsonWriter *json) {
         Disks disks = {0};
         double load = 0;
@@ -106,6 +120,7 @@ static void write_machine(const FleetApi *api, JsonWriter *json) {
         json_field_i64(json, "cpus", max_of(sysconf(_SC_NPROCESSORS_ONLN), 1L));
         write_cpu(json);
         write_memory(json);
+        json_field_bool(json, "memoryLimits", can_limit_memory());
         if (api->agent)
                 agent_list_disks(api->agent, &disks);
         json_key(json, "disks");
