@@ -35,7 +35,7 @@ def test_limits_are_dropped_with_advice_and_come_back_after_a_reboot(tmp_path):
             assert sh(command).count(ADVICE) == 1, command
         app = Application(machines, "pi", {"web": service(mem_limit="48m"), "free": service()})
         output = app.deploy()
-        assert "the memory limit of web 1 is not enforced on m1" in output and output.count(ADVICE) == 1
+        assert "the memory limit of web is not enforced on m1" in output and output.count(ADVICE) == 1
         assert "memory limits are not enforced" in sh("faering fleet status pi-web@1")
         assert all(row["memory"] > 0 for row in json.loads(sh("faering fleet top -o json")))
         before = app.inspect("web.1")

@@ -292,7 +292,7 @@ static int restore_memory_limits(Making *making, const json_t *container) {
 static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
         int code = containers_ask_about(making->group, "GET", "containers", making->name, "/json", NULL, &found);
-        const char *id = cli_text(found.json, "Id");
+        const char *id = cli_text(found.json, "Id"), *failure = cli_text(json_object_get(found.json, "State"), "Error");
 
         if (code != 0 || found.status != 200 || !str_equals(cli_text(found.json, "Name") + 1, making->name))
                 return code;
@@ -309,6 +309,8 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
                 return code
                                ?: containers_ask_about(making->group, "DELETE", "containers", id, "?force=1&v=1", NULL,
                                                        &answer);
+        if (*failure) /* the warnings of its creation are far back in the log by now */
+                (void)fprintf(stderr, "WARNING: its last run failed: %s\n", failure);
         code = restore_memory_limits(making, found.json);
         if (code != 0)
                 return code;

@@ -1,4 +1,5 @@
 cli_sources += files(
+  'ask-machines.c',
   'batch.c',
   'change.c',
   'context.c',

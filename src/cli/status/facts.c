@@ -6,7 +6,7 @@
 #include "cli/backup/record.h"
 #include "cli/context/context.h"
 #include "cli/entrance/entrance.h"
-#include "cli/fleet/fleet.h"
+#include "cli/fleet/ask-machines.h"
 #include "cli/offsite/notes.h"
 #include "cli/status/report.h"
 #include "cluster/rules/commands.h"
@@ -15,7 +15,6 @@
 #include "notify/records.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
-#define USAGE_TIMEOUT (3 * USEC_PER_SEC) /* a little more than the daemon waits for a connection to another machine */
 
 /* WireGuard repeats a lost handshake after 5 to 5.33 s, and a machine waits for a silent peer for one second in each round. */
 enum { TUNNEL_ROUNDS = 6 };
@@ -96,59 +95,17 @@ static void add_notify(System *system, json_t *facts) {
 
 /* ---- fleet ---- */
 
-typedef struct UsageCall {
-        const char *id;
-        json_t *answers;
-        size_t *pending;
-} UsageCall;
-
-static void on_usage(HttpCall *call, int r, const Error *error) {
-        const UsageCall *asked = http_call_userdata(call);
-        const Slice body = http_call_body(call);
-
-        (void)error; /* the machine then has no answer, which says enough */
-        (*asked->pending)--;
-        if (r >= 0 && http_call_status(call) == 200)
-                (void)json_object_set_new(asked->answers, asked->id, json_loadb(body.data ?: "", body.length, 0, NULL));
-}
-
-/* All at once, so that the machines which are off cost one time limit together. */
-static json_t *ask_machines(FleetGroup *group, const char *resource, const json_t *machines) {
-        static const HttpCallOps ops = {.done = on_usage};
-        _cleanup_free_ UsageCall *calls = calloc(json_array_size(machines) + 1, sizeof(*calls));
-        json_t *answers = json_object();
-        const json_t *machine;
-        size_t pending = 0, i;
-
-        json_array_foreach (machines, i, machine) {
-                _cleanup_buffer_ Buffer target = BUFFER_INIT;
-                HttpCallSpec spec = {
-                        .url = &group->endpoint, .head_timeout = USAGE_TIMEOUT, .idle_timeout = USAGE_TIMEOUT};
-                HttpCall *call;
-
-                (void)buffer_printf(&target, "/faering/v1/%s?machine=", resource);
-                (void)url_encode(&target, URL_SEGMENT, slice_from(cli_text(machine, "id")));
-                spec.target = buffer_string(&target);
-                if (!calls || !spec.target || !json_is_true(json_object_get(machine, "present")))
-                        continue;
-                calls[i] = (UsageCall){cli_text(machine, "id"), answers, &pending};
-                pending += http_client_call(group->http, &spec, &ops, &calls[i], &call) >= 0;
-        }
-        while (pending > 0)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
-        return answers;
-}
-
 /* Silence between two running machines shows a closed port only if it outlasts WireGuard's next handshake. Each silent pair
  * names one machine to ask again: if both sent at the same moment, their handshakes would cross and fail. */
 static void add_tunnels(FleetGroup *group, const json_t *machines, json_t *facts) {
-        (void)json_object_set_new(facts, "tunnels", ask_machines(group, "tunnel", machines));
+        (void)json_object_set_new(facts, "tunnels", fleet_ask_machines(group, "tunnel", machines));
         for (unsigned round = 1; round < TUNNEL_ROUNDS; round++) {
                 json_auto_t *cut_off = report_list_cut_off(facts);
 
                 if (json_array_size(cut_off) == 0)
                         return;
-                (void)json_object_update_new(json_object_get(facts, "tunnels"), ask_machines(group, "tunnel", cut_off));
+                (void)json_object_update_new(json_object_get(facts, "tunnels"),
+                                             fleet_ask_machines(group, "tunnel", cut_off));
         }
 }
 
@@ -210,7 +167,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         if (!(probes & FACTS_USAGE))
                 return 0;
         return json_object_set_new(facts, "usage",
-                                   ask_machines(&group, "usage", json_object_get(answer.json, "machines"))) < 0
+                                   fleet_ask_machines(&group, "usage", json_object_get(answer.json, "machines"))) < 0
                        ? -ENOMEM
                        : 0;
 }

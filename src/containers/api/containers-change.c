@@ -4,7 +4,22 @@
 #include <stdio.h>
 
 #include "containers/api/keep.h"
+#include "containers/image/foreign.h"
+#include "containers/image/manifest.h"
 #include "containers/runtime/json-fields.h"
+
+/* The first warning is dockerd's. */
+static void warn_of_foreign_image(const Container *container, bool has_platform, StringList *warnings) {
+        const ImageConfig *image = foreign_image_find(container->engine->images, container->image_id);
+        char *reason = image ? foreign_image_explain(container->engine->images, container->image_id) : NULL;
+
+        if (image && !has_platform)
+                (void)string_list_take(warnings, str_printf("The requested image's platform (linux/%s) does not match the detected host "
+                                                            "platform (linux/%s) and no specific platform was requested",
+                                                            platform_name_of(image), manifest_architecture()));
+        if (reason)
+                (void)string_list_take(warnings, reason);
+}
 
 void api_container_create(ContainersApi *api, HttpRequest *request, const char *argument) {
         _cleanup_free_ char *name = api_query(request, "name"), *platform = api_query(request, "platform");
@@ -36,6 +51,7 @@ void api_container_create(ContainersApi *api, HttpRequest *request, const char *
         if (container->spec.memory == 0 && container->spec.no_oom_kill)
                 (void)string_list_add(&warnings, "OOM killer is disabled for the container, but no memory limit is "
                                                  "set, this can result in the system running out of resources.");
+        warn_of_foreign_image(container, platform && platform[0], &warnings);
         ulimits_warn(&container->spec, &api->engine->host.ceilings, &warnings);
         json_field_strings(&json, "Warnings", &warnings);
         json_end_object(&json);

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "containers/api/handlers.h"
 #include "containers/api/info-registries.h"
+#include "containers/image/manifest.h"
 #include "containers/runtime/json-fields.h"
 #include "os/file.h"
 
@@ -24,10 +25,6 @@ void api_ping(ContainersApi *api, HttpRequest *request, const char *argument) {
                 http_request_method(request) == HTTP_METHOD_HEAD ? (Slice){"", 0} : slice_from("OK"));
 }
 
-static const char *go_architecture(const char *machine) {
-        return str_equals(machine, "x86_64") ? "amd64" : str_equals(machine, "aarch64") ? "arm64" : machine;
-}
-
 static void write_component(JsonWriter *json, const char *name, const char *version, const struct utsname *host) {
         json_begin_object(json);
         json_field_string(json, "Name", name);
@@ -39,7 +36,7 @@ static void write_component(JsonWriter *json, const char *name, const char *vers
                 json_field_string(json, "ApiVersion", API_VERSION);
                 json_field_string(json, "MinAPIVersion", API_VERSION_MIN);
                 json_field_string(json, "Os", "linux");
-                json_field_string(json, "Arch", go_architecture(host->machine));
+                json_field_string(json, "Arch", manifest_architecture());
                 json_field_string(json, "KernelVersion", host->release);
                 json_field_string(json, "Experimental", "false");
                 json_field_string(json, "GoVersion", "");
@@ -73,7 +70,7 @@ void api_version(ContainersApi *api, HttpRequest *request, const char *argument)
         json_field_string(&json, "GitCommit", "");
         json_field_string(&json, "GoVersion", "");
         json_field_string(&json, "Os", "linux");
-        json_field_string(&json, "Arch", go_architecture(host.machine));
+        json_field_string(&json, "Arch", manifest_architecture());
         json_field_string(&json, "KernelVersion", host.release);
         json_field_string(&json, "BuildTime", "");
         json_end_object(&json);

@@ -84,15 +84,17 @@ static void on_output(void *userdata, bool is_error, Slice bytes) {
 static int take_changes(Build *build, int status, Error *error) {
         const char *line = build->step->command_line;
         Container *container = find_container(build);
+        const char *reason = container && container->error ? container->error : "";
 
         if (!container)
                 return error_set(error, -ENOENT, "the container of the command \"%.200s\" was removed", line);
         build->status = status;
         if (status != 0 && build->rules == BUILD_CLASSIC)
-                return error_set(error, -EIO, "The command '%.900s' returned a non-zero code: %d", line, status);
+                return error_set(error, -EIO, "The command '%.900s' returned a non-zero code: %d%s%s", line, status,
+                                 *reason ? ". " : "", reason);
         if (status != 0)
-                return error_set(error, -EIO, "process \"%.900s\" did not complete successfully: exit code: %d", line,
-                                 status);
+                return error_set(error, -EIO, "process \"%.900s\" did not complete successfully: exit code: %d%s%s",
+                                 line, status, *reason ? ". " : "", reason);
         build->files = (FilesCall){.action = FILES_LAYER, .file = build->layer, .done = on_layer};
         return files_start(container, &build->files, error);
 }

@@ -10,6 +10,7 @@
 #include "containers/engine/health.h"
 #include "containers/engine/runtime-reason.h"
 #include "containers/engine/volume-fill.h"
+#include "containers/image/foreign.h"
 #include "os/file.h"
 
 #define BACKOFF_FIRST (100 * USEC_PER_MSEC)
@@ -298,6 +299,8 @@ void container_ended(Container *container, const ShimExit *exit) {
         container->state = CONTAINER_EXITED;
         container->paused = false;
         container->exit_code = exit->status;
+        if (exit->status != 0 && !exit->oom && !container->stop_sent && !container->error)
+                container->error = foreign_image_explain(container->engine->images, container->image_id);
         container->oom_killed = exit->oom;
         container->finished = exit->at;
         container_release(container);

@@ -47,6 +47,7 @@ typedef struct Fetch {
         const char *name;    /* of the image, for people */
         const char *present; /* manifest that is here as a whole; "": none */
         const char *platform;
+        bool refuses_foreign;
         const Manifest *manifest; /* while its layers come */
         const StringList *diff_ids;
         const Content *content;
@@ -232,6 +233,9 @@ static int fetch_image(Fetch *fetch, const char *reference, Fetched *ret, Error 
                               manifest.layer_count, config.diff_ids.length);
         if (r >= 0)
                 r = platform_check(fetch->platform, &config, fetch->name, error);
+        if (r >= 0 && fetch->refuses_foreign && platform_is_foreign(&config))
+                return error_set(error, -ENOEXEC, "its image is for %s, and this machine is %s", platform_name_of(&config),
+                                 manifest_architecture());
         if (r >= 0) {
                 Fetch layers = *fetch;
 
@@ -271,6 +275,9 @@ static int peer_new(ImageJob *job, const Pull *pull, const char *url, Registry *
 
 /* 0: one of them had it. What a peer could not give is no error yet. */
 static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret) {
+        /* Under a registry's tag, a peer has the image for its own architecture. A digest, or an application's tag, names one image. */
+        const bool is_exact = pull->reference.digest[0] || str_equals(pull->reference.host, APPLICATION_REGISTRY);
+
         for (size_t i = 0; i < pull->peers.length && !image_job_is_cancelled(job); i++) {
                 _cleanup_(registry_freep) Registry *registry = NULL;
                 Fetch fetch = {.job = job,
@@ -278,6 +285,7 @@ static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret) {
                                .name = pull->brief,
                                .present = pull->present,
                                .platform = pull->platform,
+                               .refuses_foreign = !is_exact && !pull->platform[0],
                                .content = image_store_content(image_job_store(job))};
                 _cleanup_free_ char *text = NULL;
                 Error error = ERROR_NONE;

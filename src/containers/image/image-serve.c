@@ -67,6 +67,9 @@ static void serve_manifest(ImageStore *store, HttpRequest *request, const ServeP
         char headers[HEADERS_MAX];
         Slice body;
 
+        /* An image is also known by the digest of its list of platforms, but that list is not kept. */
+        if (image && digest_is_valid(slice_from(path->reference)) && !str_equals(path->reference, image->manifest))
+                image = NULL;
         if (!image || content_read(image_store_content(store), image->manifest, MANIFEST_SIZE_MAX, &text, NULL) < 0) {
                 refuse(request, 404, "MANIFEST_UNKNOWN", "this machine has no such image");
                 return;

@@ -8,6 +8,8 @@
 #include "base/json-count.h"
 #include "base/json-write.h"
 
+enum { VARIANT_MAX = 99 };
+
 static int read_part(json_t *object, const char *what, uint64_t size_max, ManifestPart *ret, Error *error) {
         const char *digest = json_string_value(json_object_get(object, "digest"));
         json_int_t size = json_integer_value(json_object_get(object, "size"));
@@ -26,23 +28,40 @@ static int read_part(json_t *object, const char *what, uint64_t size_max, Manife
 static unsigned variant_number(const char *architecture, const char *variant) {
         uint64_t number;
 
-        if (variant && variant[0] == 'v' && str_parse_u64(slice_from(variant + 1), 99, &number) >= 0)
+        if (variant && variant[0] == 'v' && str_parse_u64(slice_from(variant + 1), VARIANT_MAX, &number) >= 0)
                 return (unsigned)number;
         return str_equals(architecture, "arm") ? 7 : str_equals(architecture, "arm64") ? 8 : 1;
+}
+
+static bool has_architecture(const char *platform, const char *architecture) {
+        return slice_equals((Slice){platform, strcspn(platform, "/")}, slice_from(architecture));
+}
+
+/* The 32-bit platform that a 64-bit one also runs, as containerd's platforms.Only() has it; otherwise `platform` itself. */
+static const char *narrower(const char *platform) {
+        return has_architecture(platform, "arm64") ? "arm/v8" : has_architecture(platform, "amd64") ? "386" : platform;
+}
+
+static bool can_run(const char *platform, const char *architecture) {
+        return has_architecture(platform, architecture) || has_architecture(narrower(platform), architecture);
 }
 
 /* 0: it cannot run here; else the higher the better. `wanted`: "arm/v7". */
 static unsigned platform_fits(json_t *entry, const char *wanted, const char *os) {
         json_t *platform = json_object_get(entry, "platform");
         const char *arch = json_string_value(json_object_get(platform, "architecture"));
-        const char *system = json_string_value(json_object_get(platform, "os")), *slash = strchr(wanted, '/');
-        _cleanup_free_ char *ours = slash ? slice_dup((Slice){wanted, (size_t)(slash - wanted)}) : strdup(wanted);
+        const char *system = json_string_value(json_object_get(platform, "os")), *slash;
         unsigned variant;
+        bool is_own;
 
-        if (!ours || !arch || !system || !str_equals(arch, ours) || !str_equals(system, os))
+        if (!arch || !system || !can_run(wanted, arch) || !str_equals(system, os))
                 return 0;
+        is_own = has_architecture(wanted, arch);
+        slash = strchr(is_own ? wanted : narrower(wanted), '/');
         variant = variant_number(arch, json_string_value(json_object_get(platform, "variant")));
-        return variant <= variant_number(arch, slash ? slash + 1 : NULL) ? variant + 1 : 0;
+        if (variant > variant_number(arch, slash ? slash + 1 : NULL))
+                return 0;
+        return variant + 1 + (is_own ? VARIANT_MAX : 0);
 }
 
 /* A list with one entry that names no platform is what tools write for a single image. */
@@ -119,8 +138,8 @@ const char *manifest_platform(void) {
         static const struct {
                 const char *machine, *name;
         } rows[] = {{"x86_64", "amd64/v1"}, {"aarch64", "arm64/v8"}, {"armv5tel", "arm/v5"}, {"armv6l", "arm/v6"},
-                    {"armv7l", "arm/v7"},   {"armv8l", "arm/v7"},    {"i686", "386"},        {"riscv64", "riscv64"}};
-        static struct utsname names;
+                    {"armv7l", "arm/v7"},   {"armv8l", "arm/v7"},    {"i686", "386"},        {"loongarch64", "loong64"}};
+        static _Thread_local struct utsname names;
 
         if (uname(&names) < 0)
                 return "unknown";
@@ -131,7 +150,7 @@ const char *manifest_platform(void) {
 }
 
 const char *manifest_architecture(void) {
-        static char name[65];
+        static _Thread_local char name[65];
         const char *platform = manifest_platform();
 
         (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(platform, "/"), platform);
@@ -143,7 +162,8 @@ int platform_parse(const char *text, char ret[static PLATFORM_TEXT_MAX], Error *
                 const char *name, *meant;
         } rows[] = {{"amd64", NULL},   {"arm64", NULL},     {"arm", NULL},        {"386", NULL},
                     {"riscv64", NULL}, {"ppc64le", NULL},   {"s390x", NULL},      {"mips64le", NULL},
-                    {"loong64", NULL}, {"x86_64", "amd64"}, {"aarch64", "arm64"}, {"i386", "386"}};
+                    {"loong64", NULL}, {"x86_64", "amd64"}, {"aarch64", "arm64"}, {"i386", "386"},
+                    {"loongarch64", "loong64"}};
         const char *rest;
         size_t length;
 
@@ -162,14 +182,26 @@ int platform_parse(const char *text, char ret[static PLATFORM_TEXT_MAX], Error *
 }
 
 int platform_check(const char *platform, const ImageConfig *image, const char *name, Error *error) {
-        if (!platform[0] ||
-            (str_equals(image->os ?: "", "linux") &&
-             slice_equals((Slice){platform, strcspn(platform, "/")}, slice_from(image->architecture ?: ""))))
+        if (!platform[0] || (str_equals(image->os ?: "", "linux") && can_run(platform, image->architecture ?: "")))
                 return 0;
         return error_set(error, -ENOENT,
                          "image with reference %.256s was found but does not match the specified platform: wanted "
                          "linux/%s, actual: %s/%s",
                          name, platform, image->os ?: "", image->architecture ?: "");
+}
+
+bool platform_is_foreign(const ImageConfig *image) {
+        char meant[PLATFORM_TEXT_MAX]; /* some tools write x86_64 */
+
+        return platform_parse(image->architecture, meant, NULL) < 0 ? !str_equals(image->architecture, "unknown")
+                                                                    : meant[0] && !can_run(manifest_platform(), meant);
+}
+
+const char *platform_name_of(const ImageConfig *image) {
+        const char *name = image->architecture ?: "";
+        const size_t length = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_");
+
+        return name[length] || length >= PLATFORM_TEXT_MAX ? "unknown" : name;
 }
 
 /* ---- writing ---- */

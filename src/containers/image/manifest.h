@@ -50,6 +50,12 @@ int platform_parse(const char *text, char ret[static PLATFORM_TEXT_MAX], Error *
 /* `platform`: of platform_parse(); "" takes any image. -ENOENT with Docker's text, which calls the image `name`. */
 int platform_check(const char *platform, const ImageConfig *image, const char *name, Error *error);
 
+/* Whether this machine needs an emulator for the image. One that names no architecture is not foreign. */
+bool platform_is_foreign(const ImageConfig *image);
+
+/* The image's architecture for a message; "unknown" if that is not a plain word. Borrowed. */
+const char *platform_name_of(const ImageConfig *image);
+
 /* An OCI manifest of these parts. -ENOMEM. */
 int manifest_write(const Manifest *manifest, Buffer *to);
 

@@ -10,6 +10,7 @@ image_sources = files(
   'digest.c',
   'download.c',
   'exchange.c',
+  'foreign.c',
   'host-rules.c',
   'image-changes.c',
   'image-commit.c',

@@ -43,6 +43,33 @@ static void test_list_gives_this_platform(void **state) {
         assert_non_null(strstr(error.text, "linux/riscv64"));
 }
 
+static void test_list_falls_back_to_32_bits(void **state) {
+        static const struct {
+                const char *machine, *worse, *worse_variant, *better, *better_variant;
+                int r;
+        } rows[] = {
+                {"arm64/v8", "arm", "v8", "arm64", "", 0}, {"arm64/v8", "arm", "v7", "arm", "v8", 0},
+                {"arm64/v8", "arm", "v6", "arm", "", 0},   {"arm64", "arm", "v5", "arm", "v6", 0},
+                {"arm64/v8", "amd64", "", "arm", "v5", 0}, {"amd64/v1", "386", "", "amd64", "", 0},
+                {"amd64/v1", "arm", "v7", "386", "", 0},   {"arm/v7", "arm64", "", "arm", "v8", -ENOENT},
+                {"arm64/v8", "amd64", "", "386", "", -ENOENT},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                _cleanup_free_ char *list = str_printf(
+                        "{\"manifests\":["
+                        "{\"digest\":\"" SUM_A "\",\"platform\":{\"os\":\"linux\",\"architecture\":\"%s\",\"variant\":\"%s\"}},"
+                        "{\"digest\":\"" SUM_B "\",\"platform\":{\"os\":\"linux\",\"architecture\":\"%s\",\"variant\":\"%s\"}}]}",
+                        rows[i].worse, rows[i].worse_variant, rows[i].better, rows[i].better_variant);
+                Manifest manifest;
+
+                assert_int_equal(manifest_parse(slice_from(list), rows[i].machine, "linux", &manifest, NULL), rows[i].r);
+                if (rows[i].r == 0)
+                        assert_string_equal(manifest.chosen.digest, SUM_B);
+        }
+}
+
 static void test_damaged_ones_are_refused(void **state) {
         static const char *const rows[] = {
                 "",
@@ -108,6 +135,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_written_manifest_reads_the_same),
                 cmocka_unit_test(test_list_gives_this_platform),
+                cmocka_unit_test(test_list_falls_back_to_32_bits),
                 cmocka_unit_test(test_damaged_ones_are_refused),
                 cmocka_unit_test(test_configuration),
                 cmocka_unit_test(test_damaged_configurations_are_refused),

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "fleet/api/handlers.h"
@@ -109,6 +110,7 @@ static bool can_limit_memory(void) {
 }
 
 static void write_machine(const FleetApi *api, JsonWriter *json) {
+        struct utsname kernel;
         Disks disks = {0};
         double load = 0;
         char text[32];
@@ -118,6 +120,8 @@ static void write_machine(const FleetApi *api, JsonWriter *json) {
         json_key(json, "load");
         json_write_raw(json, slice_from(text));
         json_field_i64(json, "cpus", max_of(sysconf(_SC_NPROCESSORS_ONLN), 1L));
+        if (uname(&kernel) == 0)
+                json_field_string(json, "architecture", kernel.machine);
         write_cpu(json);
         write_memory(json);
         json_field_bool(json, "memoryLimits", can_limit_memory());
