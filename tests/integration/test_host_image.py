@@ -1,11 +1,13 @@
 """The host image's tree under systemd-nspawn. tests/image has what needs a kernel and a disk."""
 import platform
+import re
 import subprocess
 import textwrap
 from pathlib import Path
 
 import pytest
 from host_images import EXTENSION, TOOLS, build_image, busybox_archive, make_update_key, run_image, scratch, tool
+from hostimage.common import Failure
 from hostimage.lab import open_lab
 from hostimage.nspawn import Container
 from hosts import needs_hosts
@@ -13,6 +15,7 @@ from sanitizers import SANITIZED
 
 pytestmark = [needs_hosts, pytest.mark.in_order, pytest.mark.skipif(platform.machine() != "x86_64", reason="the image is for x86-64")]
 
+SHOW_ISSUE = "script -qc '/usr/sbin/agetty --show-issue' /dev/null"  # it needs a terminal
 CONFIG = """#cloud-config
 users:
   - name: ada
@@ -82,6 +85,14 @@ def test_it_copies_a_volume(host):
     assert host.sh("sudo sh -c 'cat /var/lib/faering/fleet/copies/*/data/*/a'") == "row"
 
 
+def test_a_memory_limit_is_enforced_or_warned_of(host):
+    """Beside control groups of version 1, the image's version 2 has no controllers, much as on a Raspberry Pi."""
+    is_missing = "memory" not in host.sh("cat /sys/fs/cgroup/cgroup.controllers").split()
+    for command in ("docker run -d --name small -m 32m bb sh -c 'while :; do busybox sleep 9; done'", "docker update -m 64m small", "faering status"):
+        assert ("cgroup_enable=memory" in host.sh(f"{command} 2>&1")) == is_missing, command
+    assert not host.sh("docker stats --no-stream --format '{{.MemUsage}}' small; docker rm -f small").startswith("0B")
+
+
 def test_it_has_all_update_keys(host, out):
     assert sorted(host.sh("cat /usr/share/faering/update-keys/*.pem").split()) == sorted("".join(map(Path.read_text, out.glob("*.pub.pem"))).split())
 
@@ -110,6 +121,60 @@ def test_a_restart_keeps_data_and_adds_missing_users_with_their_numbers(host):
     host.ssh("sudo sed -i /^faering-store:/d /etc/passwd /etc/shadow; sudo systemctl reboot")
     host.wait_for(f"grep -v {boot} /proc/sys/kernel/random/boot_id; etcdctl get /kept")
     assert host.sh("etcdctl get /kept; id -u faering-store; id -un ada").split() == ["yes", "232", "ada"]
+
+
+def console_shows(machine, *texts, command="sudo faering machine console"):
+    """Waits for all texts, wherever their lines are broken. The default command saves the wait for the service's next look."""
+    def read():
+        return " ".join(machine.sh(command).split())
+    try:
+        machine.lab.wait_until(f"the console shows {texts}", lambda: all(map(read().__contains__, texts)))
+    except Failure as error:
+        raise AssertionError(read()) from error
+    return read()
+
+
+def test_the_console_follows_the_machine(host):
+    host.sh("docker network create -o com.docker.network.bridge.name=lan1 mine; sudo ip address add 10.66.0.99/24 dev host0")
+    fingerprint = host.sh("ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub").split()[1]
+    shown = console_shows(host, "Name: m1 ", "10.66.0.99", "Version: 7 ", f"{fingerprint} ", "Cluster: member", command=SHOW_ISSUE)
+    assert sorted(shown.partition("Addresses:")[2].partition("Version:")[0].split()) == [host.address, "10.66.0.99"]
+    host.lab.wait_until("the prompt is drawn again", lambda: "10.66.0.99" in host.last_words())
+    assert "Config:" not in shown and host.sh("journalctl -q _SYSTEMD_UNIT=faering-console.service") == ""
+
+
+@pytest.mark.full
+def test_the_console_says_why_a_machine_is_not_in_its_cluster(out, tmp_path_factory):
+    def assemble(machine, machines, token):
+        machine.sh("sudo tee /run/faering/assemble.env; sudo systemctl restart faering-assemble",
+                   f"FAERING_CLUSTER_MACHINES={machines}\nFAERING_CLUSTER_TOKEN={token}\n".encode())
+
+    with scratch(tmp_path_factory) as folder, open_lab(folder, 120) as lab:
+        one = Container(lab, 1, "#cloud-config\nwrite_files:\n  - {path: /usr/hunter2, content: x}\n", out / "faering.tree")
+        two = Container(lab, 2, "#cloud-config\n", out / "faering.tree")
+        for step in (one.power_on, two.power_on, one.wait_booted, two.wait_booted):
+            step()
+        one.sh("sudo systemctl start faering-store.socket")
+        assert "hunter2" not in console_shows(one, "Cluster: not in a cluster", "cluster init", "Config: a part of the cloud-config has failed (line ")
+        assert one.ssh("systemctl is-active faering-store faering-containers").stdout.split() == ["inactive", "inactive"]
+        one.sh("sudo systemctl stop faering-store.socket")
+
+        two.sh("sudo mkdir -p /run/faering")
+        assemble(two, f"{one.address},{two.address}", two.sh("faering cluster token --new"))
+        console_shows(two, "Cluster: not joined yet", f"Missing: {one.address}")
+        two.sh("sudo faering cluster leave --force --yes")
+        console_shows(two, "Cluster: not in a cluster")
+
+        revoked = re.search(r"FJ1-\S+", one.sh("sudo faering cluster init"))[0]
+        token = re.search(r"FJ1-\S+", one.sh("sudo faering cluster token --rotate"))[0]
+        assemble(two, one.address, revoked)
+        console_shows(two, "Cluster: cannot join", "the token has expired or was revoked")
+        assemble(two, one.address, token)
+        console_shows(two, "Cluster: member of", " as m2")
+
+        one.sh("sudo systemctl stop faering-store")
+        console_shows(one, "Cluster: this machine's store does not run")
+        console_shows(two, "Cluster: no majority", "Start these machines: m1")
 
 
 def test_run_image_makes_a_cluster_and_removes_it(out):

@@ -1,4 +1,6 @@
 /* assemble: what faering-assemble.service does at each boot, with the machines and the token of the cloud-config. */
+#include "cli/cluster/assemble.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -9,6 +11,7 @@
 #include "cluster/rules/machine.h"
 #include "cluster/rules/port.h"
 #include "cluster/system.h"
+#include "os/file.h"
 
 /* Whoever has it ends the token. It expires, since its holder may crash. */
 #define LOCK "/_faering/founding"
@@ -34,13 +37,21 @@ static void assembly_deinit(Assembly *assembly) {
         string_list_deinit(&assembly->machines);
 }
 
-/* For the journal: what is waited for, once. */
+void assemble_write_note(const char *state, const char *reason) {
+        _cleanup_free_ char *text = str_printf("%s%s", state, reason);
+
+        if (text && access(ASSEMBLE_SETTINGS, F_OK) == 0)
+                (void)file_replace(ASSEMBLE_NOTE, 0600, slice_from(text), false, NULL);
+}
+
+/* For the journal and the console: what is waited for, once. */
 static void say(Assembly *assembly, const char *text) {
         if (str_equals(assembly->said, text))
                 return;
         (void)snprintf(assembly->said, sizeof(assembly->said), "%s", text);
         printf("%s\n", text);
         cli_flush();
+        assemble_write_note("not joined yet: ", text);
 }
 
 /* Meanwhile the keeper, or a person's command, may change the machine. */
@@ -192,7 +203,8 @@ static int change_name(Assembly *assembly, const char *name, Error *error) {
 /* ---- founding ---- */
 
 /* Returns the address of one that belongs to another cluster, or NULL. *ret_same_name: one of the others has this machine's name. */
-static const char *ask_others(const Assembly *assembly, const char *name, FoundingView *view, bool *ret_same_name) {
+static const char *ask_others(const Assembly *assembly, const char *name, FoundingView *view, Buffer *missing,
+                              bool *ret_same_name) {
         const char *elsewhere = NULL;
 
         for (size_t i = 0; i < assembly->machines.length; i++) {
@@ -205,6 +217,8 @@ static const char *ask_others(const Assembly *assembly, const char *name, Foundi
                         *ret_same_name = *ret_same_name || (*name && knows_token(assembly, address, name));
                 } else if (is_elsewhere(assembly, address)) {
                         elsewhere = address;
+                } else {
+                        text_list(missing, address);
                 }
         }
         view->elsewhere = elsewhere;
@@ -277,12 +291,13 @@ static int look_after_token(Assembly *assembly, Error *error) {
 static int found(Assembly *assembly, FoundingPlace place, Error *error) {
         FoundingView view = {.place = place, .machines = assembly->machines.length};
         _cleanup_self_ Self machine = {0};
+        _cleanup_buffer_ Buffer missing = BUFFER_INIT, text = BUFFER_INIT;
         bool same_name = false;
         const char *elsewhere;
 
         if (place == FOUNDING_READY)
                 (void)self_read(assembly->system, &machine, NULL);
-        elsewhere = ask_others(assembly, machine.identity.name, &view, &same_name);
+        elsewhere = ask_others(assembly, machine.identity.name, &view, &missing, &same_name);
         if (same_name)
                 return change_name(assembly, machine.identity.name, error);
         switch (founding_next(&view)) {
@@ -294,7 +309,9 @@ static int found(Assembly *assembly, FoundingPlace place, Error *error) {
         case FOUNDING_GIVE_UP:
                 return give_up(assembly, place, elsewhere, error);
         case FOUNDING_WAIT:
-                say(assembly, "waiting until most of the listed machines are here");
+                (void)buffer_printf(&text, "waiting until most of the listed machines are here. Missing: %s",
+                                    text_of(&missing));
+                say(assembly, text_of(&text));
                 return 0;
         case FOUNDING_END_TOKEN:
         case FOUNDING_DONE:
@@ -405,8 +422,12 @@ int cluster_verb_assemble(void *userdata, int argc, char **argv) {
 
         if (cluster_parse(group, "assemble", options, argc, argv, &arguments, 0, &code) < 0)
                 return code;
-        if (assemble(&assembly, machines, token, &error) < 0 || self_read(group->system, &machine, &error) < 0)
+        assemble_write_note("not joined yet: ", "asking the listed machines");
+        if (assemble(&assembly, machines, token, &error) < 0 || self_read(group->system, &machine, &error) < 0) {
+                assemble_write_note("cannot join: ", error.text);
                 return cluster_fail(group, "assemble", &error);
+        }
+        assemble_write_note("", "");
         printf("%s belongs to cluster \"%s\".\n", machine.identity.name, machine.cluster);
         return CLI_OK;
 }

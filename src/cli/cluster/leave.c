@@ -1,6 +1,7 @@
 /* leave and remove: a machine stops belonging to its cluster. */
 #include <stdio.h>
 
+#include "cli/cluster/assemble.h"
 #include "cli/cluster/cluster.h"
 #include "cli/cluster/files-key.h"
 #include "cli/confirm.h"
@@ -48,6 +49,7 @@ int cluster_verb_leave(void *userdata, int argc, char **argv) {
         (void)self_read(group->system, &self, NULL); /* an attempt that was cut short may have removed its files */
         if (command_leave(group->system, &leaving, &error) != 0)
                 return cluster_fail(group, "leave", &error);
+        assemble_write_note("", "");
         end_network(group);
         if (*self.cluster)
                 printf("%s does not belong to cluster \"%s\" any more.", self.own.name, self.cluster);

@@ -17,6 +17,7 @@ const Verb machine_group_verbs[] = {
         {"disallow-secrets", "WORKER…", "take that permission away", files_verb_disallow_secrets,
          "disallow-secrets w1"},
         {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3"},
+        {"console", "", "show this machine's name, addresses, version and cluster", NULL, "console"},
         {0},
 };
 
@@ -30,5 +31,7 @@ int machine_group_main(const char *program, int argc, char **argv) {
                 return cluster_group_main_of(machine_group_verbs, about, program, argc, argv);
         if (verb->run)
                 return fleet_group_main_of(machine_group_verbs, about, program, argc, argv);
+        if (str_equals(verb->name, "console"))
+                return status_console(program, verb, argc - 1, argv + 1);
         return status_list_machines(program, verb, argc - 1, argv + 1);
 }

@@ -1,4 +1,7 @@
 cli_sources += files(
+  'console-cluster.c',
+  'console-text.c',
+  'console.c',
   'data.c',
   'entrance.c',
   'facts.c',
