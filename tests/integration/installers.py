@@ -78,7 +78,7 @@ class Installer:
         self.mock("lsblk", "cat /run/disks")
         for name in ("udevadm", "systemd-repart", "efibootmgr", "systemd-detect-virt"):
             self.mock(name, "")
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "anna@laptop", "-f", self.root / "id"], check=True)
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", "admin@laptop", "-f", self.root / "id"], check=True)
         self.key = (self.root / "id.pub").read_text().strip()
         (self.root / "config").write_text(f"#cloud-config\nssh_authorized_keys: [{self.key}]\n")
 

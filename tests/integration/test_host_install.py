@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from installers import GIB, Installer
+from stores import BUILD
 
 pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="needs root: makes a mount namespace")
 AT_ONCE = ("sda", "--config", "config", "--yes")
@@ -185,7 +186,7 @@ def test_late_failures(installer: Installer) -> None:
 @pytest.mark.parametrize("text, reason", [
     ("", "nobody could log in"),
     ("#cloud-config\nhostname: m1\n", "nobody could log in"),
-    ("#cloud-config\nssh_authorized_keys: [ssh-ed25519 AAAA... anna]\n", "damaged"),
+    ("#cloud-config\nssh_authorized_keys: [ssh-ed25519 AAAA... admin]\n", "damaged"),
     ("#cloud-config\nssh_authorized_keys: [KEY]\nusers: [\n", "line"),
     ("ssh_authorized_keys: [KEY]\n", "#cloud-config"),
     ("#cloud-config\nssh_authorized_keys: [KEY]\nfaering: {machines: [10.0.0.1], token: FJ1-12}\n", "line 3: the token has 6 characters"),
@@ -211,3 +212,7 @@ def test_cloud_init_drive_counts_only_in_a_virtual_machine(installer: Installer)
     assert all(line.startswith("#") for line in installer.user_data.read_text().splitlines())
     installer.mock("systemd-detect-virt", "exit 1")
     assert "Only virtual machines" in installer.run("sda", "--yes", code=2)
+
+
+def test_the_released_abbreviation_still_means_identity() -> None:
+    assert "host identity" in subprocess.check_output([BUILD / "src/cli/faering", "host", "i", "--help"], text=True)

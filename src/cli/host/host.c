@@ -43,9 +43,13 @@ int host_verb_end(const char *program, int r, const Error *message) {
 }
 
 int host_group_main(const char *program, int argc, char **argv) {
+        static char identity[] = "identity";
+        const Verb *verb;
         int code;
-        const Verb *verb = cli_find_verb(host_verbs, program, "Shows and changes this machine's version and identity.",
-                                         argc, argv, &code);
 
+        if (argc > 1 && str_equals(argv[1], "i")) /* as in 0.2.0, which has no install */
+                argv[1] = identity;
+        verb = cli_find_verb(host_verbs, program, "Shows and changes this machine's version and identity.", argc, argv,
+                             &code);
         return verb ? verb->run((void *)(uintptr_t)program, argc - 1, argv + 1) : code;
 }
