@@ -14,11 +14,11 @@ import pytest
 from cluster_engines import OUTSIDE, SILENCE_SECONDS, Lab, Member, ask, connect, is_silent, say
 from engines import Engine
 from hosts import wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stock import Docker
 from stores import BUILD
 from test_container_firewall import FIREWALLS, INPUT, nft
 from test_container_networks import create, execute
-from test_hosts_fall_back import released_fixture  # pylint: disable=unused-import
 
 FRONT, WEB1, BLOG1, VAULT, WEB2, BLOG2, WEB3 = "10.210.1.2", "10.210.1.3", "10.210.1.4", "10.210.1.5", "10.210.2.2", "10.210.2.3", "10.210.3.2"
 WEB, EMPTY, BLOG = "10.210.128.1", "10.210.128.2", "10.210.128.3"

@@ -10,10 +10,10 @@ import pytest
 from dns_mock import SECONDS, socket_in
 from engines import Engine
 from hosts import wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_container_bridges import BOTH_ENGINES, BRIDGE, subnets
 from test_container_networks import create, on
-from test_hosts_fall_back import released_fixture  # pylint: disable=unused-import
 
 FILES = min(resource.getrlimit(resource.RLIMIT_NOFILE)[1], 16000)
 

@@ -13,10 +13,10 @@ import pytest
 from cluster_engines import SECONDS, Lab, Member, ask, outcome
 from dns_mock import enter_network, socket_in
 from engines import Engine
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_container_firewall import nft
 from test_container_networks import create
-from test_hosts_fall_back import released_fixture  # pylint: disable=unused-import
 
 MACHINE, FRONT, WEB = "192.0.2.1", "10.210.1.2", "10.210.128.1"
 PORT = 81

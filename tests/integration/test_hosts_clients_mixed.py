@@ -3,10 +3,11 @@ from pathlib import Path
 
 import pytest
 from hosts import Hosts, wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_cluster import roles
 from test_hosts_docs_laptop import HOME, keyholder, as_keyholder, needs_ssh, open_ports, prepare_ssh, states, wait_healthy
-from test_hosts_fall_back import boot, released_fixture  # pylint: disable=unused-import
+from test_hosts_fall_back import boot
 from test_hosts_safety import invitation
 
 pytestmark = [*needs_ssh, pytest.mark.full]

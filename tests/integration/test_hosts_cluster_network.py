@@ -10,10 +10,11 @@ import pytest
 from applications import BUSYBOX
 from fleets import wait_for
 from hosts import NET, RUN_SECONDS, Host, Hosts, needs_hosts, wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_addresses import move
 from test_hosts_cluster import roles
-from test_hosts_fall_back import boot, released_fixture  # noqa: F401  pylint: disable=unused-import
+from test_hosts_fall_back import boot
 from test_hosts_safety import invitation, is_healthy
 
 pytestmark = [needs_hosts, pytest.mark.in_order]

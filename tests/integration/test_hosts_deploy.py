@@ -5,9 +5,10 @@ from pathlib import Path
 import pytest
 from applications import BUSYBOX, service
 from hosts import Hosts, needs_hosts, wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_docs_laptop import HOME, as_keyholder, keyholder, prepare_ssh
-from test_hosts_fall_back import boot, released_fixture  # noqa: F401  pylint: disable=unused-import
+from test_hosts_fall_back import boot
 from test_hosts_sealed import join, start
 
 pytestmark = [needs_hosts, pytest.mark.full]

@@ -12,9 +12,10 @@ from fleets import wait_for
 from hosts import SWITCH_ADDRESS, Host, Hosts, needs_hosts
 from pages import HostsReader
 from receivers import SECRET, Receiver, program, receiving
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_docs_laptop import keyholder, prepare_ssh
-from test_hosts_fall_back import boot, released_fixture  # noqa: F401  pylint: disable=unused-import
+from test_hosts_fall_back import boot
 from test_hosts_notify import FLEET, SLEEPER, start
 from test_hosts_safety import invitation
 

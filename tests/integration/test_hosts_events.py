@@ -6,10 +6,11 @@ from pathlib import Path
 import pytest
 from events import SLEEPER, Events
 from hosts import Host, Hosts, wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_cluster import roles
 from test_hosts_docs_laptop import as_keyholder, keyholder, needs_ssh, prepare_ssh
-from test_hosts_fall_back import boot, released_fixture  # noqa: F401  pylint: disable=unused-import
+from test_hosts_fall_back import boot
 from test_hosts_safety import WITH_PASSPHRASE
 from test_hosts_sealed import join
 from test_hosts_status import report, start

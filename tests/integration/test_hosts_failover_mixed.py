@@ -4,9 +4,10 @@ from pathlib import Path
 import pytest
 from failovers import Cluster, fleet_key, join
 from hosts import Hosts, needs_hosts, wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
 from test_hosts_failover import ONCE, PLAIN, failover_of
-from test_hosts_fall_back import boot, released_fixture  # noqa: F401  # pylint: disable=unused-import
+from test_hosts_fall_back import boot
 
 pytestmark = [needs_hosts, pytest.mark.full]
 

@@ -1,28 +1,15 @@
 """Machines of release 0.2.0 and of the tested version in one cluster, in both directions. It builds all of that release."""
-import subprocess
 from pathlib import Path
 
 import pytest
 from hosts import NET, Host, Hosts, needs_hosts, run, wait_until
-from stores import BUILD, ROOT
+from released_build import released_fixture  # pylint: disable=unused-import
+from stores import BUILD
 from test_hosts_addresses import move
 from test_hosts_cluster import roles
 from test_hosts_safety import CA, WITH_PASSPHRASE, invitation, is_healthy
 
 pytestmark = [needs_hosts, pytest.mark.full]
-RELEASE = "1e49889"
-
-
-@pytest.fixture(scope="module", name="released")
-def released_fixture() -> Path:
-    """Its build folder, which is kept."""
-    source = BUILD / f"whole-{RELEASE}"
-    if not (source / "b/build.ninja").exists():
-        source.mkdir(exist_ok=True)
-        subprocess.run(["sh", "-ec", f"git -C {ROOT} archive {RELEASE} | tar x; meson setup b -Dtests=disabled -Dwerror=false --buildtype=plain"],
-                       cwd=source, check=True)
-    subprocess.run(["ninja", "-j", "2", "-C", source / "b"], check=True)
-    return source / "b"
 
 
 def boot(host: Host, build: Path) -> None:

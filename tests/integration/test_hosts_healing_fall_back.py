@@ -3,8 +3,9 @@ from pathlib import Path
 
 import pytest
 from hosts import Hosts, import_image, needs_hosts, wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_fall_back import boot, released_fixture  # noqa: F401  pylint: disable=unused-import
+from test_hosts_fall_back import boot
 from test_hosts_healing import FLEET, NOWHERE, RUN, api, runs, state, unit
 from test_hosts_safety import invitation
 

@@ -3,8 +3,9 @@ from pathlib import Path
 
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stores import BUILD
-from test_hosts_fall_back import boot, released_fixture  # pylint: disable=unused-import
+from test_hosts_fall_back import boot
 
 pytestmark = needs_hosts
 RESULT = "/var/lib/faering/boot/late/result"

@@ -11,9 +11,9 @@ import pytest
 from dockerd import Dockerd
 from engines import Engine
 from hosts import wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from scripted_registry import ARCHITECTURE
 from stores import BUILD
-from test_hosts_fall_back import released_fixture  # pylint: disable=unused-import
 
 ALONE = {"NetworkMode": "none"}
 

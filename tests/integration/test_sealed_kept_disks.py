@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 from machines import Machines
-from test_hosts_fall_back import released_fixture  # noqa: F401  pylint: disable=unused-import
+from released_build import released_fixture  # pylint: disable=unused-import
 from test_sealed import RECORD, STORE
 
 pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="local machines need root"), pytest.mark.full]

@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 from engines import Engine
 from hosts import wait_until
+from released_build import released_fixture  # pylint: disable=unused-import
 from stock import Docker
 from stores import BUILD
-from test_hosts_fall_back import released_fixture  # pylint: disable=unused-import
 
 
 @pytest.fixture(name="engine", scope="module")

@@ -1,0 +1,20 @@
+"""The fixture `released`: all of release 0.2.0, built from git's history."""
+import subprocess
+from pathlib import Path
+
+import pytest
+from stores import BUILD, ROOT
+
+RELEASE = "1e49889"
+
+
+@pytest.fixture(scope="module", name="released")
+def released_fixture() -> Path:
+    """Its build folder, which is kept."""
+    source = BUILD / f"whole-{RELEASE}"
+    if not (source / "b/build.ninja").exists():
+        source.mkdir(exist_ok=True)
+        subprocess.run(["sh", "-ec", f"git -C {ROOT} archive {RELEASE} | tar x; meson setup b -Dtests=disabled -Dwerror=false --buildtype=plain"],
+                       cwd=source, check=True)
+    subprocess.run(["ninja", "-j", "2", "-C", source / "b"], check=True)
+    return source / "b"
