@@ -82,3 +82,22 @@ def test_one_starts_a_cluster_and_another_joins(tmp_path: Path, has_drive: bool)
             keys = host.read("/home/.ssh/authorized_keys")
             assert installer.key in keys and ("AAAA drive" in keys) == has_drive
             assert host.failed_units() == ""
+
+
+def test_machines_with_one_cloud_config_join_under_names_of_their_own(tmp_path: Path) -> None:
+    """An unattended installer gives all machines the same name, or none. The last one also gets its network late."""
+    with Hosts(tmp_path, 3) as hosts:
+        one, two, three = hosts
+        one.power_on()
+        token = re.search(r"FJ1-\S+", one.sh("faering cluster init"))[0]
+        three.write("/etc/systemd/system/faering-assemble.service.d/late.conf", f"[Service]\nExecStartPre=ip route add unreachable {one.address}\n")
+        for host, name in ((two, "h1"), (three, "localhost")):
+            host.write("/var/lib/faering/boot/user-data", f"#cloud-config\nhostname: {name}\nfaering: {{machines: [{one.address}], token: {token}}}\n")
+            host.enable("faering-boot.target")
+            host.power_on()
+        wait_until("it waits", lambda: f"no route to {one.address} yet" in three.journal("faering-assemble.service"))
+        three.sh(f"ip route delete unreachable {one.address}")
+        for host, stem in ((two, "h1"), (three, "machine")):
+            name = f"{stem}-{host.address.replace('.', '-')}"
+            wait_until(f"{name} has joined", lambda host=host, name=name: f"{name} belongs to cluster" in host.journal("faering-assemble.service"))
+            assert name in one.run("faering", "machine", "list").stdout

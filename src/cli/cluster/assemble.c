@@ -8,6 +8,7 @@
 #include "cli/cluster/cluster-link.h"
 #include "cli/cluster/cluster.h"
 #include "cluster/invitation/founding.h"
+#include "cluster/rules/admit.h"
 #include "cluster/rules/machine.h"
 #include "cluster/rules/port.h"
 #include "cluster/system.h"
@@ -139,10 +140,10 @@ static char *list_founders(const Assembly *assembly, const Identity *identity) {
         return buffer_steal_string(&text, NULL);
 }
 
-static void name_by_address(Assembly *assembly, const char *name) {
+static void name_by_address(Assembly *assembly, const char *name, const char *address) {
         char own[MACHINE_NAME_MAX + 1];
 
-        (void)snprintf(own, sizeof(own), "%.17s-%.39s", name, assembly->own);
+        (void)snprintf(own, sizeof(own), "%.17s-%.39s", name, address);
         for (char *c = own; *c; c++)
                 *c = *c == '.' || *c == ':' ? '-' : *c;
         memcpy(assembly->name, own, sizeof(own));
@@ -155,7 +156,7 @@ static int identify(Assembly *assembly, Identity *ret, Error *error) {
 
         if (r != -EINVAL || *assembly->name)
                 return r;
-        name_by_address(assembly, "machine");
+        name_by_address(assembly, "machine", assembly->own);
         return machine_identify(assembly->system, &(Newcomer){assembly->name, assembly->own}, NULL, ret, error);
 }
 
@@ -191,13 +192,12 @@ static int get_ready(Assembly *assembly, Error *error) {
 }
 
 /* Images of a cloud may all have the same host name. Those that notice it add their address. */
-static int change_name(Assembly *assembly, const char *name, Error *error) {
+static void change_name(Assembly *assembly, const char *name, const char *address) {
         _cleanup_free_ char *text = NULL;
 
-        name_by_address(assembly, name);
+        name_by_address(assembly, name, address);
         text = str_printf("another machine is called %s, too: this one takes part as %s", name, assembly->name);
         say(assembly, text ?: "");
-        return get_ready(assembly, error);
 }
 
 /* ---- founding ---- */
@@ -298,8 +298,10 @@ static int found(Assembly *assembly, FoundingPlace place, Error *error) {
         if (place == FOUNDING_READY)
                 (void)self_read(assembly->system, &machine, NULL);
         elsewhere = ask_others(assembly, machine.identity.name, &view, &missing, &same_name);
-        if (same_name)
-                return change_name(assembly, machine.identity.name, error);
+        if (same_name) {
+                change_name(assembly, machine.identity.name, assembly->own);
+                return get_ready(assembly, error);
+        }
         switch (founding_next(&view)) {
         case FOUNDING_GET_READY:
                 return get_ready(assembly, error);
@@ -364,14 +366,36 @@ static int found_together(Assembly *assembly, Error *error) {
 
 /* ---- joining ---- */
 
+/* Nobody is here to give --name or to try again, so names are chosen as for founders, and the network is waited for. */
+static int join_one(Assembly *assembly, const char *voter, bool *ret_later, Error *error) {
+        const Newcomer renamed = {.name = assembly->name};
+        char name[HOST_TEXT_MAX] = "";
+        Identity own = {0};
+        int r;
+
+        if (system_find_address(assembly->system, voter, own.address) < 0) {
+                *ret_later = true;
+                return error_set(error, -ENETUNREACH, "this machine has no route to %s yet", voter);
+        }
+        (void)system_host_name(assembly->system, name, own.host);
+        if (machine_name_check(name, NULL) < 0)
+                name_by_address(assembly, "machine", own.address);
+        if (!*assembly->name) {
+                r = cluster_join(assembly->group, voter, &assembly->token, &(Newcomer){0}, ret_later, error);
+                if (r == 0 || !str_starts_with(error->text, ADMIT_NAME_TAKEN))
+                        return r;
+                change_name(assembly, name, own.address);
+        }
+        return cluster_join(assembly->group, voter, &assembly->token, &renamed, ret_later, error);
+}
+
 static int join_any(Assembly *assembly, Error *error) {
         for (;;) {
                 bool later = false;
 
                 for (size_t i = 0; i < assembly->machines.length; i++) {
                         bool is_worth_waiting = false;
-                        int r = cluster_join(assembly->group, assembly->machines.items[i], &assembly->token,
-                                             &(Newcomer){0}, &is_worth_waiting, error);
+                        int r = join_one(assembly, assembly->machines.items[i], &is_worth_waiting, error);
 
                         if (r == 0)
                                 return 0;

@@ -2,6 +2,9 @@
 /* Admits a machine that asks with a token: signs its certificate, and makes it a member of the store or a worker. */
 #include "cluster/rules/join.h"
 
+/* A newcomer knows this refusal by its first words, so they must not change. */
+#define ADMIT_NAME_TAKEN "another machine of the cluster is called"
+
 /* Tokens are keys below this one, without their secrets. */
 #define TOKENS_KEY "/_faering/tokens"
 
