@@ -33,15 +33,21 @@ class Releases:
             "-keyout", key, "-out", certificate)
         lab.start(self.folder / "server.log", sys.executable, "-c", SERVER, self.served, certificate, key)
 
-    def build(self, files: dict[str, str] | None = None) -> Path:
-        """The next version, with these files added and its number in /etc/edition. Only the first and the last are kept."""
+    def build(self, files: dict[str, str] | None = None, options: tuple = (), released: Path | None = None) -> Path:
+        """The next version, with these files added and its number in /etc/edition. Only the first and the last are kept.
+
+        `released` is a build folder inside the source of another commit, whose own tool then makes the image."""
         self.version += 1
         out = self.folder / ("first" if self.version == 1 else "last")
         shutil.rmtree(out, ignore_errors=True)
         for name, text in {"etc/edition": f"{self.version}\n", **(files or {})}.items():
             put(out / "added" / name, text)
-        build_image(out, "--fast", "--version", self.version, "--packages", self.packages, "--update-key", self.public, "--add", self.common,
-                    "--add", out / "added", "--secure-boot-key", self.folder / "boot.pem", "--secure-boot-cert", f"{TEST_KEY}.pem")
+        options += ("--fast", f"--version={self.version}", "--update-key", self.public, "--add", self.common, "--add", out / "added",
+                    "--secure-boot-key", self.folder / "boot.pem", "--secure-boot-cert", f"{TEST_KEY}.pem")
+        if released:
+            run(released.parent / "tools/build-image", "--build", released, *options, out)
+        else:
+            build_image(out, "--packages", self.packages, *options)
         return out
 
     def publish(self, out: Path) -> int:

@@ -193,6 +193,31 @@ def test_wrong_arguments_are_explained(tmp_path):
     assert "is not an image" in tool("run-image", tmp_path / "faering.img", code=1)
 
 
+def test_an_unattended_installer_is_checked_before_the_build(tmp_path):
+    config = tmp_path / "user-data"
+    config.write_text("#cloud-config\nssh_authorised_keys: []\n")
+    assert "needs both" in build_image(tmp_path, "--install-disk=/dev/sdz", code=2)
+    assert "such as /dev/nvme0n1" in build_image(tmp_path, "--install-disk=sdz", "--install-config", config, code=2)
+    assert "is not a file" in build_image(tmp_path, "--install-disk=/dev/sdz", "--install-config", tmp_path, code=2)
+    said = build_image(tmp_path, "--install-disk=/dev/sdz", "--install-config", config, code=1)
+    assert "line 2" in said and 'did you mean "ssh_authorized_keys"' in said
+    assert list(tmp_path.iterdir()) == [config]
+
+
+def test_it_has_the_drivers_and_firmware_of_cards_that_qemu_lacks(host):
+    named = host.sh("/usr/sbin/modinfo -k $(ls /usr/lib/modules) -F firmware igc ixgbe bnxt_en r8169 r8152 bnx2 tg3 ice").split()
+    assert {name.split("/")[0] for name in named} == {"rtl_nic", "bnx2", "tigon", "intel"}
+    assert host.sh(f"cd /usr/lib/firmware; for name in {' '.join(named)}; do [ -s $name ] || echo $name; done") == ""
+    assert len(host.sh("ls /usr/share/doc/firmware-*/copyright").split()) == 4
+
+
+def test_package_upgrades_are_skipped_and_packages_fail(host):
+    host.ssh("cat >packages.yml; sudo faering boot apply packages.yml", b"#cloud-config\npackage_upgrade: true\npackages: [htop]\n")
+    host.wait_for("journalctl | grep 'cannot install the package htop'")
+    said = host.sh("journalctl -o cat; sudo systemctl reset-failed")
+    assert "Not run: apt dist-upgrade. The host image has no apt" in said and "cannot upgrade" not in said
+
+
 def test_a_kept_package_that_has_changed_is_refused(out):
     kept = out / "packages_7"
     changed = next(kept.glob("host/bash_*"))
