@@ -83,7 +83,8 @@ if get_option('manual')
     manual_folders += [get_option('datadir') / 'bash-completion/completions', get_option('datadir') / 'zsh/vendor-completions',
                        get_option('datadir') / 'fish/vendor_completions.d']
   endforeach
-  custom_target('manual', command: [find_program('tools/manual.py'), '@OUTDIR@', faering, daemons], output: manual_files,
+  emulator = meson.is_cross_build() ? ['--', find_program('exe_wrapper')] : []
+  custom_target('manual', command: [find_program('tools/manual.py'), '@OUTDIR@', faering, daemons, emulator], output: manual_files,
                 install: true, install_dir: manual_folders)
 endif
 

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""Makes the manual pages and the completions of shells from what the programs say with --help: tools/manual.py OUT PROGRAM…
+"""Makes the manual pages and the completions of shells from what the programs say with --help: tools/manual.py OUT PROGRAM… [-- EMULATOR…]
 
 The first program is `faering`, whose groups and commands are asked, too. So the tables in the code are the only source.
+EMULATOR is the command that runs programs of another architecture.
 """
 import re
 import subprocess
 import sys
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -57,14 +59,14 @@ def parse(text: str) -> Help:
     return found
 
 
-def ask(program: str, *words: str) -> Help:
-    done = subprocess.run([program, *words, "--help"], capture_output=True, text=True, check=True, stdin=subprocess.DEVNULL)
+def ask(*command: str) -> Help:
+    done = subprocess.run([*command, "--help"], capture_output=True, text=True, check=True, stdin=subprocess.DEVNULL)
     return parse(done.stdout)
 
 
-def collect(program: str, path: list[str]) -> Command:
+def collect(program: str, path: list[str], emulator: Sequence[str] = ()) -> Command:
     """The command at `path`, and all below it."""
-    found = Command(" ".join(["faering", *path]), ask(program, *path))
+    found = Command(" ".join(["faering", *path]), ask(*emulator, program, *path))
     names: list[list[str]] = []
     for heading, rows in found.help.sections.items():
         if heading in ("Groups", "Commands") or heading.startswith("Local machines"):
@@ -74,7 +76,7 @@ def collect(program: str, path: list[str]) -> Command:
                 names.append(words[:2] if path == ["store"] and len(words) > 1 else words[:1])
                 names += [[name] for name in re.findall(r"see also ([a-z]+)$", text) if not path]  # a group without a row
     for name in names:
-        found.below.append(collect(program, [*path, *name]))
+        found.below.append(collect(program, [*path, *name], emulator))
     return found
 
 
@@ -167,10 +169,10 @@ end
             (folder / file).write_text(text)
 
 
-def make(out: Path, faering: str, daemons: list[str]) -> Command:
+def make(out: Path, faering: str, daemons: list[str], emulator: Sequence[str] = ()) -> Command:
     """Writes everything; returns what `faering` says, with all of its commands."""
     out.mkdir(parents=True, exist_ok=True)
-    root = collect(faering, [])
+    root = collect(faering, [], emulator)
     write_page(out, "faering", 1, root)
     for group in root.below:
         word = group.name.split()[1]
@@ -179,15 +181,16 @@ def make(out: Path, faering: str, daemons: list[str]) -> Command:
         if word in OLD_NAMES:
             (out / f"{OLD_NAMES[word]}.1").write_text(f".so man1/faering-{word}.1\n")
     for daemon in daemons:
-        write_page(out, Path(daemon).name, 8, Command(Path(daemon).name, ask(daemon)))
+        write_page(out, Path(daemon).name, 8, Command(Path(daemon).name, ask(*emulator, daemon)))
     write_completions(out, root)
     return root
 
 
 def main() -> None:
-    if len(sys.argv) < 3 or sys.argv[1].startswith("-"):
+    end = sys.argv.index("--") if "--" in sys.argv else len(sys.argv)
+    if end < 3 or sys.argv[1].startswith("-"):
         sys.exit(__doc__)
-    make(Path(sys.argv[1]), sys.argv[2], sys.argv[3:])
+    make(Path(sys.argv[1]), sys.argv[2], sys.argv[3:end], sys.argv[end + 1:])
 
 
 if __name__ == "__main__":
