@@ -116,9 +116,9 @@ int app_schedule_read(const char *text, json_t *calendars, Error *error) {
                 return r;
         if (str_equals(text, "@weekly")) /* cron's week begins on Sunday, and systemd's on Monday */
                 text = "Sun *-*-* 00:00:00";
-        text += text[0] == '@' && text[1] > '9';
+        text += text[0] == '@' && (uint8_t)text[1] > '9';
         for (const char *at = text; *at; at++)
-                if (*at < ' ' || strchr("%\\", *at))
+                if ((uint8_t)*at < ' ' || (uint8_t)*at > 0x7f || strchr("%\\", *at))
                         return error_set(error, -EINVAL, "it has a character that no schedule has");
         r = calendar_parse(slice_from(text), &spec, error);
         return r < 0 ? r : app_list_add(calendars, text);

@@ -29,9 +29,9 @@ class Build:
 
 
 RELEASE = Build("release", "gcc", ("--buildtype=release",), "bfd")
-# Optimising this one would take longer than it saves in the tests.
+# Optimising this one would take longer than it saves in the tests. Its plain char is unsigned, as on arm64.
 SANITIZERS = Build("sanitizers", "clang", (*SANITIZE, "-Doptimization=0", "-Ddebug=false", ONE_THREAD,
-                                           "-Dc_args=-gline-tables-only -fno-sanitize-recover=all"))
+                                           "-Dc_args=-gline-tables-only -fno-sanitize-recover=all -funsigned-char"))
 # With sanitizers and the optimiser together, gcc warns of code that it has made up itself.
 GCC_SANITIZERS = Build("gcc-sanitizers", "gcc", (*SANITIZE, "-Doptimization=1", "-Dwerror=false"))
 QUICK = Build("quick", "gcc", ("-Doptimization=0", "-Ddebug=false", ONE_THREAD))

@@ -51,9 +51,12 @@ int seal_key_derive(Slice secret, SealKey *ret) {
         _cleanup_secret_ Buffer bare = BUFFER_INIT;
         SealKey key = {0};
 
-        for (size_t i = 0; i < secret.length; i++)
-                if (secret.data[i] > ' ' && buffer_append_byte(&bare, secret.data[i]) < 0)
+        for (size_t i = 0; i < secret.length; i++) {
+                const uint8_t byte = (uint8_t)secret.data[i];
+
+                if (byte > ' ' && byte <= 0x7f && buffer_append_byte(&bare, secret.data[i]) < 0)
                         return -ENOMEM;
+        }
         authenticate(slice_from("Faering: the key that seals the keys of files"), buffer_text(&bare), key.bytes);
         *ret = name_key(key);
         return 0;

@@ -302,7 +302,8 @@ static int file_read_head(SnapshotFile *file, Error *error) {
         r = file_read(file, prefix, sizeof(prefix), error);
         if (r < 0)
                 return r;
-        if (memcmp(prefix, magic, sizeof(magic) - 1) != 0 || prefix[sizeof(magic) - 1] < magic[sizeof(magic) - 1])
+        if (memcmp(prefix, magic, sizeof(magic) - 1) != 0 || prefix[sizeof(magic) - 1] < magic[sizeof(magic) - 1] ||
+            prefix[sizeof(magic) - 1] > '9')
                 return file_damaged(file, error, "it is not a snapshot");
         if (prefix[sizeof(magic) - 1] != magic[sizeof(magic) - 1])
                 return error_set(error, -ENOTSUP,

@@ -47,7 +47,7 @@ static void tell_entry(SupervisorLog *log) {
         field = field_of(log->journal, "PRIORITY");
         if (line.pid == 1)
                 line.stream = SUPERVISOR_STREAM_NOTE;
-        else if (field.length == 1 && field.data[0] <= '3')
+        else if (field.length == 1 && field.data[0] >= '0' && field.data[0] <= '3')
                 line.stream = SUPERVISOR_STREAM_ERROR;
         line.text = field_of(log->journal, "MESSAGE"); /* last: the next field of the journal replaces it */
         log->events->line(log->userdata, &line);
