@@ -17,7 +17,7 @@
 #include "supervisor/embedded/shim/shim.h"
 #include "supervisor/embedded/shim/spawner.h"
 
-enum { CHILD_STACK = 64 * 1024, BORN_ROOM = 64, PAGE = 4096 };
+enum { CHILD_STACK = 64 * 1024, BORN_ROOM = 64, LARGEST_PAGE = 64 * 1024 };
 
 /* Lies in memory that shim and child share. */
 typedef struct Birth {
@@ -27,7 +27,8 @@ typedef struct Birth {
         ChildReport failure; /* step NONE: its program runs */
 } Birth;
 
-static char child_stack[CHILD_STACK] __attribute__((__aligned__(PAGE)));
+/* madvise() takes whole pages, and those of arm64 have 4, 16 or 64 KiB. */
+static char child_stack[CHILD_STACK] __attribute__((__aligned__(LARGEST_PAGE)));
 
 /* "faering-unit-shim CHILD UNIT ENDS", a NUL behind each as in any command line, as far as there is room. */
 static void compose_title(pid_t child, const SpawnRequest *request, char *title, size_t size) {
