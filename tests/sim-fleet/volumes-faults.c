@@ -257,15 +257,17 @@ static VolumeVerdictKind verdict_on(World *world, size_t index) {
 static void meddle(World *world, size_t index) {
         VolumeVerdictKind kind = verdict_on(world, index);
         bool rash = world->volumes.mishaps >> MISHAP_RASH_ORDER & 1;
+        Machine *machine;
 
         if (draw(world, volume_verdict_needs_person(kind) || kind == VERDICT_HOME_AWAY ? 2 : 6) != 0 ||
             (kind < VERDICT_HOME_AWAY && !rash))
                 return;
-        if (draw(world, 16) == 0)
+        if (draw(world, 16) == 0) {
                 forget(world, draw_machine(world));
-        else if (!order(world, index, draw(world, 2) ? VOLUME_ORDER_CONFIRM : VOLUME_ORDER_ADOPT,
-                        draw_machine(world)) &&
-                 draw(world, 2))
+                return;
+        }
+        machine = draw_machine(world);
+        if (!order(world, index, draw(world, 2) ? VOLUME_ORDER_CONFIRM : VOLUME_ORDER_ADOPT, machine) && draw(world, 2))
                 (void)order(world, index, VOLUME_ORDER_ABANDON, world->machines);
 }
 

@@ -366,6 +366,7 @@ static void register_command(Client *client, Command *command, Operation *operat
 static void other_command(Client *client, Command *command) {
         Random *chance = chance_of(client);
         WallUsec ttl = (WallUsec)random_below(chance, 8 * USEC_PER_SEC);
+        uint64_t key;
 
         command->value = slice_from(client->value);
         command->kind = COMMAND_SET;
@@ -397,8 +398,8 @@ static void other_command(Client *client, Command *command) {
                 command->value = (Slice){"", 0};
                 break;
         default:
-                client_name_path(client, "/1/d/s%" PRIu64 "/k%" PRIu64, random_below(chance, 2),
-                                 random_below(chance, DIRECTORY_KEYS));
+                key = random_below(chance, DIRECTORY_KEYS);
+                client_name_path(client, "/1/d/s%" PRIu64 "/k%" PRIu64, random_below(chance, 2), key);
         }
 }
 

@@ -149,6 +149,12 @@ static void crash(World *world, Server *server, Usec down) {
         server_start_after(server, down);
 }
 
+static void crash_leader(World *world) {
+        Usec down = draw_down_time(world);
+
+        crash(world, find_leader(world), down);
+}
+
 static void crash_all(World *world) {
         world_count(world, COUNT_CRASHES_OF_ALL, 1);
         for (size_t i = 0; i < world->length; i++)
@@ -304,7 +310,7 @@ static void strike(World *world, FaultKind kind) {
                 arm(world, server);
                 break;
         case FAULT_CRASH_LEADER:
-                crash(world, find_leader(world), draw_down_time(world));
+                crash_leader(world);
                 break;
         case FAULT_CRASH_ALL:
                 if (random_chance(&world->chance, 1, 3))
@@ -324,7 +330,7 @@ static void strike(World *world, FaultKind kind) {
                 break;
         case FAULT_STORM:
                 world->storm = 2 + (unsigned)random_below(&world->chance, 8);
-                crash(world, find_leader(world), draw_down_time(world));
+                crash_leader(world);
                 break;
         case FAULT_LOSS:
                 world->loss = (uint32_t)random_below(&world->chance, 500000);

@@ -37,8 +37,11 @@ static void put_random_machine(Random *random, Picture *picture, uint64_t number
 
         machine_id(number, id);
         assert_int_equal(picture_put_machine(picture, id, "10.0.0.1", pairs, random_below(random, 3)), 0);
-        if (random_chance(random, 1, 2))
-                assert_int_equal(picture_set_capacity(picture, id, random_below(random, 4) * 400, random_below(random, 4) * 400), 0);
+        if (random_chance(random, 1, 2)) {
+                uint64_t cpu = random_below(random, 4) * 400;
+
+                assert_int_equal(picture_set_capacity(picture, id, random_below(random, 4) * 400, cpu), 0);
+        }
         if (random_chance(random, 1, 4))
                 assert_int_equal(picture_set_cordon(picture, id, (PictureCordon)random_below(random, 3)), 0);
 }
@@ -69,9 +72,11 @@ static void random_section(Random *random, Buffer *text) {
                 (void)buffer_printf(text, "MachineOf=%s\n", peer);
         }
         for (uint64_t i = random_below(random, 3); i > 0; i--)
-                if (random_chance(random, 1, 2))
-                        (void)buffer_printf(text, "%s=%s\n", random_chance(random, 1, 3) ? "Replaces" : "Conflicts",
-                                            globs[random_below(random, ARRAY_SIZE(globs))]);
+                if (random_chance(random, 1, 2)) {
+                        const char *glob = globs[random_below(random, ARRAY_SIZE(globs))];
+
+                        (void)buffer_printf(text, "%s=%s\n", random_chance(random, 1, 3) ? "Replaces" : "Conflicts", glob);
+                }
         if (random_chance(random, 1, 8))
                 (void)buffer_append_string(text, "Global=true\n");
         if (random_chance(random, 1, 3))
@@ -87,12 +92,13 @@ static void random_section(Random *random, Buffer *text) {
 static void put_random_unit(Random *random, Picture *picture, uint64_t number) {
         _cleanup_buffer_ Buffer section = BUFFER_INIT;
         char name[32];
+        uint64_t order;
 
         unit_name(number, name);
         assert_int_equal(buffer_append_string(&section, ""), 0);
         random_section(random, &section);
-        add_unit(picture, name, buffer_string(&section), (UnitState)random_below(random, 3),
-                 random_below(random, 10));
+        order = random_below(random, 10);
+        add_unit(picture, name, buffer_string(&section), (UnitState)random_below(random, 3), order);
 }
 
 static void random_change(Random *random, Picture *picture) {

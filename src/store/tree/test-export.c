@@ -31,15 +31,16 @@ static void apply(Tree *tree, CommandKind kind, const char *path, const char *va
 
 static void change(Tree *tree, Random *random) {
         static const char *const tops[] = {"/1", "/1/_hidden", "/2/users"};
+        const unsigned key = (unsigned)random_below(random, 20), directory = (unsigned)random_below(random, 20);
         char path[64], value[32];
+        WallUsec expiry;
 
-        (void)snprintf(path, sizeof(path), "%s/%u/%u", tops[random_below(random, ARRAY_SIZE(tops))],
-                       (unsigned)random_below(random, 20), (unsigned)random_below(random, 20));
+        (void)snprintf(path, sizeof(path), "%s/%u/%u", tops[random_below(random, ARRAY_SIZE(tops))], directory, key);
         (void)snprintf(value, sizeof(value), "value %u", (unsigned)random_below(random, 1000));
         if (random_below(random, 8) == 0)
                 *strrchr(path, '/') = '\0';
-        apply(tree, random_below(random, 4) == 0 ? COMMAND_DELETE : COMMAND_SET, path, value,
-              random_below(random, 5) == 0 ? (WallUsec)2000000000 * USEC_PER_SEC : 0);
+        expiry = random_below(random, 5) == 0 ? (WallUsec)2000000000 * USEC_PER_SEC : 0;
+        apply(tree, random_below(random, 4) == 0 ? COMMAND_DELETE : COMMAND_SET, path, value, expiry);
 }
 
 /* Between pieces the tree changes if there is `random`. */

@@ -98,9 +98,11 @@ static Command random_command(Random *random, char *path, size_t size) {
         command.time = (WallUsec)(1000000000 + random_below(random, 100)) * 1000000;
         if (command.kind == COMMAND_SYNC)
                 return command;
-        for (uint64_t depth = 1 + random_below(random, 3); depth > 0; depth--)
-                used += snprintf(path + used, size - (size_t)used, "/%s%c", random_chance(random, 1, 5) ? "_" : "",
-                                 (char)('a' + random_below(random, 3)));
+        for (uint64_t depth = 1 + random_below(random, 3); depth > 0; depth--) {
+                char letter = (char)('a' + random_below(random, 3));
+
+                used += snprintf(path + used, size - (size_t)used, "/%s%c", random_chance(random, 1, 5) ? "_" : "", letter);
+        }
         command.path = slice_from(path);
         command.dir = (command.kind == COMMAND_SET || command.kind == COMMAND_CREATE ||
                        command.kind == COMMAND_DELETE) && random_chance(random, 1, 3);
