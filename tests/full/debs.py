@@ -5,6 +5,7 @@ $DEB_BUILD_OPTIONS is passed on.
 """
 import os
 import platform
+import shutil
 import tempfile
 from pathlib import Path
 
@@ -16,27 +17,36 @@ RELEASED = "1e49889"
 NAMES = ["faering", "faering-docker", "faering-etcdctl"]
 
 
-def packages_of(commit: str) -> Path:
-    """The folder that tools/package has filled: an apt repository."""
+def packages_of(commit: str, foreign: str = "") -> Path:
+    """The folder that tools/package has filled: an apt repository. `foreign`: an architecture that it has besides this machine's."""
     options = " ".join(sorted({"nocheck", *os.environ.get("DEB_BUILD_OPTIONS", "").split()}))
     files = [line for line in run("git", "ls-tree", commit, cwd=ROOT).splitlines() if not line.endswith("\ttests")]
 
     def make(folder: Path) -> None:
+        if foreign:
+            shutil.copytree(packages_of(commit), folder, dirs_exist_ok=True)
         with tempfile.TemporaryDirectory() as work:
             run("git", "clone", "--quiet", "--shared", "--no-checkout", ROOT, f"{work}/clone")
             run("git", "checkout", "--quiet", run("git", "rev-parse", commit, cwd=ROOT).strip(), cwd=Path(work, "clone"))
-            run(f"{work}/clone/tools/package", folder, env={"DEB_BUILD_OPTIONS": options, "XDG_CONFIG_HOME": work, "TMPDIR": work})
+            run(f"{work}/clone/tools/package", *(["--arch", foreign] if foreign else []), folder,
+                env={"DEB_BUILD_OPTIONS": options, "XDG_CONFIG_HOME": work, "TMPDIR": work})
 
-    return keep(KEPT / f"packages-{commit}", "\n".join([release(), options, *files]), make)
+    return keep(KEPT / f"packages-{commit}-{foreign}".rstrip("-"), "\n".join([release(), options, *files]), make)
 
 
 def release() -> str:
     return platform.freedesktop_os_release()["VERSION_CODENAME"]
 
 
-def deb(folder: Path, name: str) -> Path:
-    [found] = folder.glob(f"{name}_*.deb")
+def deb(folder: Path, name: str, architecture: str = "*") -> Path:
+    [found] = {*folder.glob(f"{name}_*_{architecture}.deb"), *folder.glob(f"{name}_*_all.deb")}
     return found
+
+
+def needed_by(package: Path) -> set[str]:
+    """What it depends on or recommends; of several choices, the first."""
+    return {choices.split()[0] for field in ("Depends", "Recommends")
+            for choices in run("dpkg-deb", "--field", package, field).split(",") if choices.strip()}
 
 
 def root_for(folders: list[Path], more: list[str], prepare: str = "true", debian: str = "") -> Root:
@@ -44,6 +54,5 @@ def root_for(folders: list[Path], more: list[str], prepare: str = "true", debian
     `debian`: its code name, if that is later than this machine's."""
     needed = {"systemd", "systemd-sysv", "dbus", *more}
     for folder in folders:
-        for field in ("Depends", "Recommends"):
-            needed |= {choices.split()[0] for choices in run("dpkg-deb", "--field", deb(folder, "faering"), field).split(",") if choices.strip()}
+        needed |= needed_by(deb(folder, "faering"))
     return debian_root(debian or release(), sorted(needed), prepare)

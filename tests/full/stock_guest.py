@@ -26,12 +26,17 @@ printf '%s\\n' virtio_blk virtio_pci ext4 crc32c >usr/share/initramfs-tools/modu
 class StockGuest(Machine):
     """The packages of `packages` are in its /root, and are not installed."""
 
+    architecture = "amd64"
+    emulator = ("qemu-system-x86_64", "-machine", "q35,sata=off,smbus=off", "-cpu", PROCESSOR)
+    kernel_options = "console=ttyS0 no_timer_check"
+    units_off: tuple[str, ...] = ("firewalld.service",)
+
     def __init__(self, lab: Lab, debian: Root, packages: Path) -> None:
         super().__init__(lab, 1, "")
         self.debian, self.disk = debian, self.folder / "disk.img"
         with debian.copy(self.folder / "root") as root:
             for name in NAMES:
-                shutil.copy(deb(packages, name), root.path / "root")
+                shutil.copy(deb(packages, name, self.architecture), root.path / "root")
             self.set_up(root.path)
             run("mkfs.ext4", "-q", "-E", "lazy_itable_init=0", "-d", root.path, self.disk, "3G")
         run(*lab.inside("sh", "-ec", f"ip tuntap add {self.name} mode tap; ip link set {self.name} master br0 up"))
@@ -46,28 +51,32 @@ class StockGuest(Machine):
         put(root / "etc/apt/sources.list", "")
         put(root / "etc/systemd/network/wire.network", f"[Match]\nMACAddress={mac_of(self.number)}\n[Network]\nAddress={self.address}/24\nGateway={GATEWAY}\n")
         run("systemctl", f"--root={root}", "enable", "systemd-networkd.service")
-        run("systemctl", f"--root={root}", "disable", "firewalld.service")
+        for name in self.units_off:
+            run("systemctl", f"--root={root}", "disable", name)
         for name in [*TIMERS, "getty.target"]:
             link(root / "etc/systemd/system" / name, "/dev/null")
 
     def command(self) -> list[str | Path]:
         limits = f"systemd.default_timeout_start_sec={self.lab.seconds:.0f}"
-        return ["qemu-system-x86_64", "-accel", "tcg", "-machine", "q35,sata=off,smbus=off", "-cpu", PROCESSOR, "-smp", "1", "-m", str(MEMORY_MIB),
+        return [*self.emulator, "-accel", "tcg", "-smp", "1", "-m", str(MEMORY_MIB),
                 "-nodefaults", "-no-user-config", "-no-reboot", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci",
                 "-kernel", self.debian.path / "vmlinuz", "-initrd", self.debian.path / "initrd.img",
-                "-append", f"root=/dev/vda rw fsck.mode=skip console=ttyS0 loglevel=4 no_timer_check cryptomgr.notests {EMULATED} {limits}",
+                "-append", f"root=/dev/vda rw fsck.mode=skip {self.kernel_options} loglevel=4 cryptomgr.notests {EMULATED} {limits}",
                 "-drive", f"if=none,id=disk,format=raw,cache=unsafe,file={self.disk}", "-device", "virtio-blk-pci,drive=disk",
                 "-netdev", f"tap,id=net,ifname={self.name},script=no,downscript=no",
                 "-device", f"virtio-net-pci,netdev=net,romfile=,mac={mac_of(self.number)}"]
 
 
+def stock_guest(folder: Path, packages: Path, release: str) -> contextlib.AbstractContextManager[StockGuest]:
+    return booted(StockGuest, folder, root_for([packages], PACKAGES, SMALL_INITRAMFS, release), packages)
+
+
 @contextlib.contextmanager
-def stock_guest(folder: Path, packages: Path, release: str) -> Iterator[StockGuest]:
-    """Booted. It is gone afterwards, and `folder` with it."""
-    debian = root_for([packages], PACKAGES, SMALL_INITRAMFS, release)
+def booted(kind: type[StockGuest], folder: Path, debian: Root, packages: Path) -> Iterator[StockGuest]:
+    """It is gone afterwards, and `folder` with it."""
     try:
         with open_lab(folder, STEP_SECONDS) as lab:
-            guest = StockGuest(lab, debian, packages)
+            guest = kind(lab, debian, packages)
             guest.power_on()
             try:
                 guest.wait_booted()
