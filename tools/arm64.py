@@ -5,7 +5,7 @@ They are unpacked, not installed, because Debian's -dev packages of the HTTP par
 
 FOLDER/root        the libraries and their headers
 FOLDER/cross.ini   for `meson setup --cross-file`
-FOLDER/tests.ini   a second cross file for unit tests; programs that are linked with it run only on this machine
+FOLDER/tests.ini   with --tests: a second cross file. Programs that are linked with it run only on this machine
 
 If FOLDER is complete, nothing is done and no network is needed. Remove it to get newer packages.
 """
@@ -43,7 +43,7 @@ endian = 'little'
 """
 # With -L, QEMU would also give a test the libraries' folder when it opens / or /etc.
 TESTS = """[binaries]
-exe_wrapper = ['qemu-aarch64', '-cpu', 'cortex-a72']
+exe_wrapper = ['{root}/qemu-aarch64', '-cpu', 'cortex-a72']
 
 [built-in options]
 c_link_args = ['-Wl,--dynamic-linker={root}/lib/ld-linux-aarch64.so.1', '-Wl,--disable-new-dtags,-rpath,{root}/lib/{triplet}']
@@ -83,19 +83,33 @@ def make_sysroot(release: str, names: list[str], root: Path) -> None:
             link(path, os.path.relpath(root / path.readlink().relative_to("/"), path.parent))
 
 
+def add_emulator(root: Path) -> None:
+    """That of Debian 13, which is linked statically. Debian 12's lacks openat2(), on which many tests depend."""
+    with tempfile.TemporaryDirectory(dir=root.parent) as name:
+        work = Path(name)
+        Apt(work / "apt", "trixie").download({"qemu-user"}, work / "packages")
+        unpack(list(work.glob("packages/*.deb")), work / "tree")
+        shutil.copy(work / "tree/usr/bin/qemu-aarch64", root)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("folder", metavar="FOLDER", type=Path)
-    folder = parser.parse_args().folder.resolve()
+    parser.add_argument("--tests", action="store_true", help="add what the unit tests need")
+    options = parser.parse_args()
+    folder = options.folder.resolve()
     system = platform.freedesktop_os_release()
     release = system.get("VERSION_CODENAME", "")
     if release not in RELEASES:
         raise Failure(f"compiling for arm64 needs Debian 12 or 13, and this is {system['PRETTY_NAME']}: use one of these, or an arm64 machine")
     names = [name for name in run(ROOT / "tools/install-packages", "--list", RELEASES[release], "build", "unit").split() if name.endswith("-dev")]
-    files = {name: text.format(triplet=TRIPLET, root=folder / "root") for name, text in (("cross.ini", CROSS), ("tests.ini", TESTS))}
+    templates = {"cross.ini": CROSS} | ({"tests.ini": TESTS} if options.tests else {})
+    files = {name: text.format(triplet=TRIPLET, root=folder / "root") for name, text in templates.items()}
 
     def make(new: Path) -> None:
         make_sysroot(release, names, new / "root")
+        if options.tests:
+            add_emulator(new / "root")
         for name, text in files.items():
             put(new / name, text)
 

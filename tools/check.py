@@ -4,6 +4,7 @@
 ./check          unit tests under sanitizers, simulations and integration tests; needs root
 ./check quick    unit tests of an unoptimised build; needs neither root nor network
 ./check full     all of ./check with more seeds and builds; then packages, Debian's kernel and the host image in QEMU
+./check arm64    unit tests for arm64 under qemu-user; a part of ./check full
 ./check mutants  plants faults one at a time and shows that the simulations find each
 ./check TEST…    only these files, or single tests (FILE::NAME), of tests/integration, tests/full or tests/image
 
@@ -17,6 +18,7 @@ import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+from checks.arm64 import check_arm64
 from checks.builds import GCC_SANITIZERS, QUICK, RELEASE, SANITIZERS, Build, make
 from checks.commands import CORES, ROOT, interrupt
 from checks.report import Report
@@ -47,6 +49,7 @@ def check_more(report: Report) -> None:
     run_meson_tests(report, RELEASE, "unit")
     if make(report, GCC_SANITIZERS):
         run_meson_tests(report, GCC_SANITIZERS, "unit")
+    check_arm64(report)
     run_pytest(report, "integration tests under sanitizers", SANITIZERS, "tests/integration", workers=2 * CORES)
     run_pytest(report, "packages, kernel and Debian 13", RELEASE, "tests/full", workers=1)
     run_pytest(report, "the host image in QEMU", RELEASE, "tests/image", workers=1)
@@ -78,6 +81,8 @@ def check_some(report: Report, build: Build, tests: list[str]) -> int:
 def check(report: Report, what: str) -> None:
     if what == "quick":
         check_quick(report)
+    elif what == "arm64":
+        check_arm64(report)
     elif what == "mutants":
         run_program(report, "mutants of the store", [sys.executable, ROOT / "tests/sim/mutants.py"])
         run_program(report, "mutants of fleet", [sys.executable, ROOT / "tests/sim-fleet/mutants.py"])
@@ -89,15 +94,15 @@ def check(report: Report, what: str) -> None:
 def main() -> int:
     builds = {build.name: build for build in (RELEASE, SANITIZERS)}
     parser = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("what", nargs="*", default=["all"], metavar="quick|full|mutants|TEST")
+    parser.add_argument("what", nargs="*", default=["all"], metavar="quick|full|arm64|mutants|TEST")
     parser.add_argument("--build", choices=builds, help="the build that TEST runs on (default: release)")
     arguments = parser.parse_args()
     report = Report()
     os.chdir(ROOT)
     if all(word.startswith("tests/") for word in arguments.what):
         return check_some(report, builds[arguments.build or RELEASE.name], arguments.what)
-    if len(arguments.what) > 1 or arguments.what[0] not in ("quick", "all", "full", "mutants"):
-        parser.error(f"give one of quick, full and mutants, or paths that begin with tests/, not: {' '.join(arguments.what)}")
+    if len(arguments.what) > 1 or arguments.what[0] not in ("quick", "all", "full", "arm64", "mutants"):
+        parser.error(f"give one of quick, full, arm64 and mutants, or paths that begin with tests/, not: {' '.join(arguments.what)}")
     if arguments.build:
         parser.error("--build goes with TEST only")
     check(report, arguments.what[0])

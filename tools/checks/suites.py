@@ -4,6 +4,7 @@ import re
 import shlex
 import sys
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
 from .builds import BUILDS, RELEASE, Build
@@ -39,7 +40,8 @@ def simulate(report: Report, build: Build, store_seeds: int, fleet_seeds: int, c
                     [build.folder / "tests" / program, "--jobs", str(min(CORES, 64)), "--seeds", *arguments], SANITIZER_OPTIONS)
 
 
-def run_meson_tests(report: Report, build: Build, suite: str, jobs: int = CORES, env: dict[str, str] | None = None) -> None:
+def run_meson_tests(report: Report, build: Build, suite: str, jobs: int = CORES, env: dict[str, str] | None = None, *,
+                    options: Sequence[str] = ()) -> None:
     log = build.folder / f"meson-logs/{suite}.json"
     log.unlink(missing_ok=True)
     command: list[str | Path] = ["meson", "test", "-C", build.folder]
@@ -50,7 +52,7 @@ def run_meson_tests(report: Report, build: Build, suite: str, jobs: int = CORES,
                 progress(found[1])
             return bool(found)
 
-        code, output = run([*command, "--no-rebuild", "--suite", suite, "--logbase", suite, "--num-processes", str(jobs)],
+        code, output = run([*command, "--no-rebuild", "--suite", suite, "--logbase", suite, "--num-processes", str(jobs), *options],
                            {**SANITIZER_OPTIONS, **(env or {})}, take, jobs)
     results = [json.loads(line) for line in log.read_text().splitlines()] if log.exists() else []
     for result in results:
