@@ -15,6 +15,7 @@ SLOWER = 5
 EXECUTES = "it executes arm64 programs, which needs a binfmt handler"
 NOT_EMULATED = {
     "cloud-config": EXECUTES,
+    "os-socket-owner": "qemu-user lacks sock_diag",
     "supervisor-embedded-adoption": EXECUTES,
     "supervisor-embedded-refusals": EXECUTES,
     "supervisor-embedded-triggers": EXECUTES,
