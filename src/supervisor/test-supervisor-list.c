@@ -392,6 +392,30 @@ static pid_t wait_other_pid(Fixture *f, const char *name, pid_t pid) {
         return state_of(f, name).main_pid;
 }
 
+/* SIGTERM is a clean end, so the way to the restart leads through "inactive" where SIGKILL's leads through "failed". */
+static void test_a_unit_that_is_restarted_never_seems_to_have_ended(void **state) {
+        static const int signals[] = {SIGKILL, SIGTERM};
+        Fixture *f = *state;
+        pid_t pid;
+
+        if (!the_backend->unit(f->backend, "web.service", TEST_RETURNS))
+                skip();
+        load(f, "web.service", TEST_RETURNS);
+        assert_int_equal(start(f, "web.service"), 0);
+        wait_state(f, "web.service", "active");
+        for (size_t i = 0; i < ARRAY_SIZE(signals); i++) {
+                pid = state_of(f, "web.service").main_pid;
+                f->states[0] = '\0';
+                send_signal(f, "web.service", signals[i]);
+                (void)wait_other_pid(f, "web.service", pid);
+                wait_state(f, "web.service", "active");
+                if (strstr(f->states, "inactive/") || strstr(f->states, "failed/"))
+                        fail_msg("after signal %d it was told as: %s", signals[i], f->states);
+        }
+        assert_int_equal(stop(f, "web.service"), 0);
+        assert_string_equal(state_of(f, "web.service").active, "inactive");
+}
+
 /* Another supervisor takes over what this one leaves. */
 static void reopen(Fixture *f) {
         f->supervisor = the_backend->reopen(f->backend, &events, f);
@@ -627,6 +651,7 @@ int run_supervisor_tests(const TestBackend *backend) {
                 TEST(test_unloading_stops_first),
                 TEST(test_the_list_has_tag_and_whether_it_was_started),
                 TEST(test_a_killed_unit_has_failed),
+                TEST(test_a_unit_that_is_restarted_never_seems_to_have_ended),
                 TEST(test_what_a_unit_prints_can_be_followed_and_read),
                 TEST(test_sockets_timers_and_paths_start_and_stop),
                 TEST(test_a_unit_is_reloaded_if_it_has_a_way_to),

@@ -21,7 +21,9 @@ typedef struct SystemdUnit {
         bool start_known;  /* it is one of this run: what was asked before is not on disk */
         bool has_install;  /* its file has [Install], or one that was loaded before it did */
         bool was_known;    /* systemd had it in memory before its file was linked */
+        bool has_job;      /* systemd has queued a job for it, or runs one */
         unsigned fetches;  /* under way */
+        Request *end_check; /* it has ended by itself, and a restart may follow: see await_restart(); NULL: no */
         ListNode changed_link; /* in owner->changed: its state is to be told */
         ListNode unseen_link;  /* in owner->unseen: nobody has asked systemd for its state yet */
         KeptState state, told;

@@ -376,6 +376,10 @@ static void job_removed(Call *call, const char *result) {
 
         (void)map_remove(&call->owner->by_job, slice_from(call->job));
         free(take_ptr(call->job));
+        if (unit && !unit->start_asked) { /* systemd says so only later, and the state must be told before the end */
+                unit->has_job = false;
+                systemd_state_changed(call->owner, unit);
+        }
         if (call->kind == CALL_UNLOAD) { /* even if the stop has failed: the file goes */
                 call->step++;
                 call_step(call);

@@ -101,8 +101,16 @@ static int read_field(KeptState *state, Words *words, PropertyField field, const
         return 0;
 }
 
+static int read_job(SystemdUnit *unit, sd_bus_message *m) {
+        uint32_t id = 0;
+        int r = libsystemd.sd_bus_message_read(m, "v", "(uo)", &id, NULL);
+
+        unit->has_job = id != 0;
+        return r;
+}
+
 /* An a{sv} of properties: takes those that we know. */
-static int read_properties(KeptState *state, Words *words, sd_bus_message *m) {
+static int read_properties(SystemdUnit *unit, sd_bus_message *m) {
         int r;
 
         r = libsystemd.sd_bus_message_enter_container(m, 'a', "{sv}");
@@ -118,7 +126,9 @@ static int read_properties(KeptState *state, Words *words, sd_bus_message *m) {
                 while (i < ARRAY_SIZE(properties) && !str_equals(properties[i].name, name))
                         i++;
                 if (i < ARRAY_SIZE(properties))
-                        r = read_field(state, words, properties[i].field, properties[i].type, m);
+                        r = read_field(&unit->state, &unit->owner->words, properties[i].field, properties[i].type, m);
+                else if (str_equals(name, "Job"))
+                        r = read_job(unit, m);
                 else
                         r = libsystemd.sd_bus_message_skip(m, "v");
                 if (r >= 0)
@@ -136,13 +146,55 @@ void systemd_state_changed(Systemd *s, SystemdUnit *unit) {
         systemd_wake(s);
 }
 
+/* ---- restarts ---- */
+
+/*
+ * A service that systemd restarts passes through states in which it seems to have ended for good:
+ *
+ *     active - failed or inactive - auto-restart - inactive (only before systemd 254) - active
+ *
+ * Neither is told. Whoever waits for the service would take "inactive" for finished work.
+ */
+
+static bool is_at_rest(const KeptState *state) {
+        return str_equals(state->active, "inactive") || str_equals(state->active, "failed");
+}
+
+static bool is_passing(const SystemdUnit *unit) {
+        if (!unit->loaded || !unit->was_told || !is_at_rest(&unit->state))
+                return false;
+        return unit->end_check || (unit->has_job && str_equals(unit->state.active, "inactive") &&
+                                   str_starts_with(unit->told.sub, "auto-restart"));
+}
+
+static int on_end_checked(sd_bus_message *m, void *userdata, sd_bus_error *error) {
+        SystemdUnit *unit = userdata;
+
+        (void)m; /* after an error, too, the end counts */
+        (void)error;
+        unit->end_check = NULL;
+        systemd_state_changed(unit->owner, unit);
+        return 0;
+}
+
+/* systemd sends the end and "auto-restart" in one go. So if its answer to a ping comes before the latter, the end is final. */
+static void await_restart(Systemd *s, SystemdUnit *unit) {
+        sd_bus_message *m = NULL;
+
+        if (libsystemd.sd_bus_message_new_method_call(s->bus, &m, SYSTEMD_DESTINATION, SYSTEMD_PATH, "org.freedesktop.DBus.Peer", "Ping") >= 0)
+                (void)systemd_request(s, m, on_end_checked, unit, &unit->end_check); /* without memory the end is told at once */
+        libsystemd.sd_bus_message_unref(m);
+}
+
+/* ---- telling ---- */
+
 static void tell_unit(Systemd *s, SystemdUnit *unit) {
         SupervisorState state;
 
         if (!list_is_linked(&unit->changed_link))
                 return;
         list_unlink(&unit->changed_link);
-        if (unit->was_told && !kept_state_differs(&unit->state, &unit->told))
+        if (is_passing(unit) || (unit->was_told && !kept_state_differs(&unit->state, &unit->told)))
                 return;
         unit->was_told = kept_state_copy(&unit->state, &unit->told) >= 0;
         kept_state_fill(&unit->state, &state);
@@ -158,6 +210,7 @@ static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error
         SystemdUnit *unit = path ? map_get(&s->by_path, slice_from(path)) : NULL;
 
         const char *interface;
+        bool was_at_rest;
 
         (void)error;
         if (!unit || libsystemd.sd_bus_message_read(m, "s", &interface) < 0)
@@ -165,8 +218,14 @@ static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error
         /* what a unit has passed through is told, too: each signal of the common part is a state of its own */
         if (str_equals(interface, SYSTEMD_DESTINATION ".Unit"))
                 tell_unit(s, unit);
-        if (read_properties(&unit->state, &s->words, m) >= 0)
-                systemd_state_changed(s, unit);
+        was_at_rest = is_at_rest(&unit->state);
+        if (read_properties(unit, m) < 0)
+                return 0;
+        systemd_state_changed(s, unit);
+        if (!is_at_rest(&unit->state))
+                unit->end_check = systemd_request_cancel(unit->end_check);
+        else if (!was_at_rest && !unit->has_job && !unit->end_check)
+                await_restart(s, unit);
         return 0;
 }
 
@@ -176,7 +235,7 @@ static int on_properties(sd_bus_message *m, void *userdata, sd_bus_error *error)
 
         (void)error;
         unit->fetches--;
-        if (!libsystemd.sd_bus_message_is_method_error(m, NULL) && read_properties(&unit->state, &s->words, m) >= 0)
+        if (!libsystemd.sd_bus_message_is_method_error(m, NULL) && read_properties(unit, m) >= 0)
                 systemd_state_changed(s, unit);
         return 0;
 }
@@ -268,8 +327,12 @@ void systemd_state_fetch_later(Systemd *s, SystemdUnit *unit) {
 }
 
 void systemd_state_drop(Systemd *s) {
-        list_foreach(&s->units, node)
-                container_of(node, SystemdUnit, link)->fetches = 0;
+        list_foreach(&s->units, node) {
+                SystemdUnit *unit = container_of(node, SystemdUnit, link);
+
+                unit->fetches = 0;
+                unit->end_check = NULL;
+        }
 }
 
 /* ---- signals ---- */
