@@ -89,6 +89,43 @@ def test_all_kinds_of_data_are_copied_once_and_a_removed_volume_starts_empty(pai
         assert "was removed, so it starts empty" in app.deploy() and app.sh("db", "ls /rows; cat /own/note") == "own"
 
 
+def test_compose_and_an_application_never_write_to_the_same_data(pair: Machines) -> None:
+    def other(mount: str, words: str = "up -d") -> subprocess.CompletedProcess:
+        """Another project of Compose, with that mount."""
+        named = {"rows": {"external": True, "name": "habit_rows"}, "bound": {"external": True, "name": "habit_bound"}}
+        pair.write("m1", "/srv/other/compose.yaml", json.dumps({"services": {"tool": service(volumes=[mount], restart="always")}, "volumes": named}))
+        return pair.run("m1", "sh", "-c", f"cd /srv/other; /var/docker-compose {words}")
+
+    mounts = ["rows:/rows", "bound:/bound", "/srv/data/habit:/path", "/srv/media:/media:ro", "/srv/common:/common"]
+    db = service(volumes=mounts, **{"x-faering": {"machines": "m1", "shared": ["/srv/common"]}})
+    pair.sh("m1", "mkdir -p /srv/data/habit /srv/data/device /srv/media")
+    declared = {"rows": {}, "bound": {"driver_opts": {"type": "none", "o": "bind", "device": "/srv/data/device"}}}
+    with Application(pair, "habit", {"db": db}, volumes=declared) as app:
+        app.deploy()
+        said = refusal(pair.run("m1", "sh", "-c", f"cd {app.folder}; /var/docker-compose up -d"))
+        assert "belongs to the container habit.db.1" in said and "faering app remove habit" in said
+        assert "habit-db-1" not in pair.sh("m1", "docker ps -a")
+        app.app("stop")
+        for mount in ("rows:/x", "bound:/x", "/srv/data/device:/x", "/srv/data/habit:/x", "/srv/data/habit/inner/:/x"):
+            assert "a second writer" in refusal(other(mount, "run --rm tool true")), mount
+        for mount in ("rows:/x:ro", "/srv/data:/x", "/srv/data/habit2:/x", "/srv/media:/x", "/srv/common:/x"):
+            assert other(mount, "run --rm tool true").returncode == 0, mount
+        pair.sh("m1", "docker run --rm -l com.docker.compose.project=habit -v habit_rows:/rows bb true")
+
+        # Without the application, Compose has the data again, and then the service is the one that must wait.
+        app.app("remove", "--yes")
+        assert other("rows:/x").returncode == 0
+        said = refusal(app.try_deploy())
+        assert '"docker stop other-tool-1"' in said and "habit.db.1" not in pair.sh("m1", "docker ps"), said
+        pair.sh("m1", "docker stop other-tool-1")
+        assert "a second writer" in refusal(pair.run("m1", "docker", "start", "other-tool-1"))
+        assert pair.sh("m1", "docker inspect -f '{{.State.Status}}' other-tool-1") == "exited\n"
+        app.app("start")
+        assert app.states() == {"db.1": "running"}
+    assert other("rows:/x", "down").returncode == 0
+    pair.sh("m1", "/var/docker-compose -p habit down")
+
+
 def test_data_on_another_machine_and_under_another_name_is_found(pair: Machines) -> None:
     db = service(volumes=["rows:/rows", "./deep/files:/files", "/srv/fixed:/fixed"])
     with Application(pair, "far", {"db": db}, volumes={"rows": {}}) as app:

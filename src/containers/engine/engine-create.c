@@ -10,6 +10,7 @@
 #include "containers/engine/endpoints.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
+#include "containers/engine/second-writer.h"
 #include "containers/engine/volume-fill.h"
 #include "containers/image/manifest.h"
 #include "containers/runtime/json-fields.h"
@@ -257,6 +258,15 @@ static int fill(Container *container, const char *name, const json_t *body, cons
                                                                                                             : -ENOMEM;
 }
 
+/* A service is refused only at its start. Its container must exist, so that Compose cannot take the volumes again. */
+static int refuse_compose(Container *container, Error *error) {
+        const int r = container_is_of_compose(container) ? container_refuse_second_writer(container, error) : 0;
+
+        if (r < 0)
+                container_remove_volumes(container); /* the unnamed ones, which were made for it */
+        return r;
+}
+
 static int enter(Container *container, Error *error) {
         Engine *engine = container->engine;
         _cleanup_free_ char *mark = str_printf("%s/" CONTAINER_UNSYNCED_MARK, container->directory);
@@ -268,6 +278,8 @@ static int enter(Container *container, Error *error) {
                 r = container_make_volumes(container, error);
         if (r >= 0)
                 r = container_take_volumes(container, error);
+        if (r >= 0)
+                r = refuse_compose(container, error);
         if (r >= 0 && container->intermediate)
                 r = container_save(container, error);
         if (r >= 0)

@@ -9,6 +9,7 @@
 #include "containers/engine/engine.h"
 #include "containers/engine/health.h"
 #include "containers/engine/runtime-reason.h"
+#include "containers/engine/second-writer.h"
 #include "containers/engine/volume-fill.h"
 #include "containers/image/foreign.h"
 #include "os/file.h"
@@ -57,8 +58,12 @@ static void on_filled(Container *container, int r, const Error *error) {
 }
 
 static int prepare(Container *container, Error *error) {
-        int r;
+        int r = container_refuse_second_writer(container, error);
 
+        if (r < 0) {
+                container->stopped_by_hand = true; /* its restart policy must not lie in wait for the volume */
+                return r;
+        }
         remove_exit_file(container);
         container->state = CONTAINER_STARTING;
         container->early_stop.wanted = false;

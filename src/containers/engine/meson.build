@@ -29,6 +29,7 @@ container_engine_sources = files(
   'remove.c',
   'runtime-command.c',
   'runtime-reason.c',
+  'second-writer.c',
   'stop-jobs.c',
   'usage.c',
   'volume-fill.c',

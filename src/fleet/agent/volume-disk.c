@@ -28,11 +28,10 @@
 
 enum { MARK_TEXT_MAX = 64, EMPTY_FOLDERS_MAX = 32 };
 
-/* Containers cannot touch the first. The second is for a daemon that is not root, and for NFS. */
-static const char *const attributes[] = {"trusted.faering.generation", "user.faering.generation"};
+static const char *const attributes[] = {VOLUME_GENERATION_ATTRIBUTES};
 
 const char *local_volumes_folder(const LocalVolumes *volumes) {
-        static const char *const places[] = {("/run/faering/containers/" VOLUMES_LINK),
+        static const char *const places[] = {(ENGINE_RUN_DIR "/" VOLUMES_LINK),
                                              "/var/lib/faering/containers/volumes", "/var/lib/docker/volumes"};
 
         if (*volumes->volumes_dir)
