@@ -11,11 +11,11 @@
 #include <stdio.h>
 #include <sys/file.h>
 
-#include "copier/pause.h"
 #include "copier/put-back.h"
 #include "copier/rsync.h"
 #include "copier/scan.h"
 #include "copier/shelf.h"
+#include "copier/writers.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
 
@@ -110,7 +110,7 @@ static int choose_treatment(Job *job, const Root *root, Error *error) {
         if (!real || !volume_finding_has_data(&found) || (!clears && volume_is_path(root->name)) ||
             (found.incoming == field_amount(job->json, "generation") && found.whole))
                 return TREAT_NOT;
-        r = pause_check_unused(root->name, real, error) ?: check_mounts(real, error);
+        r = writers_check_none(root->name, real, error) ?: check_mounts(real, error);
         if (r < 0)
                 return r;
         if (found.incoming > 0 && !found.whole)
@@ -259,7 +259,7 @@ int clear_drop(Job *job, Error *error) {
                 r = volume_is_path(root->name) ? 0 : job_look(job, root->name, &found, error);
                 if (r < 0 || found.content == VOLUME_NOTHING || found.mark >= generation || found.incoming > generation)
                         continue;
-                r = pause_check_unused(root->name, root->files, error) ?: empty_root(job, root, error);
+                r = writers_check_none(root->name, root->files, error) ?: empty_root(job, root, error);
                 if (r == 0)
                         remove_named(root);
         }

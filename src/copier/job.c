@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/json-write.h"
-#include "copier/pause.h"
+#include "copier/writers.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
 
@@ -45,7 +45,7 @@ int roots_check_unused(const Roots *roots, Error *error) {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < roots->length; i++)
-                r = pause_check_unused(roots->items[i].name, roots->items[i].files, error);
+                r = writers_check_none(roots->items[i].name, roots->items[i].files, error);
         return r;
 }
 

@@ -6,6 +6,7 @@
 #include <sys/un.h>
 
 #include "copier/pause-internal.h"
+#include "fleet/agent/local-containers.h"
 #include "net/http-parse.h"
 
 enum { HEAD_MAX = 16384, BODY_MAX = 64 << 20, PIECE = 16384 };
@@ -34,8 +35,14 @@ static int connect_to(const char *path) {
         return take_fd(fd);
 }
 
+bool pause_engine_listens(const char *socket) {
+        _cleanup_close_ int fd = connect_to(socket);
+
+        return fd >= 0 || fd == -EAGAIN;
+}
+
 const char *pause_engine_find(pid_t *ret_pid) {
-        static const char *const sockets[] = {"/run/faering/containers.sock", "/run/docker.sock"};
+        static const char *const sockets[] = {OWN_SOCKET, DOCKER_SOCKET};
 
         for (size_t i = 0; i < ARRAY_SIZE(sockets); i++) {
                 _cleanup_close_ int fd = connect_to(sockets[i]);
@@ -119,4 +126,15 @@ int pause_engine_get(const char *socket, const char *target, Usec deadline, Engi
         _cleanup_close_ int fd = pause_engine_send(socket, "GET", target);
 
         return fd < 0 ? fd : pause_engine_receive(&fd, deadline, ret);
+}
+
+int pause_engine_list(const char *socket, Usec deadline, EngineAnswer *ret, Error *error) {
+        const int r = pause_engine_get(socket, "/containers/json", deadline, ret);
+
+        if (r < 0)
+                return error_set_errno(error, r, "the container engine at %s does not answer", socket);
+        if (ret->status != 200 || !json_is_array(ret->body))
+                return error_set(error, -EIO, "cannot list the containers at %s: status %u. %s", socket, ret->status,
+                                 engine_answer_message(ret));
+        return 0;
 }

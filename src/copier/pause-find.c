@@ -9,8 +9,6 @@
 
 CLEANUP_DEFINE(DIR, closedir)
 
-enum { LIST_SEC = 30 };
-
 bool pause_path_within(const char *path, const char *folder) {
         size_t length = strlen(folder);
 
@@ -230,17 +228,6 @@ static int add_container(PauseSet *set, const char *id, Usec deadline, Error *er
         return pause_set_add(set, PAUSE_CONTAINER, name, id, freezer, !json_is_true(json_object_get(state, "Paused")));
 }
 
-static int list_containers(const char *socket, Usec deadline, EngineAnswer *answer, Error *error) {
-        const int r = pause_engine_get(socket, "/containers/json", deadline, answer);
-
-        if (r < 0)
-                return error_set_errno(error, r, "the container engine at %s does not answer", socket);
-        if (answer->status != 200 || !json_is_array(answer->body))
-                return error_set(error, -EIO, "cannot list the containers at %s: status %u. %s", socket, answer->status,
-                                 engine_answer_message(answer));
-        return 0;
-}
-
 int pause_find_containers(const PauseSpec *spec, Usec deadline, PauseSet *set, Error *error) {
         _cleanup_engine_answer_ EngineAnswer answer = {0};
         const char *socket = pause_engine_find(&(pid_t){0});
@@ -251,55 +238,13 @@ int pause_find_containers(const PauseSpec *spec, Usec deadline, PauseSet *set, E
         if (!socket)
                 return 0;
         set->engine = strdup(socket);
-        r = set->engine ? list_containers(socket, deadline, &answer, error) : -ENOMEM;
+        r = set->engine ? pause_engine_list(socket, deadline, &answer, error) : -ENOMEM;
         if (r < 0)
                 return r;
         json_array_foreach (answer.body, i, container) {
                 r = can_write(spec, container) ? add_container(set, text_of(container, "Id"), deadline, error) : 0;
                 if (r < 0)
                         return r;
-        }
-        return 0;
-}
-
-/* One that has a directory above the volume, as tools for backups and monitoring do, does not count. */
-static bool works_in(const json_t *container, const char *volume, const char *real) {
-        const json_t *mount;
-        size_t i;
-
-        json_array_foreach (json_object_get(container, "Mounts"), i, mount) {
-                const char *source = text_of(mount, "Source");
-                _cleanup_free_ char *real_source = realpath(source, NULL);
-
-                if (json_is_true(json_object_get(mount, "RW")) &&
-                    (*source ? pause_path_within(real_source ?: source, real)
-                             : str_equals(text_of(mount, "Name"), volume)))
-                        return true;
-        }
-        return false;
-}
-
-int pause_check_unused(const char *volume, const char *path, Error *error) {
-        _cleanup_engine_answer_ EngineAnswer answer = {0};
-        _cleanup_free_ char *real = realpath(path, NULL);
-        const char *socket = real ? pause_engine_find(&(pid_t){0}) : NULL;
-        const int r = socket ? list_containers(socket, clock_monotonic() + LIST_SEC * USEC_PER_SEC, &answer, error) : 0;
-        const json_t *container;
-        size_t i;
-
-        if (!socket)
-                return 0;
-        if (r < 0)
-                return -EAGAIN;
-        json_array_foreach (answer.body, i, container) {
-                const char *name = json_string_value(json_array_get(json_object_get(container, "Names"), 0)) ?: "";
-
-                if (works_in(container, volume, real))
-                        return error_set(
-                                error, -EBUSY,
-                                "the container %s still runs with volume %s, and no unit stops it. Stop it, or "
-                                "give its unit an ExecStop=",
-                                name + (*name == '/'), volume);
         }
         return 0;
 }

@@ -11,6 +11,8 @@
 /* The socket that takes connections, or NULL. `ret_pid` is the process that listens, or 0. */
 const char *pause_engine_find(pid_t *ret_pid);
 
+bool pause_engine_listens(const char *socket);
+
 /* Sends a request without a body, and returns the connection. */
 int pause_engine_send(const char *socket, const char *method, const char *target);
 
@@ -29,6 +31,9 @@ const char *engine_answer_message(const EngineAnswer *answer);
 int pause_engine_receive(int *fd, Usec deadline, EngineAnswer *ret);
 
 int pause_engine_get(const char *socket, const char *target, Usec deadline, EngineAnswer *ret);
+
+/* Lists the containers that run. The body of the answer is an array. */
+int pause_engine_list(const char *socket, Usec deadline, EngineAnswer *ret, Error *error);
 
 /* ---- pause-set.c: what is paused, and the note about it ---- */
 

@@ -31,9 +31,5 @@ bool pause_covers(const Pause *pause, pid_t pid);
  * a tenth of it and at most 200 ms early. Other errors: it did not hold all the time. */
 int pause_end(Pause *pause, Usec *ret_length, Error *error);
 
-/* -EBUSY: a container that runs has that path, or a part of it, mounted writable. -EAGAIN: the engine does not
- * tell. Nothing is paused. */
-int pause_check_unused(const char *volume, const char *path, Error *error);
-
 /* Ends the pauses whose owner and guard are dead. Takes a few seconds if the engine does not answer. */
 int pause_end_abandoned(const char *notes, Error *error);

@@ -12,6 +12,7 @@
 
 #include "copier/link.h"
 #include "copier/rsync.h"
+#include "copier/writers.h"
 #include "os/file.h"
 
 enum { BY_DIFFERENCES, WHOLE_FILES };
@@ -182,6 +183,17 @@ static int catch_up(Sender *sender, uint64_t *ret_left, Error *error) {
         }
 }
 
+/* Without their engine, containers cannot be paused. */
+static int fail_for_writer(const char *file, const Pause *pause, Error *error) {
+        const int r = writers_check_engines(error);
+
+        if (r < 0)
+                return r;
+        return error_set(error, JOB_TEMPORARY,
+                         "%.300s has changed although the volume's units were %s. Another program writes there", file,
+                         pause ? "paused" : "stopped");
+}
+
 /* Nothing may be missing now, and nothing may change. */
 static int send_last_pass(Sender *sender, const Pause *pause, Usec deadline, Scan *scan, Error *error) {
         RsyncPass pass = {.whole_files = quicker_way(sender), .deadline = deadline};
@@ -199,10 +211,7 @@ static int send_last_pass(Sender *sender, const Pause *pause, Usec deadline, Sca
         if (r < 0)
                 return r;
         if (sender->lock < 0 && after.fingerprint != scan->fingerprint) /* a stored copy only gains and loses links */
-                return error_set(error, JOB_TEMPORARY,
-                                 "%.300s has changed although the volume's units were %s. Another "
-                                 "program writes there",
-                                 after.latest ?: "a file", pause ? "paused" : "stopped");
+                return fail_for_writer(after.latest ?: "a file", pause, error);
         return sent > 0 ? error_set(error, -EIO, "%s", why.text) : 0;
 }
 
@@ -349,6 +358,10 @@ int send_run(Job *job, Error *error) {
         job_tell(json_pack("{ss}", "holder", field_text(sender.holder, "id")));
         if (field_is_true(job->json, "final"))
                 return finish_volumes(&sender, error);
+        /* A move that could not finish must not get as far as stopping the units. */
+        r = sender_makes_copy(&sender) ? 0 : writers_check_engines(error);
+        if (r < 0)
+                return r;
         r = send_first_pass(&sender, error);
         if (r < 0)
                 return r;
