@@ -103,6 +103,38 @@ def test_refusals_change_nothing(shop: Shop) -> None:
     shop.check_rows("m1")
 
 
+def test_data_stays_while_the_engine_is_stopped_and_a_stopped_unit_has_no_container(shop: Shop) -> None:
+    def writers() -> str:
+        return shop.machines.sh("m1", "grep -las 'gate/writte[n]' /proc/[0-9]*/cmdline || true")
+
+    def cancel_when_it_waits(words: str) -> None:
+        with shop.begin(words) as command:
+            try:
+                read_until(command, "the container engine is not running")
+            finally:
+                shop.faering("volume cancel shop_rows")
+            command.communicate(timeout=RUN_SECONDS)
+            assert command.returncode == 1
+
+    shop.faering("volume copy shop_rows --to m2")
+    assert shop.machines.init("m1", "POST", "units/faering-containers.service/stop")[0] == 200
+    try:
+        before = writers()
+        cancel_when_it_waits("volume move shop_rows m2 --yes")
+        shop.check_rows("m1")
+        assert set(before.split()) & set(writers().split()), "the move has stopped the service, although it could not finish"
+        shop.faering("app stop shop")
+        assert not writers()
+        cancel_when_it_waits("volume rewind shop_rows --to latest --yes")
+    finally:
+        assert shop.machines.init("m1", "POST", "units/faering-containers.service/start")[0] == 200
+    assert shop.inspect("db.1")["State"]["ExitCode"] == 0  # it got its stop signal, and was not killed
+    shop.faering("app start shop")
+    shop.check_rows("m1")
+    for copy in json.loads(shop.machines.sh("m1", "faering volume copies -o json")):
+        shop.faering(f"volume discard {copy['id']} --yes")
+
+
 def test_a_move_under_writes_loses_no_row(shop: Shop) -> None:
     shop.machines.sh("m2", f"docker volume create shop_files; echo mine >{VOLUMES}/shop_files/_data/earlier")
     wait_for("m2 reports its files", lambda: len(shop.volume("shop_files")["dataOn"]) == 2)

@@ -1,5 +1,6 @@
 /* start, stop, restart, kill, rm, rename, wait: what is done to containers that are there. */
 #include "cli/containers/containers.h"
+#include "cli/containers/without-engine.h"
 
 /* Parses the verb's options; at least one container must be named. 0, or -1 with the exit code. */
 static int parse(ContainersGroup *group, const Option *options, int argc, char **argv, StringList *arguments,
@@ -14,6 +15,23 @@ static int parse(ContainersGroup *group, const Option *options, int argc, char *
                      argv[0]);
         *ret_exit = CONTAINERS_BAD_ARGUMENTS;
         return -1;
+}
+
+/* While a unit stops and the engine is away, stops the containers directly. Returns whether that was done to all. */
+static bool stop_for_unit(ContainersGroup *group, const StringList *names, const char *signal, const char *seconds) {
+        bool all = true;
+
+        if (!containers_must_stop_without_engine(group))
+                return false;
+        for (size_t i = 0; i < names->length; i++)
+                all &= containers_stop_without_engine(group, names->items[i], signal, seconds);
+        return all;
+}
+
+static int print_names(const StringList *names) {
+        for (size_t i = 0; i < names->length; i++)
+                printf("%s\n", names->items[i]);
+        return CLI_OK;
 }
 
 static int stop_or_restart(ContainersGroup *group, const char *what, int argc, char **argv) {
@@ -32,6 +50,8 @@ static int stop_or_restart(ContainersGroup *group, const char *what, int argc, c
 
         if (parse(group, options, argc, argv, &arguments, &code) < 0)
                 return code;
+        if (str_equals(what, "stop") && stop_for_unit(group, &arguments, signal, time))
+                return print_names(&arguments);
         (void)buffer_printf(&target, "/%s?", what);
         if (time)
                 (void)buffer_printf(&target, "t=%s&", time);
@@ -61,6 +81,8 @@ int containers_verb_kill(void *userdata, int argc, char **argv) {
 
         if (parse(group, options, argc, argv, &arguments, &code) < 0)
                 return code;
+        if (!signal && stop_for_unit(group, &arguments, "KILL", NULL)) /* another signal need not mean an end */
+                return print_names(&arguments);
         action = str_printf("/kill?signal=%s", signal ?: "KILL");
         return action ? containers_each(group, &arguments, "POST", "containers", action) : CLI_FAILED;
 }
@@ -80,6 +102,8 @@ int containers_verb_rm(void *userdata, int argc, char **argv) {
 
         if (parse(group, options, argc, argv, &arguments, &code) < 0)
                 return code;
+        if (force && !link) /* only the engine can remove them, so the request still follows */
+                (void)stop_for_unit(group, &arguments, "KILL", NULL);
         group->absent_is_fine = force;
         action = str_printf("?force=%d&v=%d%s", force, volumes, link ? "&link=1" : "");
         return action ? containers_each(group, &arguments, "DELETE", "containers", action) : CLI_FAILED;

@@ -34,4 +34,5 @@ cli_sources += files(
   'template.c',
   'things.c',
   'transfer.c',
+  'without-engine.c',
 )

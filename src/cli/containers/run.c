@@ -8,6 +8,7 @@
 #include "cli/containers/instance.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
+#include "cli/containers/without-engine.h"
 
 /* POST …/wait, which tells the exit status when there is one. */
 typedef struct ExitWait {
@@ -105,6 +106,8 @@ static void on_signal(uv_signal_t *handle, int number) {
         SignalProxy *proxy = handle->data;
 
         if (proxy->alone && number != SIGWINCH) {
+                if (number == SIGTERM) /* the unit stops */
+                        (void)containers_stop_without_engine(proxy->group, proxy->id, NULL, NULL);
                 (void)signal(number, SIG_DFL);
                 (void)raise(number);
         }

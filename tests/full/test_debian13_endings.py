@@ -1,0 +1,20 @@
+"""The tests of tests/integration/test_hosts_endings.py on Debian 13, whose systemd restarts a service through other states."""
+from collections.abc import Iterator
+
+import pytest
+from debian_hosts import DebianHosts
+from debs import packages_of, root_for
+from hosts import Host
+from test_hosts_endings import (  # pylint: disable=unused-import
+    prepare, test_a_service_stops_with_its_own_signal_while_the_engine_hangs, test_a_service_that_only_ends_fails_its_deploy,
+    test_units_stop_their_containers_while_the_engine_is_stopped)
+
+
+@pytest.fixture(scope="module", name="host")
+def host_fixture(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
+    packages = packages_of("HEAD")
+    root = root_for([packages], ["busybox-static", "procps"], debian="trixie")
+    with DebianHosts(tmp_path_factory.mktemp("endings"), 1, root, {"/packages": packages}) as hosts:
+        hosts.power_on()
+        hosts[0].apt("install /packages/faering_*_$(dpkg --print-architecture).deb /packages/faering-*_all.deb")
+        yield prepare(hosts[0])
