@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 
 #include "net/address.h"
@@ -13,6 +14,7 @@ enum {
         CLIENT_HEAD_DEFAULT = 64 << 10,
         CLIENT_BODY_DEFAULT = 16 << 20,
         CLIENT_CONNECT_TIMEOUT_MSEC = 5000,
+        CLIENT_REUSE_SEC = 60, /* half of the time after which our servers close an idle connection */
 };
 
 typedef struct HttpLink HttpLink;
@@ -35,6 +37,7 @@ struct HttpLink {
         uv_connect_t connect;
         uv_timer_t timer;
         uv_getaddrinfo_t resolve;
+        Usec sent_at;       /* of the last request, by clock_with_sleep(); the server has not been idle for longer */
         unsigned closing_handles;
         bool connected;
         bool sent;          /* the call's head has gone out */
@@ -59,6 +62,14 @@ struct HttpCall {
 };
 
 static int call_start(HttpCall *call);
+
+/* Unlike the loop's clock, this one goes on while the computer sleeps. So does the server's. */
+static Usec clock_with_sleep(void) {
+        struct timespec now;
+
+        (void)clock_gettime(CLOCK_BOOTTIME, &now);
+        return (Usec)now.tv_sec * USEC_PER_SEC + (Usec)now.tv_nsec / 1000;
+}
 
 /* ---- links ---- */
 
@@ -108,10 +119,11 @@ static void call_end(HttpCall *call, int r, const Error *error) {
         call_free(call);
 }
 
-/* The link is of no more use; the call on it fails, or starts anew when the peer merely closed an idle connection. */
+/* The link is of no more use, and the call on it fails. But the server may merely have closed an idle connection, so a call on a
+ * kept one starts anew if that can do no harm: it only reads, or no byte of it has gone out. */
 static void link_fail(HttpLink *link, int r, const char *what) {
         HttpCall *call = link->call;
-        bool again = call && link->used && call->safe && !call->head_seen && r != -ETIMEDOUT;
+        bool again = call && link->used && (call->safe || !link->sent) && !call->head_seen && r != -ETIMEDOUT;
         const char *problem = link->stream ? stream_problem(link->stream) : NULL;
         char text[URL_TEXT_MAX];
         Error error = ERROR_NONE;
@@ -294,8 +306,8 @@ static void on_link_input(Stream *stream, const char *bytes, size_t length) {
         HttpLink *link = stream->owner;
         Slice rest = {bytes, length};
 
-        if (!link->call) {
-                link_close(link); /* an answer to nothing */
+        if (!link->call || !link->sent) {
+                link_fail(link, -EBADMSG, "an answer came before the request");
                 return;
         }
         while (rest.length > 0 && link_step(link, &rest))
@@ -350,6 +362,7 @@ static void link_send(HttpLink *link) {
         int r;
 
         link->sent = true;
+        link->sent_at = clock_with_sleep();
         link_set_timeout(link, call->head_timeout);
         if (call->stream_body && !call->finished) /* http_call_queued() has counted the request */
                 stream_expect_drained(link->stream);
@@ -477,13 +490,16 @@ static int link_new(HttpClient *client, const Url *url, HttpLink **ret) {
         return 0;
 }
 
+/* A write that meets the server's close on its way cannot be sent again, so a connection is given up long before that can happen. */
 static HttpLink *client_find_idle(HttpClient *client, const Url *url) {
+        const Usec now = clock_with_sleep();
+
         list_foreach(&client->links, node) {
                 HttpLink *link = container_of(node, HttpLink, link);
 
                 if (link->call || link->closing || !link->connected || !link->stream)
                         continue;
-                if (stream_is_outdated(link->stream))
+                if (now - link->sent_at >= client->config.reuse_time || stream_is_outdated(link->stream))
                         link_close(link);
                 else if (link->url.scheme == url->scheme && link->url.port == url->port && str_equals(link->url.host, url->host))
                         return link;
@@ -491,8 +507,14 @@ static HttpLink *client_find_idle(HttpClient *client, const Url *url) {
         return NULL;
 }
 
+/* The loop may not have run since the last answer. A server says nothing between two calls, unless it ends the connection. */
 static void on_send_due(uv_timer_t *timer) {
-        link_send(timer->data);
+        HttpLink *link = timer->data;
+
+        if (stream_has_events(link->stream, POLLIN))
+                link_fail(link, -ECONNRESET, "the connection was closed before the request");
+        else
+                link_send(link);
 }
 
 static int call_start(HttpCall *call) {
@@ -676,6 +698,8 @@ HttpClient *http_client_new(uv_loop_t *loop, const HttpClientConfig *config) {
                 client->config = *config;
         if (client->config.idle_connections == 0)
                 client->config.idle_connections = CLIENT_IDLE_DEFAULT;
+        if (client->config.reuse_time == 0)
+                client->config.reuse_time = CLIENT_REUSE_SEC * USEC_PER_SEC;
         if (client->config.head_bytes == 0)
                 client->config.head_bytes = CLIENT_HEAD_DEFAULT;
         list_init(&client->links);

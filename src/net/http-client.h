@@ -1,7 +1,8 @@
 #pragma once
 /*
  * An HTTP/1.1 client on a libuv loop: keep-alive pool, streaming both ways, upgrade, TCP and unix sockets. Every call
- * ends with exactly one `done`, unless it is cancelled.
+ * ends with exactly one `done`, unless it is cancelled. Only GET and HEAD are ever sent twice. The loop may stand still
+ * for any time, as it does while a command waits for a person or a pipe.
  */
 #include <uv.h>
 
@@ -17,6 +18,7 @@ typedef struct HttpCall HttpCall;
 
 typedef struct HttpClientConfig {
         size_t idle_connections; /* most that are kept per endpoint; 0: 8 */
+        Usec reuse_time;         /* a connection whose last request is older takes no further one; 0: 60 s */
         size_t head_bytes;       /* most bytes of an answer's head; 0: 64 KiB */
         TlsContext *tls;         /* for https:// endpoints, which cannot be reached without; borrowed */
         const char *server_name; /* their certificates must be for this name; NULL: for the URL's host; borrowed */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -237,6 +238,12 @@ void stream_uncork(Stream *stream) {
 
 void stream_expect_drained(Stream *stream) {
         stream->owes_drained = true;
+}
+
+bool stream_has_events(const Stream *stream, short events) {
+        struct pollfd socket = {.events = events};
+
+        return uv_fileno(&stream->uv.handle, &socket.fd) >= 0 && poll(&socket, 1, 0) > 0;
 }
 
 size_t stream_queued(const Stream *stream) {

@@ -164,6 +164,9 @@ void stream_uncork(Stream *stream);
  * seen waiting elsewhere, or behind a cork: without this it would wait for ever. */
 void stream_expect_drained(Stream *stream);
 
+/* Whether the socket has one of poll()'s `events`, an end or an error that the loop has yet to handle. */
+bool stream_has_events(const Stream *stream, short events);
+
 /* Output not yet taken by the kernel, in bytes. */
 size_t stream_queued(const Stream *stream);
 

@@ -435,42 +435,103 @@ static void test_answers_of_all_shapes_in_pieces_of_any_size(void **state) {
         check_book("SSH-2.0-OpenSSH\r\n", false, -EBADMSG, 0, NULL);
 }
 
-/* The server closes an idle connection just as the next call is sent: a GET is sent again, a POST fails, and never before
- * http_client_call() has returned. */
-static void test_a_stale_idle_connection_is_no_failure_of_a_get(void **state) {
-        static const char ok[] = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
+/* A client that has had one answer, and keeps the connection. */
+typedef struct Kept {
+        Bench bench;
+        Book book;
+        HttpClient *client;
+        Result result;
+} Kept;
+
+static const char book_ok[] = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
+
+static void kept_finish_call(Kept *kept) {
+        book_answer(&kept->bench, &kept->book, book_ok, 100);
+        wait_done(&kept->bench, &kept->result);
+        if (kept->result.r != 0)
+                fail_msg("%s", kept->result.error.text);
+        assert_int_equal(kept->result.status, 200);
+        result_deinit(&kept->result);
+        kept->result = (Result){0};
+}
+
+static void kept_init(Kept *kept, const HttpClientConfig *config) {
+        bench_init(&kept->bench, false);
+        book_open(&kept->book, &kept->bench);
+        kept->client = http_client_new(&kept->bench.loop, config);
+        kept->result = (Result){0};
+        call(&kept->bench, kept->client, (HttpCallSpec){.target = "/first"}, &gather, &kept->result);
+        kept_finish_call(kept);
+}
+
+/* No connection may be waiting that the test has not expected. */
+static void kept_end(Kept *kept) {
+        assert_int_equal(accept4(kept->book.listener, NULL, NULL, SOCK_CLOEXEC), -1);
+        result_deinit(&kept->result);
+        http_client_close(kept->client);
+        if (kept->book.fd >= 0)
+                book_hang_up(&kept->book);
+        (void)close(kept->book.listener);
+        bench_end(&kept->bench);
+}
+
+static const HttpCallSpec kept_specs[] = {
+        {.method = "GET", .target = "/"},
+        {.method = "POST", .target = "/", .body = {"x", 1}},
+        {.method = "PUT", .target = "/", .body = {"x", 1}},
+        {.method = "DELETE", .target = "/"},
+        {.method = "POST", .target = "/", .stream_body = true},
+};
+
+static void test_a_connection_that_was_closed_while_the_loop_stood_still_fails_no_call(void **state) {
+        static const char *const last_words[] = {"", "HTTP/1.1 408 Request Timeout\r\nContent-Length: 0\r\n\r\n"};
 
         (void)state;
-        for (int post = 0; post < 2; post++) {
-                Result first = {0}, second = {0};
-                HttpClient *client;
-                Bench bench;
-                Book book;
+        for (size_t i = 0; i < ARRAY_SIZE(kept_specs); i++)
+                for (size_t w = 0; w < ARRAY_SIZE(last_words); w++) {
+                        Kept kept;
 
-                bench_init(&bench, false);
-                book_open(&book, &bench);
-                client = http_client_new(&bench.loop, NULL);
-                call(&bench, client, (HttpCallSpec){.target = "/1"}, &gather, &first);
-                book_answer(&bench, &book, ok, 100);
-                wait_done(&bench, &first);
-                book_hang_up(&book); /* and the client has not looked yet */
-                call(&bench, client, (HttpCallSpec){.method = post ? "POST" : NULL, .target = "/2"}, &gather, &second);
-                if (!post)
-                        book_answer(&bench, &book, ok, 100);
-                wait_done(&bench, &second);
-                if (post)
-                        assert_true(second.r < 0);
-                else
-                        assert_int_equal(second.r, 0);
-                result_deinit(&first);
-                result_deinit(&second);
-                http_client_close(client);
-                bench_turn(&bench, 3);
-                if (book.fd >= 0)
-                        (void)close(book.fd);
-                (void)close(book.listener);
-                bench_end(&bench);
+                        kept_init(&kept, NULL);
+                        assert_int_equal(write(kept.book.fd, last_words[w], strlen(last_words[w])), strlen(last_words[w]));
+                        book_hang_up(&kept.book);
+                        call(&kept.bench, kept.client, kept_specs[i], &gather, &kept.result);
+                        kept_finish_call(&kept);
+                        kept_end(&kept);
+                }
+}
+
+static void test_only_a_read_is_sent_again_when_the_server_closes_after_it(void **state) {
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(kept_specs); i++) {
+                Kept kept;
+
+                kept_init(&kept, NULL);
+                call(&kept.bench, kept.client, kept_specs[i], &gather, &kept.result);
+                book_answer(&kept.bench, &kept.book, "", 1);
+                book_hang_up(&kept.book);
+                if (str_equals(kept_specs[i].method, "GET")) {
+                        kept_finish_call(&kept);
+                } else {
+                        wait_done(&kept.bench, &kept.result);
+                        assert_int_equal(kept.result.r, -ECONNRESET);
+                }
+                kept_end(&kept);
         }
+}
+
+/* The server could close it while the write is on its way. */
+static void test_an_old_connection_takes_no_request(void **state) {
+        char byte;
+        Kept kept;
+
+        (void)state;
+        kept_init(&kept, &(HttpClientConfig){.reuse_time = 1});
+        call(&kept.bench, kept.client, kept_specs[1], &gather, &kept.result);
+        bench_turn(&kept.bench, 1);
+        assert_int_equal(read(kept.book.fd, &byte, 1), 0);
+        book_hang_up(&kept.book);
+        kept_finish_call(&kept);
+        kept_end(&kept);
 }
 
 static void test_nobody_there_is_said_plainly(void **state) {
@@ -506,7 +567,9 @@ int main(void) {
                 cmocka_unit_test(test_closing_the_client_ends_calls_without_done),
                 cmocka_unit_test(test_silence_and_size_have_limits),
                 cmocka_unit_test(test_answers_of_all_shapes_in_pieces_of_any_size),
-                cmocka_unit_test(test_a_stale_idle_connection_is_no_failure_of_a_get),
+                cmocka_unit_test(test_a_connection_that_was_closed_while_the_loop_stood_still_fails_no_call),
+                cmocka_unit_test(test_only_a_read_is_sent_again_when_the_server_closes_after_it),
+                cmocka_unit_test(test_an_old_connection_takes_no_request),
                 cmocka_unit_test(test_nobody_there_is_said_plainly),
         };
 

@@ -60,9 +60,6 @@ int storeclient_wait(uv_loop_t *loop, StoreClient *client, const StoreRequest *r
         Await await = {0};
         int r;
 
-        /* The loop has stood still since the last request: its clock is behind, and connections may have ended. */
-        (void)uv_run(loop, UV_RUN_NOWAIT);
-        uv_update_time(loop);
         r = storeclient_send(client, request, on_replied, &await, NULL);
         if (r < 0) {
                 *ret = (StoreReply){.r = r};

@@ -7,6 +7,10 @@
 
 enum { PORT_PLAIN = 2375, PORT_TLS = 2376 };
 
+/* A tunnel to another machine's engine runs in this process (cli/app/engine.c). While the loop stands still, it cannot pass
+ * on that the far side has closed, so connections are not kept over a pause. */
+enum { REUSE_SEC = 2 };
+
 /* docker's own places: $DOCKER_CERT_PATH, or ~/.docker. A file that is not there leaves the choice to cli_tls_open(). */
 static int take_docker_files(CliTls *tls) {
         const char *path = getenv("DOCKER_CERT_PATH"), *home = getenv("HOME");
@@ -61,6 +65,7 @@ int containers_connect(ContainersGroup *group, Error *error) {
         }
         if (r < 0)
                 return r;
-        group->http = http_client_new(&group->loop, &(HttpClientConfig){.tls = group->tls.context});
+        group->http = http_client_new(&group->loop,
+                                      &(HttpClientConfig){.tls = group->tls.context, .reuse_time = REUSE_SEC * USEC_PER_SEC});
         return group->http ? 0 : -ENOMEM;
 }

@@ -138,7 +138,6 @@ static void link_open(Link *link, const json_t *request) {
         (void)buffer_append_string(&target, "/faering/v1/copy-archive?machine=");
         (void)url_encode(&target, URL_SEGMENT, slice_from(link->machine));
         spec.target = buffer_string(&target);
-        uv_update_time(&link->group->loop);
         if (!body || !spec.target || http_client_call(link->group->http, &spec, &ops, link, NULL) < 0)
                 (void)error_set(&link->error, 0, "out of memory");
         while (!link->stream && !has_outcome(link))
