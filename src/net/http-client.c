@@ -36,12 +36,14 @@ struct HttpLink {
         HttpParser *parser;
         uv_connect_t connect;
         uv_timer_t timer;
+        uint64_t timeout_msec;
         uv_getaddrinfo_t resolve;
         Usec sent_at;       /* of the last request, by clock_with_sleep(); the server has not been idle for longer */
         unsigned closing_handles;
         bool connected;
         bool sent;          /* the call's head has gone out */
         bool used;          /* has carried a call before the present one */
+        bool excused;       /* the present time limit has been granted a second time */
         bool resolving;
         bool in_done;       /* the call's `done` or `upgraded` is on the stack; the call is freed afterwards */
         bool closing;
@@ -143,19 +145,37 @@ static void link_fail(HttpLink *link, int r, const char *what) {
         call_end(call, r, &error);
 }
 
+/* Whether the next step is this side's: the server has spoken, or has room for more of the request. */
+static bool link_is_behind(const HttpLink *link) {
+        const bool connects = !link->connected && !link->stream->reading; /* the end of connect() shows as room to write */
+
+        return stream_has_events(link->stream, connects || stream_queued(link->stream) > 0 ? POLLIN | POLLOUT : POLLIN);
+}
+
+/* Timers run before the loop looks at its sockets. After a standstill, the server must not be blamed for the time that has passed.
+ * It is excused only once until the answer's head is here, or else it could go on with interim answers for ever. */
 static void on_link_timer(uv_timer_t *timer) {
         HttpLink *link = timer->data;
 
+        if ((!link->excused || link->call->head_seen) && link_is_behind(link)) {
+                link->excused = true;
+                (void)uv_timer_start(timer, on_link_timer, link->timeout_msec, 0);
+                return;
+        }
         link_fail(link, -ETIMEDOUT, !link->connected ? "connecting"
                                     : link->call && !link->call->head_seen ? "waiting for the answer"
                                                                            : "in the middle of the answer");
 }
 
 static void link_set_timeout(HttpLink *link, Usec timeout) {
-        if (timeout == 0)
+        if (timeout == 0) {
                 (void)uv_timer_stop(&link->timer);
-        else
-                (void)uv_timer_start(&link->timer, on_link_timer, max_of(timeout / USEC_PER_MSEC, (Usec)1), 0);
+                return;
+        }
+        link->timeout_msec = max_of(timeout / USEC_PER_MSEC, (Usec)1);
+        link->excused = false;
+        uv_update_time(link->timer.loop); /* a callback before this one may have waited for a pipe */
+        (void)uv_timer_start(&link->timer, on_link_timer, link->timeout_msec, 0);
 }
 
 static size_t client_idle_links(const HttpClient *client, const Url *url) {

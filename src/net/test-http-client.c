@@ -534,6 +534,47 @@ static void test_an_old_connection_takes_no_request(void **state) {
         kept_end(&kept);
 }
 
+static void make_timer_due(uv_handle_t *handle, void *userdata) {
+        uv_timer_t *timer = (uv_timer_t *)handle;
+
+        (void)userdata;
+        if (handle->type == UV_TIMER && uv_is_active(handle))
+                assert_int_equal(uv_timer_start(timer, timer->timer_cb, 0, 0), 0);
+}
+
+/* The loop stands still before the connection is seen, before the head, and before each piece of the body. */
+static void test_a_standstill_of_the_loop_does_not_count_against_the_server(void **state) {
+        static const char *const parts[] = {"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n", "o", "k"};
+        const Usec limit = 3600 * USEC_PER_SEC;
+        Result result = {0};
+        HttpClient *client;
+        Bench bench;
+        Book book;
+
+        (void)state;
+        bench_init(&bench, false);
+        book_open(&book, &bench);
+        client = http_client_new(&bench.loop, NULL);
+        call(&bench, client,
+             (HttpCallSpec){.method = "POST", .target = "/", .connect_timeout = limit, .head_timeout = limit, .idle_timeout = limit},
+             &gather, &result);
+        uv_walk(&bench.loop, make_timer_due, NULL);
+        book_answer(&bench, &book, "", 1);
+        for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
+                assert_int_equal(write(book.fd, parts[i], strlen(parts[i])), strlen(parts[i]));
+                uv_walk(&bench.loop, make_timer_due, NULL);
+                bench_turn(&bench, 2);
+        }
+        wait_done(&bench, &result);
+        assert_string_equal(result.error.text, "");
+        assert_string_equal(buffer_string(&result.body), "ok");
+        result_deinit(&result);
+        http_client_close(client);
+        book_hang_up(&book);
+        (void)close(book.listener);
+        bench_end(&bench);
+}
+
 static void test_nobody_there_is_said_plainly(void **state) {
         Result result = {0};
         HttpClient *client;
@@ -570,6 +611,7 @@ int main(void) {
                 cmocka_unit_test(test_a_connection_that_was_closed_while_the_loop_stood_still_fails_no_call),
                 cmocka_unit_test(test_only_a_read_is_sent_again_when_the_server_closes_after_it),
                 cmocka_unit_test(test_an_old_connection_takes_no_request),
+                cmocka_unit_test(test_a_standstill_of_the_loop_does_not_count_against_the_server),
                 cmocka_unit_test(test_nobody_there_is_said_plainly),
         };
 
