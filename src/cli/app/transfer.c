@@ -73,7 +73,6 @@ typedef struct Flow {
         Error error;
 } Flow;
 
-/* Both processes call this, since the parent's loop does not turn while the pipe has more. */
 static void tell(Flow *flow) {
         _cleanup_buffer_ Buffer size = BUFFER_INIT;
 
@@ -100,7 +99,6 @@ static void on_piece(HttpCall *call, Slice bytes) {
         else if (file_write_all(flow->pipe, bytes) < 0)
                 _exit(CLI_FAILED);
         flow->bytes += bytes.length;
-        tell(flow);
 }
 
 static void on_end(HttpCall *call, int r, const Error *error) {

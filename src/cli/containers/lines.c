@@ -1,11 +1,13 @@
 #include "cli/containers/lines.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include "cli/containers/human.h"
 
 enum { READ_SIZE = 65536, QUEUE_MAX = 1 << 20, LINE_MAX_BYTES = 1 << 20 };
+enum { LOOK_MSEC = 100 }; /* how late the loop's timers may be while the file is silent */
 
 void lines_deinit(Lines *lines) {
         buffer_deinit(&lines->rest);
@@ -112,36 +114,36 @@ static void announce(const Lines *lines) {
         (void)fflush(lines->out);
 }
 
-static void send_more(HttpCall *call) {
-        Lines *lines = http_call_userdata(call);
+/* Waits until the file or the loop has something to do, and returns whether the file has. A read that blocked would hold up the
+ * connection, and hide the engine's refusal. */
+static bool wait_for_file(const Lines *lines) {
+        struct pollfd waits[] = {{.fd = lines->file, .events = POLLIN},
+                                 {.fd = uv_backend_fd(&lines->group->loop), .events = POLLIN}};
+
+        return poll(waits, ARRAY_SIZE(waits), LOOK_MSEC) > 0 && waits[0].revents != 0;
+}
+
+static void send_piece(Lines *lines) {
         char bytes[READ_SIZE];
+        const ssize_t n = read(lines->file, bytes, sizeof(bytes));
 
-        while (!lines->done && !lines->finished && http_call_queued(call) < QUEUE_MAX) {
-                ssize_t n = read(lines->file, bytes, sizeof(bytes));
-
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n < 0) { /* without the body's end, the engine does not take a part for the whole */
-                        cli_complain(lines->group->program, "cannot read the archive: %s", strerror(errno));
-                        http_call_cancel(take_ptr(lines->call));
-                        lines->done = lines->unreadable = true;
-                        return;
-                }
-                if (n == 0) {
-                        lines->finished = true;
-                        if (lines->announces)
-                                announce(lines);
-                        (void)http_call_finish(call);
-                        return;
-                }
+        if (n > 0) {
                 lines->sent += (uint64_t)n;
-                if (http_call_write(call, (Slice){bytes, (size_t)n}) < 0)
-                        return;
+                (void)http_call_write(lines->call, (Slice){bytes, (size_t)n}); /* on_done() hears of a broken connection */
+        } else if (n == 0) {
+                lines->finished = true;
+                if (lines->announces)
+                        announce(lines);
+                (void)http_call_finish(lines->call);
+        } else if (errno != EINTR && errno != EAGAIN) { /* without the body's end, the engine does not take a part for the whole */
+                cli_complain(lines->group->program, "cannot read the archive: %s", strerror(errno));
+                http_call_cancel(take_ptr(lines->call));
+                lines->done = lines->unreadable = true;
         }
 }
 
 int lines_post(Lines *lines, const char *target, const char *headers) {
-        static const HttpCallOps ops = {.body = on_piece, .drained = send_more, .done = on_done};
+        static const HttpCallOps ops = {.body = on_piece, .done = on_done};
         bool sends = lines->file >= 0;
         const HttpCallSpec spec = {.url = &lines->group->endpoint,
                                    .method = lines->method ?: "POST",
@@ -156,9 +158,12 @@ int lines_post(Lines *lines, const char *target, const char *headers) {
                 return CLI_FAILED;
         if (sends && lines->before.length > 0 && http_call_write(lines->call, lines->before) >= 0)
                 lines->sent += lines->before.length;
-        if (sends && lines->call)
-                send_more(lines->call);
-        while (!lines->done)
-                (void)uv_run(&lines->group->loop, UV_RUN_ONCE);
+        while (!lines->done) {
+                const bool wants_more = !lines->finished && http_call_queued(lines->call) < QUEUE_MAX;
+
+                if (wants_more && wait_for_file(lines))
+                        send_piece(lines);
+                (void)uv_run(&lines->group->loop, wants_more ? UV_RUN_NOWAIT : UV_RUN_ONCE);
+        }
         return lines->unreadable ? CLI_FAILED : result(lines);
 }
