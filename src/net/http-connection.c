@@ -193,7 +193,8 @@ static void connection_got_head(HttpConnection *connection) {
         if (expect.data && http_parser_has_body(parser) && !http_parser_is_http10(parser))
                 (void)stream_write(connection->stream, go_on, sizeof(go_on) - 1);
         if (request->body_taken) {
-                http_server_set_timeout(server, connection, TIMEOUT_IDLE);
+                /* Its sender may wait for a pipe. Keepalive finds a peer that has vanished. */
+                http_server_set_timeout(server, connection, TIMEOUT_NONE);
                 server->ops->handle(server->userdata, request);
         }
 }
@@ -243,7 +244,6 @@ static void connection_got_body(HttpConnection *connection) {
                 connection_gather_body(connection, piece);
                 return;
         }
-        http_server_set_timeout(connection->server, connection, TIMEOUT_IDLE);
         if (request->active && request->body_piece)
                 request->body_piece(request, piece);
 }
@@ -294,6 +294,7 @@ static void connection_step(HttpConnection *connection) {
 
         if (connection->state == CONNECTION_IDLE) {
                 connection->state = CONNECTION_HEAD;
+                connection->streamed = false;
                 http_server_set_timeout(connection->server, connection, TIMEOUT_HEAD);
         }
         r = http_parser_feed(connection->parser, connection->pending.data, connection->pending.length, &used, &event);
@@ -533,6 +534,10 @@ int http_connection_start(HttpServer *server, Stream *stream, void *listener_dat
 void http_connection_expire(HttpConnection *connection) {
         size_t queued = stream_queued(connection->stream);
 
+        if (connection->streamed && connection->server->limits.stall_timeout == 0 && stream_has_unread_output(connection->stream)) {
+                http_server_set_timeout(connection->server, connection, TIMEOUT_IDLE); /* the end waits like the rest */
+                return;
+        }
         if (queued > 0 && queued != connection->queued_seen) {
                 connection->queued_seen = queued; /* slow, but it reads */
                 http_server_set_timeout(connection->server, connection,
@@ -673,6 +678,7 @@ void http_respond_begin(HttpRequest *request, unsigned status, const char *heade
         stream_cork(stream);
         answer_head(connection, status, headers, content_length);
         request->content_left = content_length;
+        connection->streamed = true;
         stream_uncork(stream);
         if (connection->parsing)
                 stream_cork(stream);

@@ -95,6 +95,7 @@ struct HttpConnection {
         bool awaits_body;      /* a refused body may be short enough to drop all of it, so that its sender gets the answer */
         bool may_be_tls;       /* no byte has come yet, and TLS may begin with the first */
         bool served;           /* a request of it has been with the handler */
+        bool streamed;         /* the answer to its last request was streamed */
         bool output_full;      /* the next request waits until the output is out */
         bool parsing;          /* connection_parse() is on the stack */
         bool detached;         /* the stream has been handed over */

@@ -30,7 +30,7 @@ typedef struct HttpServerLimits {
         size_t body_total;       /* of gathered bodies of all clients together: above, a large one is answered 503 */
         Usec head_timeout;       /* from the first byte of a request to the end of its head */
         Usec body_timeout;       /* for each 4 KiB of a gathered body; answered 408 */
-        Usec idle_timeout;       /* between requests, within a body taken in pieces, and while the peer does not read */
+        Usec idle_timeout;       /* between requests, and while the peer does not read an answer that was given whole */
         Usec stall_timeout;      /* of a streamed answer whose client does not read; 0: none (someone may look at it in a pager) */
         Usec handshake_timeout;  /* of TLS */
         size_t handshakes;       /* of TLS under way; above, the one that has waited longest gives way */
@@ -55,7 +55,7 @@ typedef struct HttpServerOps {
         /* A whole request has come, or, when `head` said so, its head. */
         void (*handle)(void *userdata, HttpRequest *request);
         /* May be NULL. The head has come. Return true to take the body in pieces through http_request_take_body();
-         * `handle` is then called at once. */
+         * `handle` is then called at once, and the body has no time limit. */
         bool (*head)(void *userdata, HttpRequest *request);
         /* May be NULL. The limit of the request's route, asked once if a body follows the head. A longer body is refused by its
          * Content-Length before `handle`, or as soon as its chunks exceed the limit; a handler that takes it in pieces then gets `gone`. */

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -250,6 +251,15 @@ size_t stream_queued(const Stream *stream) {
         size_t in_flight = stream->writing ? uv_stream_get_write_queue_size(&stream->uv.stream) : 0;
 
         return buffer_length(&stream->plain) + buffer_length(&stream->queue) + in_flight;
+}
+
+bool stream_has_unread_output(const Stream *stream) {
+        uv_os_fd_t fd;
+        int unread;
+
+        if (stream_queued(stream) > 0)
+                return true;
+        return uv_fileno(&stream->uv.handle, &fd) >= 0 && ioctl(fd, TIOCOUTQ, &unread) >= 0 && unread > 0;
 }
 
 size_t stream_held(const Stream *stream) {

@@ -170,6 +170,9 @@ bool stream_has_events(const Stream *stream, short events);
 /* Output not yet taken by the kernel, in bytes. */
 size_t stream_queued(const Stream *stream);
 
+/* Whether output waits for the peer, here or in the kernel. The kernel soon gives up on what a closed TCP socket has left. */
+bool stream_has_unread_output(const Stream *stream);
+
 /* The memory that output takes: a large piece in flight is held until all of it is out. */
 size_t stream_held(const Stream *stream);
 

@@ -1,5 +1,6 @@
 #include "net/test-net.h"
 
+#include <poll.h>
 #include <sys/resource.h>
 
 enum { WAIT_TURNS = 20000 };
@@ -647,6 +648,65 @@ static void test_a_stream_that_is_not_read_ends_where_that_is_wanted(void **stat
         }
 }
 
+/* Returns when the server has closed a new, silent connection. Every older one has then been idle for its time, too. */
+static void outlast_idle_time(Bench *bench) {
+        _cleanup_buffer_ Buffer got = BUFFER_INIT;
+        _cleanup_close_ int fd = raw_connect(bench);
+
+        raw_expect(bench, fd, &got, NULL);
+}
+
+static void test_a_body_that_is_taken_in_pieces_may_pause(void **state) {
+        static const char *const parts[] = {"POST /take HTTP/1.1\r\n" CLOSE "Content-Length: 2\r\n\r\n", "a"};
+        HttpServerLimits limits = http_server_limits_default;
+        _cleanup_buffer_ Buffer got = BUFFER_INIT;
+        _cleanup_close_ int fd = -1;
+        Bench bench;
+
+        (void)state;
+        limits.idle_timeout = limits.body_timeout = 20 * USEC_PER_MSEC;
+        bench_init_limits(&bench, limits);
+        fd = raw_connect(&bench);
+        for (size_t i = 0; i < ARRAY_SIZE(parts); i++) {
+                raw_text(fd, parts[i]);
+                outlast_idle_time(&bench);
+                outlast_idle_time(&bench);
+                assert_int_equal(bench.gone, 0);
+        }
+        raw_text(fd, "b");
+        raw_expect(&bench, fd, &got, "taken");
+        bench_end(&bench);
+}
+
+/* The smaller end fits into the kernel's buffer. */
+static void test_the_end_of_a_streamed_answer_waits_for_a_slow_reader(void **state) {
+        static const size_t sizes[] = {100, 1 << 20};
+        HttpServerLimits limits = http_server_limits_default;
+        _cleanup_free_ char *bytes = malloc(1 << 20);
+
+        (void)state;
+        memset(bytes, 'x', 1 << 20);
+        limits.idle_timeout = 20 * USEC_PER_MSEC;
+        for (size_t i = 0; i < ARRAY_SIZE(sizes); i++) {
+                _cleanup_buffer_ Buffer got = BUFFER_INIT;
+                _cleanup_close_ int fd = -1;
+                Bench bench;
+
+                bench_init_limits(&bench, limits);
+                fd = raw_connect(&bench);
+                raw_text(fd, "GET /stream HTTP/1.1\r\nHost: x\r\n\r\n");
+                outlast_idle_time(&bench);
+                assert_int_equal(http_respond_write(bench.held[0], (Slice){bytes, sizes[i]}), 0);
+                http_respond_end(bench.held[0]);
+                for (int round = 0; round < 3; round++)
+                        outlast_idle_time(&bench);
+                assert_false(poll(&(struct pollfd){.fd = fd, .events = POLLRDHUP}, 1, 0));
+                raw_expect(&bench, fd, &got, NULL); /* once it is read, the connection is idle and ends */
+                assert_true(str_ends_with(buffer_string(&got), "x\r\n0\r\n\r\n"));
+                bench_end(&bench);
+        }
+}
+
 /* Its requests wait here, small as they are, not their answers. */
 static void test_who_asks_and_does_not_read_is_not_served_on(void **state) {
         enum { REQUESTS = 12 };
@@ -829,6 +889,8 @@ int main(void) {
                 cmocka_unit_test(test_a_reader_that_lags_is_cut_off),
                 cmocka_unit_test(test_a_short_time_is_not_held_up_by_a_long_one),
                 cmocka_unit_test(test_a_stream_that_is_not_read_ends_where_that_is_wanted),
+                cmocka_unit_test(test_a_body_that_is_taken_in_pieces_may_pause),
+                cmocka_unit_test(test_the_end_of_a_streamed_answer_waits_for_a_slow_reader),
                 cmocka_unit_test(test_who_asks_and_does_not_read_is_not_served_on),
                 cmocka_unit_test(test_answers_that_nobody_reads_have_a_limit_together),
                 cmocka_unit_test(test_bodies_that_gather_have_a_limit_together),
