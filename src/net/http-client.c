@@ -61,6 +61,7 @@ struct HttpCall {
         Usec connect_timeout, head_timeout, idle_timeout;
         bool is_head, safe, want_upgrade, stream_body, finished;
         bool head_seen;
+        bool may_have_arrived;
 };
 
 static int call_start(HttpCall *call);
@@ -135,6 +136,8 @@ static void link_fail(HttpLink *link, int r, const char *what) {
                 return;
         if (again && call_start(call) >= 0)
                 return;
+        if (r == -EPROTO) /* in TLS 1.3, the server refuses a certificate only after the request has gone out */
+                call->may_have_arrived = false;
         url_format(&call->url, text);
         if (r == -ETIMEDOUT)
                 (void)error_set(&error, r, "%s: timed out %s", text, what);
@@ -381,7 +384,7 @@ static void link_send(HttpLink *link) {
         HttpCall *call = link->call;
         int r;
 
-        link->sent = true;
+        link->sent = call->may_have_arrived = true;
         link->sent_at = clock_with_sleep();
         link_set_timeout(link, call->head_timeout);
         if (call->stream_body && !call->finished) /* http_call_queued() has counted the request */
@@ -635,6 +638,10 @@ void http_call_cancel(HttpCall *call) {
 
 void *http_call_userdata(const HttpCall *call) {
         return call->userdata;
+}
+
+bool http_call_may_have_arrived(const HttpCall *call) {
+        return call->may_have_arrived;
 }
 
 unsigned http_call_status(const HttpCall *call) {

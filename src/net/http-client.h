@@ -80,6 +80,10 @@ int http_client_call(HttpClient *client, const HttpCallSpec *spec, const HttpCal
 /* Ends the call without `done`. Not to be used after. */
 void http_call_cancel(HttpCall *call);
 
+/* Whether the server may have got the request, so that a write must not be sent again. The error does not tell: a connection can
+ * time out or lose its route both before and after. */
+bool http_call_may_have_arrived(const HttpCall *call);
+
 void *http_call_userdata(const HttpCall *call);
 unsigned http_call_status(const HttpCall *call);
 Slice http_call_header(const HttpCall *call, const char *name); /* data NULL: absent */

@@ -6,7 +6,7 @@ enum { WAIT_TURNS = 20000 };
 
 /* What became of a call. */
 typedef struct Result {
-        bool done, upgraded, stream_closed;
+        bool done, upgraded, stream_closed, may_have_arrived;
         int r;
         unsigned status;
         size_t heads, pieces, drained;
@@ -29,6 +29,7 @@ static void on_done(HttpCall *call, int r, const Error *error) {
         result->done = true;
         result->r = r;
         result->error = *error;
+        result->may_have_arrived = http_call_may_have_arrived(call);
         result->status = http_call_status(call);
         assert_int_equal(buffer_append(&result->body, body.data, body.length), 0);
         http_call_cancel(call); /* allowed, and does nothing */
@@ -334,6 +335,7 @@ static void check_failure(HttpCallSpec spec, int r, const char *text) {
         call(&bench, client, spec, &gather, &result);
         wait_done(&bench, &result);
         assert_int_equal(result.r, r);
+        assert_true(result.may_have_arrived);
         if (!strstr(result.error.text, text))
                 fail_msg("%s", result.error.text);
         result_deinit(&result);
@@ -590,6 +592,7 @@ static void test_nobody_there_is_said_plainly(void **state) {
         assert_int_equal(http_client_call(client, &(HttpCallSpec){.url = &url, .target = "/"}, &gather, &result, &one), 0);
         wait_done(&bench, &result);
         assert_int_equal(result.r, -ENOENT);
+        assert_false(result.may_have_arrived);
         assert_non_null(strstr(result.error.text, "nobody"));
         assert_int_equal(http_client_call(client, &(HttpCallSpec){.url = &url, .target = "/a b"}, &gather, &result, &one), -EINVAL);
         result_deinit(&result);

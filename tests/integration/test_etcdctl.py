@@ -219,6 +219,21 @@ def test_endpoint_that_says_nothing_is_passed_over(tmp_path: Path, etcdctl: str)
         assert done.returncode == 4 and done.stderr == f"Error:  client: endpoint {mute} exceeded header timeout\n"
 
 
+def test_a_change_that_may_have_arrived_is_not_sent_to_the_next_endpoint(tmp_path: Path, etcdctl: str):
+    with Cluster(tmp_path, 1) as cluster, socket.socket() as silent:
+        silent.bind(("127.0.0.1", 0))
+        silent.listen()
+        url, mute = cluster.stores[0].url, f"http://127.0.0.1:{silent.getsockname()[1]}"
+        absent = f"http://127.0.0.1:{free_ports(1)[0]}"
+        assert run(etcdctl, "--endpoints", url, "set", "/a", "1").returncode == 0
+        for words in (("mk", "--in-order", "/queue", "job"), ("set", "--swap-with-value", "1", "/a", "2"), ("setdir", "/d")):
+            done = run(FAERING, "store", "--timeout", "200ms", "--no-sync", "--endpoints", f"{mute},{url}", *words)
+            assert done.returncode != 0 and "may have been made, so it was not sent again" in done.stderr, words
+            done = run(etcdctl, "--no-sync", "--endpoints", f"{absent},{url}", *words)
+            assert done.returncode == 0, done
+        assert run(etcdctl, "--endpoints", url, "ls", "/queue").stdout.count("\n") == 1
+
+
 def test_debug_shows_no_secret(tmp_path: Path, etcdctl: str):
     with Cluster(tmp_path, 1) as cluster:
         url = cluster.stores[0].url

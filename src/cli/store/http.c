@@ -36,7 +36,7 @@ struct StoreHttp {
 typedef struct Attempt {
         StoreHttp *http;
         const StoreHttpRequest *request;
-        bool done, head_seen, expired;
+        bool done, head_seen, expired, may_have_arrived;
         bool whole_expired; /* the time for all endpoints together was over, not only that for this one */
         int r;
         Error error;
@@ -80,6 +80,7 @@ static void on_done(HttpCall *call, int r, const Error *error) {
 
         attempt->http->call = NULL;
         attempt->done = true;
+        attempt->may_have_arrived = http_call_may_have_arrived(call);
         attempt->r = r;
         attempt->error = *error;
         if (r < 0)
@@ -146,6 +147,7 @@ static void await(StoreHttp *http, Attempt *attempt, Usec limit, Usec left) {
         (void)uv_timer_stop(&http->timer);
         if (attempt->done)
                 return;
+        attempt->may_have_arrived = http_call_may_have_arrived(http->call);
         http_call_cancel(http->call);
         http->call = NULL;
         attempt->whole_expired = !http->interrupted && limit >= left;
@@ -282,6 +284,7 @@ static int ask_one(StoreHttp *http, const Endpoint *endpoint, const StoreHttpReq
         if (left > 0)
                 try_endpoint(http, endpoint, left, &attempt);
         failure->interrupted = http->interrupted;
+        failure->uncertain = attempt.may_have_arrived && !request->idempotent && !str_equals(request->method, "GET");
         /* a timer may ring a part of a millisecond early: which one rang counts, not what the clock says after it */
         failure->timed_out = !http->interrupted && !attempt.answer.body &&
                              (attempt.whole_expired || time_left(http, request, begin) == 0);
@@ -322,7 +325,7 @@ int store_http_do(StoreHttp *http, const StoreHttpRequest *request, StoreAnswer 
                 if (r < 0)
                         return r;
                 http->pinned = (at + 1) % http->count;
-                if (request->one_shot)
+                if (request->one_shot || failure->uncertain)
                         break;
         }
         return -EHOSTUNREACH;

@@ -2,7 +2,7 @@
 /*
  * Requests to a list of endpoints, in turn, as etcd's own client makes them: an endpoint that cannot be reached, says nothing
  * within the time for one, or answers 5xx is followed by the next, and the one that answered is asked first the next time.
- * A request that must not be carried out twice goes to one endpoint only. Calls wait; the loop goes on meanwhile.
+ * A change that must not be carried out twice ends at the first endpoint that may have got it. Calls wait; the loop goes on meanwhile.
  */
 #include <uv.h>
 
@@ -29,6 +29,7 @@ typedef struct StoreHttpRequest {
         const char *shown_body;   /* what --debug shows of it; NULL: the body */
         bool unshown;             /* --debug says nothing of it */
         bool one_shot;            /* may be sent to one endpoint only */
+        bool idempotent;          /* a change that has the same result and answer when it is carried out twice */
         bool wait;                /* a watch: has no time limit */
         uint64_t *index;          /* a watch: set to X-Etcd-Index as soon as the answer begins; or NULL */
 } StoreHttpRequest;
@@ -49,6 +50,7 @@ typedef struct StoreFailure {
         bool timed_out;     /* the time for the whole was over */
         bool connection;    /* no endpoint was reached at all, or lost while reading */
         bool unhealthy;     /* an endpoint was reached and answered 5xx */
+        bool uncertain;     /* a change may have been carried out, and was not sent again */
         bool single;        /* a one-shot request: `causes` has the one cause */
         StringList causes;  /* in etcd's words, one for each endpoint asked */
         StringList reasons; /* in ours, the endpoint in front */

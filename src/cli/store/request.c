@@ -51,6 +51,8 @@ int store_complain_failure(const StoreGroup *group, int code, const StoreFailure
                              failure->timed_out ? " in time (--total-timeout)" : "");
         for (size_t i = 0; i < failure->reasons.length; i++)
                 (void)fprintf(stderr, "  %s\n", failure->reasons.items[i]);
+        if (failure->uncertain)
+                (void)fprintf(stderr, "The change may have been made, so it was not sent again. Look before you repeat it.\n");
         (void)fprintf(stderr, "%s\"%s health\" checks each member; --endpoints selects others.\n",
                       failure->timed_out   ? "Without a majority the store takes no writes: see \"faering status\". "
                       : failure->unhealthy ? ""
@@ -121,6 +123,8 @@ int store_send(StoreGroup *group, const StoreRequest *request, uint64_t *index, 
                 .body = body,
                 .one_shot = request->verb == STORE_DELETE || request->verb == STORE_WATCH ||
                             (request->verb == STORE_SET && request->exist == STORE_EXIST_MUST_NOT),
+                .idempotent = request->verb == STORE_SET && request->exist != STORE_EXIST_MUST_NOT && !request->dir &&
+                              !request->prev_value && request->prev_index == 0,
                 .wait = request->verb == STORE_WATCH,
                 .index = index,
         };

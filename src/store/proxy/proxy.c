@@ -262,12 +262,6 @@ static void errand_fail(Errand *errand) {
         errand_free(errand);
 }
 
-/* Whether another member may be asked: what is safe, always; a change only if no member can have taken it. */
-static bool may_go_on(const Errand *errand, int r) {
-        return errand->safe || r == -ECONNREFUSED || r == -EHOSTUNREACH || r == -ENETUNREACH || r == -EPROTO ||
-               (r == -ETIMEDOUT && errand->proxy->config.read_timeout == 0);
-}
-
 static void on_done(HttpCall *call, int r, const Error *error) {
         Errand *errand = http_call_userdata(call);
         Proxy *proxy = errand->proxy;
@@ -290,7 +284,7 @@ static void on_done(HttpCall *call, int r, const Error *error) {
                 errand_leave(request);
                 http_respond_abort(request); /* the client sees that it is not whole */
                 errand_free(errand);
-        } else if (may_go_on(errand, r)) {
+        } else if (errand->safe || !http_call_may_have_arrived(call)) {
                 errand_try(errand);
         } else {
                 errand_fail(errand);
