@@ -72,15 +72,18 @@ static const char *name_of(const BackupTarget *target) {
 }
 
 int backup_target_write(BackupTarget *target, Slice bytes, Error *error) {
-        int r = file_write_all(target->fd, bytes);
+        int r = target->path ? file_write_all(target->fd, bytes) : buffer_append(&target->held, bytes.data, bytes.length);
 
         target->written += bytes.length;
         return r < 0 ? error_set_errno(error, r, "cannot write %s", name_of(target)) : 0;
 }
 
 int backup_target_finish(BackupTarget *target, Error *error) {
-        if (!target->path)
-                return 0;
+        if (!target->path) {
+                const int r = file_write_all(target->fd, buffer_text(&target->held));
+
+                return r < 0 ? error_set_errno(error, r, "cannot write %s", name_of(target)) : 0;
+        }
         if (fsync(target->fd) < 0 || rename(target->beside, target->path) < 0)
                 return error_set_errno(error, -errno, "cannot write %s", target->path);
         handle_signals(NULL);
@@ -97,5 +100,6 @@ void backup_target_close(BackupTarget *target) {
         }
         if (target->path)
                 (void)close(target->fd);
+        buffer_deinit(&target->held);
         *target = BACKUP_TARGET_INIT;
 }

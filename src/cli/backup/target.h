@@ -1,11 +1,13 @@
 #pragma once
 /* Where a backup goes: a file that appears under its name when it is whole, or standard output. */
+#include "base/buffer.h"
 #include "base/error.h"
 #include "base/str.h"
 
 typedef struct BackupTarget {
         const char *path; /* borrowed; NULL: standard output */
         char *beside;     /* what the file is called until it is whole */
+        Buffer held;      /* for standard output, until it is whole: the store does not wait long for a slow pipe */
         int fd;
         uint64_t written;
 } BackupTarget;

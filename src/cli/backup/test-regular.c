@@ -1,4 +1,4 @@
-/* Which files of a folder a regular backup removes. */
+/* Where a backup goes, and which files of a folder a regular backup removes. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -78,6 +78,25 @@ static void test_only_earlier_backups_of_this_cluster_go(void **state) {
         assert_true(is_there("faering-a-20240101T000000Z.backup"));
 }
 
+/* A write to a pipe may block, and the store gives up on a backup whose reader waits. */
+static void test_standard_output_gets_nothing_until_the_backup_is_whole(void **state) {
+        _cleanup_backup_target_ BackupTarget target = BACKUP_TARGET_INIT;
+        char bytes[16] = "";
+        int ends[2];
+
+        (void)state;
+        assert_int_equal(pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
+        target.fd = ends[1]; /* in place of standard output */
+        assert_int_equal(backup_target_write(&target, slice_from("one "), NULL), 0);
+        assert_int_equal(backup_target_write(&target, slice_from("two"), NULL), 0);
+        assert_int_equal(read(ends[0], bytes, sizeof(bytes)), -1);
+        assert_int_equal(backup_target_finish(&target, NULL), 0);
+        assert_int_equal(read(ends[0], bytes, sizeof(bytes)), strlen("one two"));
+        assert_string_equal(bytes, "one two");
+        (void)close(ends[0]);
+        (void)close(ends[1]);
+}
+
 static int set_up(void **state) {
         (void)state;
         return mkdtemp(folder) ? 0 : -1;
@@ -92,6 +111,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_a_name_has_the_time),
                 cmocka_unit_test(test_only_earlier_backups_of_this_cluster_go),
+                cmocka_unit_test(test_standard_output_gets_nothing_until_the_backup_is_whole),
         };
 
         return cmocka_run_group_tests(tests, set_up, tear_down);
