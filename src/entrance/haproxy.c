@@ -332,6 +332,11 @@ static void write_frontend(Writer *writer, const char *thumbprint) {
          * date by then, so it hands the request to the new worker. No other request ends these rules without a route. */
         (void)buffer_append_string(to, "  default_backend successor\n"
                                        "  http-request allow if { stopping } secure\n");
+        /* When a service closes a connection without an answer, HAProxy does the same, and the visitor then repeats the
+         * request. It answers 502 only to the first request of an HTTP/1.1 connection. So an unsafe request (RFC 9110,
+         * section 9.2.1) takes the same hop, which has a connection for each request. */
+        (void)buffer_append_string(to, "  http-request allow if secure !{ so_name -m str successor }"
+                                       " !{ method GET HEAD OPTIONS }\n");
         /* RFC 8555, section 8.3: the answer is the token and the account's thumbprint, so any machine can give it, even
          * before it has heard of the name. */
         (void)buffer_printf(to,

@@ -4,12 +4,14 @@ import json
 import os
 import socket
 import ssl
+import struct
 import sys
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 KEY, ACCEPT = b"dGhlIHNhbXBsZSBub25jZQ==", b"s3pPLMBiTxaQ9kYGzzhZRbK+xOo="  # the pair of RFC 6455
+ORDERS = "/run/orders"
 CONTEXT = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 CONTEXT.check_hostname, CONTEXT.verify_mode = False, ssl.CERT_NONE
 
@@ -35,9 +37,23 @@ class Site(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         length = len(self.rfile.read(int(self.headers["Content-Length"] or 0)))
+        if self.path.startswith("/die/"):
+            self.die()
+            return
         body = json.dumps({"site": sys.argv[2], "machine": socket.gethostname(), "path": self.path, "length": length,
                            "headers": {name.lower(): ", ".join(self.headers.get_all(name)) for name in self.headers}}).encode()
         self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+
+    do_PUT = do_PATCH = do_DELETE = do_POST
+
+    def die(self) -> None:
+        """Notes the request as carried out, and ends the connection without an answer."""
+        with open(ORDERS, "a", encoding="utf-8") as orders:
+            orders.write(f"{self.path}\n")
+        if self.path.endswith("/reset"):
+            self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        os.close(self.connection.detach())
+        self.close_connection = True
 
 
 def connect(address: str, host: str) -> http.client.HTTPConnection:

@@ -1,7 +1,9 @@
 """The entrance on three local machines, with hand-written units and Pebble. src/entrance has the tests of its decisions."""
 import functools
+import itertools
 import json
 import os
+import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -34,6 +36,20 @@ def pebble_fixture(entrance: Entrance) -> Pebble:
 
 def problems(entrance: Entrance) -> str:
     return "\n".join(problem["text"] for problem in entrance.status()["problems"])
+
+
+def check_orders(entrance: Entrance, url: str, versions: tuple[str, ...], *options: str, sender: str = "m1") -> None:
+    """The site dies after it has read each request. That is the first of its connection, or follows one GET to each instance."""
+    script, paths = "", []
+    for version, method, before, end in itertools.product(versions, ("POST", "PUT", "PATCH", "DELETE"), (0, len(ALL)), ("close", "reset")):
+        common = ["-sk", "-m", "20", version, "--connect-to", f"::{address_of('m1')}:", "-o", "/dev/null", *options]
+        paths.append(f"die/{version}/{method}/{before}/{end}")
+        script += shlex.join(["curl", *[*common, url, "--next"] * before, *common, "-X", method, "-d", "item=1", "-w", "%{http_code} ",
+                              url + paths[-1]]) + " || true\n"
+    statuses = entrance.machines.sh(sender, script).split()
+    orders = "".join(entrance.machines.sh(machine, "touch /run/orders; cat /run/orders; rm /run/orders") for machine in ALL)
+    assert sorted(orders.split()) == sorted(f"/{path}" for path in paths)
+    assert statuses == ["502"] * len(paths)
 
 
 def test_nothing_is_written_before_a_name_is_published(entrance: Entrance) -> None:
@@ -76,10 +92,16 @@ def test_visitors_get_what_browsers_need(entrance: Entrance) -> None:
     for version in ("--http1.1", "--http2"):
         assert entrance.get(SHOP, version, "--data-binary", "@/root/large")["length"] == 40 << 20
     assert entrance.sh(f"python3 {SITE} stream {address_of('m1')} shop.test") == "first\n"
-    headers = entrance.get(SHOP, *FORGED, sender="m2")["headers"]
-    assert "203.0.113.9" not in str(headers)
-    assert [headers[f"x-{name}"] for name in ("forwarded-for", "real-ip", "forwarded-proto", "forwarded-host")] == [
-        address_of("m2"), address_of("m2"), "https", "shop.test"]
+    for method in ("GET", "POST"):
+        headers = entrance.get(SHOP, "-X", method, *FORGED, sender="m2")["headers"]
+        assert "203.0.113.9" not in str(headers)
+        assert [headers[f"x-{name}"] for name in ("forwarded-for", "real-ip", "forwarded-proto", "forwarded-host")] == [
+            address_of("m2"), address_of("m2"), "https", "shop.test"]
+    assert entrance.curl("http://shop.test/", "-d", "item=1")[0] == 308
+
+
+def test_an_unsafe_request_is_carried_out_once_when_the_service_dies(entrance: Entrance) -> None:
+    check_orders(entrance, SHOP, ("--http1.1", "--http2"))
 
 
 def test_the_longest_path_wins_by_whole_segments(entrance: Entrance) -> None:
@@ -107,6 +129,8 @@ def test_limits_hold_for_every_spelling_of_a_name(entrance: Entrance) -> None:
     entrance.wait(SHOP, status=401)
     assert "authorization" not in entrance.get(SHOP, "-u", "ann:pa ss:'#ä")["headers"]
     assert entrance.curl(SHOP, "-u", "ann:wrong")[0] == 401
+    assert entrance.curl(SHOP, "-d", "item=1")[0] == 401
+    assert entrance.curl(SHOP, "-u", "ann:pa ss:'#ä", "-d", "item=1", sender="m2")[0] == 403
     assert entrance.curl(SHOP, "-u", "ann:pa ss:'#ä", "-H", f"X-Forwarded-For: {address_of('m1')}", sender="m2")[0] == 403
     for host in ("SHOP.TEST", "shop.test.", "shop.test:443", "shop.test.:1", "shop.test:"):
         assert entrance.curl("https://only.test/", "-H", f"Host: {host}")[0] == 401, host
@@ -132,6 +156,8 @@ def test_only_trusted_proxies_can_name_the_visitor(entrance: Entrance) -> None:
     assert visitor("-H", "X-Forwarded-For: 203.0.113.9, unknown") == address_of("m2")
     assert visitor(*chain, "-H", "X-Forwarded-Proto: https", url="http://shop.test/") == "198.51.100.7"
     assert entrance.curl("http://shop.test/", "-H", "X-Forwarded-Proto: https", sender="m3")[0] == 308
+    assert visitor(*chain, "-d", "item=1") == "198.51.100.7" and visitor(*chain, "-d", "item=1", sender="m3") == address_of("m3")
+    check_orders(entrance, "http://shop.test/", ("--http1.1",), "-H", "X-Forwarded-Proto: https", sender="m2")
     entrance.sh("faering entrance set --proxy-protocol on")
     entrance.machines.write("m2", "/root/proxy.py", f"""import socket, ssl
 plain = socket.create_connection(("{address_of("m1")}", 443))
@@ -140,6 +166,7 @@ secure = ssl._create_unverified_context().wrap_socket(plain)
 secure.send(b"GET / HTTP/1.0\\r\\nHost: shop.test\\r\\nX-Forwarded-For: 203.0.113.9\\r\\n\\r\\n")
 print(secure.makefile().read())""")
     wait_for("its header is read", lambda: entrance.machines.sh("m2", "python3 /root/proxy.py"), lambda text: '"x-real-ip": "198.51.100.8"' in text)
+    assert visitor("--haproxy-protocol", *chain, "-d", "item=1") == "198.51.100.7"
     assert visitor(sender="m3") == address_of("m3") and entrance.curl(SHOP, "--haproxy-protocol", sender="m3")[0] == 0
     entrance.sh("faering entrance set --proxies none --proxy-protocol off")
 
