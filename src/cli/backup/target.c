@@ -72,7 +72,8 @@ static const char *name_of(const BackupTarget *target) {
 }
 
 int backup_target_write(BackupTarget *target, Slice bytes, Error *error) {
-        int r = target->path ? file_write_all(target->fd, bytes) : buffer_append(&target->held, bytes.data, bytes.length);
+        int r = target->path ? file_write_all(target->fd, bytes)
+                             : buffer_append(&target->held, bytes.data, bytes.length);
 
         target->written += bytes.length;
         return r < 0 ? error_set_errno(error, r, "cannot write %s", name_of(target)) : 0;

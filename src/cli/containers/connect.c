@@ -65,7 +65,7 @@ int containers_connect(ContainersGroup *group, Error *error) {
         }
         if (r < 0)
                 return r;
-        group->http = http_client_new(&group->loop,
-                                      &(HttpClientConfig){.tls = group->tls.context, .reuse_time = REUSE_SEC * USEC_PER_SEC});
+        group->http = http_client_new(
+                &group->loop, &(HttpClientConfig){.tls = group->tls.context, .reuse_time = REUSE_SEC * USEC_PER_SEC});
         return group->http ? 0 : -ENOMEM;
 }

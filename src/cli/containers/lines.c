@@ -129,13 +129,14 @@ static void send_piece(Lines *lines) {
 
         if (n > 0) {
                 lines->sent += (uint64_t)n;
-                (void)http_call_write(lines->call, (Slice){bytes, (size_t)n}); /* on_done() hears of a broken connection */
+                (void)http_call_write(lines->call, (Slice){bytes, (size_t)n}); /* on_done() hears of a failure */
         } else if (n == 0) {
                 lines->finished = true;
                 if (lines->announces)
                         announce(lines);
                 (void)http_call_finish(lines->call);
-        } else if (errno != EINTR && errno != EAGAIN) { /* without the body's end, the engine does not take a part for the whole */
+        } else if (errno != EINTR && errno != EAGAIN) {
+                /* Without the body's end, the engine does not take a part for the whole. */
                 cli_complain(lines->group->program, "cannot read the archive: %s", strerror(errno));
                 http_call_cancel(take_ptr(lines->call));
                 lines->done = lines->unreadable = true;
