@@ -7,10 +7,7 @@ project('faering', 'c',
 compiler = meson.get_compiler('c')
 fs = import('fs')
 
-add_project_arguments(
-  '-D_GNU_SOURCE',
-  '-DFAERING_VERSION="@0@"'.format(meson.project_version()),
-  language: 'c')
+add_project_arguments('-D_GNU_SOURCE', language: 'c')
 add_project_arguments(compiler.get_supported_arguments(
   '-Wshadow',
   '-Wstrict-prototypes',

@@ -23,6 +23,7 @@ base_sources = files(
   'wire.c',
   'words.c',
 )
+configure_file(input: 'version.h.in', output: 'version.h', configuration: {'VERSION': meson.project_version()})
 # Of a clone, git knows the commit; of an archive that git made, the file `commit`.
 base_commit = fs.read('commit').strip()
 base_sources += vcs_tag(command: ['git', '--git-dir=' + meson.project_source_root() / '.git', 'rev-parse', '--short=7', 'HEAD'],

@@ -6,6 +6,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/log.h"
+#include "base/version.h"
 #include "boot/session.h"
 #include "boot/settings.h"
 #include "boot/sources/find.h"

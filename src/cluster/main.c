@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "base/version.h"
 #include "cluster/join-server.h"
 #include "daemon/service-manager.h"
 #include "daemon/stop-signals.h"

@@ -9,6 +9,7 @@
 #include <openssl/pem.h>
 #include <sys/utsname.h>
 
+#include "base/version.h"
 #include "os/file.h"
 
 #define KEYS "/usr/share/faering/update-keys"

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "base/version.h"
 #include "update/disk.h"
 #include "update/services.h"
 #include "update/settings.h"

@@ -1,6 +1,7 @@
 /* What ends the first boot: final_message, a restart for the packages, and power_state. */
 #include <errno.h>
 
+#include "base/version.h"
 #include "boot/config/planner.h"
 #include "boot/config/shell.h"
 #include "boot/config/values.h"

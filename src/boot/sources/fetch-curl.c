@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/version.h"
 #include "boot/sources/fetch.h"
 
 enum { POLL_MSEC = 1000 };

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/unit-clients.h"
+#include "base/version.h"
 
 const Verb containers_verbs[] = {
         {"run", "IMAGE [COMMAND…]", "create and run a container", containers_verb_run,

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/version.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/human.h"
 #include "cli/containers/show.h"

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "base/version.h"
 #include "cli/fleet/context.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/ssh.h"

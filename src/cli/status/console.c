@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/encode.h"
+#include "base/version.h"
 #include "boot/config/late.h"
 #include "boot/session.h"
 #include "cli/context/context.h"

@@ -6,6 +6,8 @@
 
 #include <errno.h>
 
+#include "base/version.h"
+
 #define OLD_PROGRAM "etcdctl"
 
 /* ---- help ---- */

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/suggest.h"
+#include "base/version.h"
 #include "cli/store/etcdctl.h"
 
 #define AT(member) offsetof(StoreGroup, member)

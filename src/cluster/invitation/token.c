@@ -7,6 +7,7 @@
 
 #include "base/crc32c.h"
 #include "base/encode.h"
+#include "base/version.h"
 
 #define PREFIX "FJ1-"
 

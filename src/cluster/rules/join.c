@@ -7,6 +7,7 @@
 
 #include "base/encode.h"
 #include "base/json-write.h"
+#include "base/version.h"
 
 const uint16_t join_ports[5] = {FLEET_PORT, PEER_PORT, CLIENT_PORT, JOIN_PORT, IMAGES_PORT};
 

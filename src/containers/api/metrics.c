@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/metrics-text.h"
+#include "base/version.h"
 #include "containers/api/handlers.h"
 #include "containers/engine/usage.h"
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/version.h"
 #include "containers/api/handlers.h"
 #include "containers/api/info-registries.h"
 #include "containers/image/manifest.h"

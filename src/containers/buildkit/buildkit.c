@@ -1,6 +1,7 @@
 /* Connections, and which method is done where. */
 #include "containers/buildkit/buildkit.h"
 
+#include "base/version.h"
 #include "containers/build/mounts.h"
 #include "containers/buildkit/cache-calls.h"
 #include "containers/buildkit/internal.h"

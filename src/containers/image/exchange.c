@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/version.h"
 #include "containers/image/libcurl.h"
 
 enum {

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "base/version.h"
 #include "containers/image/download.h"
 #include "containers/image/image-changes.h"
 #include "containers/image/layer.h"

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "base/version.h"
 #include "fleet/api/applications.h"
 #include "fleet/api/copies.h"
 #include "fleet/api/engine-tunnel.h"

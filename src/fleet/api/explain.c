@@ -1,6 +1,8 @@
 /* explain: for every machine, why the unit may run there or not; status: what this daemon is about. */
 #include "fleet/api/volume-waits.h"
 
+#include "base/version.h"
+
 static void write_verdict(JsonWriter *json, const PictureUnit *unit, const MachineVerdict *verdict) {
         bool here = unit->requirements->global ? verdict->n_obstacles == 0 : unit->target == verdict->machine;
 

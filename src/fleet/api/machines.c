@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <jansson.h>
 
+#include "base/version.h"
 #include "fleet/api/handlers.h"
 #include "fleet/api/json-shape.h"
 

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "base/metrics-text.h"
+#include "base/version.h"
 #include "fleet/api/metrics.h"
 
 static const char *const active_words[] = {"active", "activating", "deactivating", "failed", "inactive", "reloading"};

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "base/version.h"
+
 typedef struct Served {
         FleetApi *api;
         HttpRequest *request; /* NULL: the client has gone, and the job goes on without it */

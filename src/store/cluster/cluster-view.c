@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/json-write.h"
+#include "base/version.h"
 
 enum { ID_DIGITS = 16 };
 
