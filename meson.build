@@ -1,5 +1,6 @@
+# The first line of debian/changelog is the only place that has the version.
 project('faering', 'c',
-  version: '0.2.0',
+  version: run_command('sed', '-n', '1s/^faering (\\(.*\\)).*/\\1/p', files('debian/changelog'), check: true).stdout().strip(),
   license: 'Apache-2.0',
   meson_version: '>=1.0.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'werror=true', 'b_ndebug=false', 'buildtype=debugoptimized'])

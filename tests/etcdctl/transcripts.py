@@ -83,7 +83,7 @@ class Player:
         text = re.sub(r'(ETCD_INITIAL_CLUSTER=")(.*)(?=")', lambda found: found[1] + ",".join(sorted(found[2].split(","))), text)
         text = re.sub(r'"expiration":"[^"]*"', '"expiration":"TIME"', text)
         text = re.sub(r'("ttl":|TTL: )(\d{2,})', lambda found: f"{found[1]}{(int(found[2]) + 5) // 10 * 10}", text)
-        text = re.sub(r"(etcdctl version: |VERSION:\n   )[\d.]+", r"\1VERSION", text)
+        text = re.sub(r"(etcdctl version: |VERSION:\n   )\d\S*", r"\1VERSION", text)
         text = re.sub(r"\[?\b[0-9a-f]{15,16}\b\]?", lambda found: found[0].replace(found[0].strip("[]"), "OTHER-ID"), text)
         return text
 

@@ -13,7 +13,7 @@ from hostimage.common import ROOT, run
 from hostimage.kept import keep
 from roots import KEPT, Root, debian_root
 
-RELEASED = "1e49889"
+RELEASED = "2f994627"
 NAMES = ["faering", "faering-docker", "faering-etcdctl"]
 
 

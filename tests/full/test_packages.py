@@ -10,10 +10,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from debian_hosts import DebianHost, DebianHosts
+from debian_hosts import APT_SECONDS, DebianHost, DebianHosts
 from debs import NAMES, RELEASED, deb, packages_of, root_for
 from hostimage.common import ROOT, run
 from hosts import import_image, needs_hosts, wait_until
+from pages import all_blocks
 
 pytestmark = needs_hosts
 
@@ -67,10 +68,10 @@ def install(host: DebianHost, repository: str) -> None:
 
 
 def upgrade(host: DebianHost) -> None:
-    """The version may still be that of the release. So apt forgets the release's files, and is told to install again."""
-    host.sh("rm /etc/apt/sources.list.d/faering.list")
-    host.apt("update")
-    host.apt(f"install --reinstall {' '.join(f'/new/{name}_*.deb' for name in NAMES)}")
+    """With the manual's command, word for word. The reader answers apt's question."""
+    command = next(all_blocks("upgrade")).commands()[0].text
+    done = host.run("sh", "-c", f"cd /new; {command}", input="y\n", timeout=APT_SECONDS)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def daemons_running(host: DebianHost) -> list[str]:
@@ -158,6 +159,8 @@ def test_the_files_are_replaced_and_the_daemons_run_them(hosts: DebianHosts, upg
             installed = host.path(f"/usr/sbin/{name}").stat().st_ino
             assert installed != before.programs[name]
             wait_until(f"{name} on {host.name} runs the new file", functools.partial(runs_inode, host, name, installed))
+        version = host.ok("faering", "--version").split()[1]
+        assert host.ok("dpkg-query", "--show", "--showformat=${Version} ", *NAMES).split() == [version] * len(NAMES)
         assert host.failed_units() == "" and host.ok("dpkg", "--audit") == ""
 
 

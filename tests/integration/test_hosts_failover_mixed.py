@@ -22,7 +22,8 @@ def test_an_engine_that_fell_back_starts_nothing_that_still_stops(released: Path
             boot(host, released)
             cluster.wait_whole()
             assert failover_of(host, new) == ""
-        wait_until("status names both versions", lambda: "different versions: 0.2.0 on h1, h2; 0.2.0+" in new.ok("faering", "status"))
+        version = new.ok("faering", "--version").split()[1]
+        wait_until("status names both versions", lambda: f"different versions: 0.2.0 on h1, h2; {version}+" in new.ok("faering", "status"))
         cluster.start_on(new, {"plain": PLAIN, "once": ONCE})
         new.cut()
         for unit in ("once", "plain"):
