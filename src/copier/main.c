@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/prctl.h>
 
+#include "base/log.h"
 #include "copier/archive-job.h"
 #include "copier/clear.h"
 #include "copier/intake.h"
@@ -75,6 +76,7 @@ int main(int argc, char **argv) {
         Error error = ERROR_NONE;
         int r;
 
+        log_init("faering-copy", LOG_LEVEL_INFO);
         (void)signal(SIGPIPE, SIG_IGN);
         r = job_read(&job, &error) ?: is_shell ? be_remote_shell(&job, argc, argv, &error) : do_job(&job, &error);
         if (r >= 0)

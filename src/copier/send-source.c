@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "base/log.h"
 #include "copier/child.h"
 #include "copier/send.h"
 #include "copier/shelf.h"
@@ -17,9 +18,10 @@ static const char *stored_copy(const Sender *sender) {
         return sender_makes_copy(sender) ? "" : field_text(sender->job->json, "copy");
 }
 
+/* What a command prints may hold a password. It goes only to the log, since the warning goes to the store and to receivers. */
 void sender_run_hooks(const Job *job, Buffer *warning) {
         _cleanup_close_ int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-        const char *unit;
+        const char *host = field_text(job->json, "hostname"), *unit;
         json_t *command;
 
         json_object_foreach (json_object_get(job->json, "hooks"), unit, command) {
@@ -32,12 +34,17 @@ void sender_run_hooks(const Job *job, Buffer *warning) {
                                      .input = nothing,
                                      .deadline = clock_monotonic() + HOOK_SEC * USEC_PER_SEC},
                         &said);
+                if (r > 0)
+                        log_warning("the command before the copy for %s has ended with status %d: %s", unit, r,
+                                    *said.text ? said.text : "it has printed nothing");
                 if (r == 0 || buffer_length(warning) > 0)
                         continue;
                 (void)buffer_printf(warning, "the command before the copy for %s ", unit);
                 if (r > 0)
-                        (void)buffer_printf(warning, "has ended with status %d%s%s", r, *said.text ? ": " : "",
-                                            said.text);
+                        (void)buffer_printf(
+                                warning,
+                                "has ended with status %d; \"journalctl -u faering-fleet\" on %s shows its output", r,
+                                *host ? host : "its machine");
                 else
                         (void)buffer_append_string(warning,
                                                    r == -ETIMEDOUT ? "has not ended within an hour" : said.text);

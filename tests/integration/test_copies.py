@@ -178,9 +178,10 @@ def test_the_command_before_a_copy_runs_first_and_its_failure_is_a_warning(site:
         assert (site.stored(first, "/srv/dumped") / "dump").read_text() == "seed\n" and not first["warning"]
         assert (site.stored(first, "/srv/dumped") / "name").read_text() == "dumped.service\n"
         (top / "seed").unlink()
-        assert "No such file" in site.faering("volume copy /srv/dumped")
-        for words in ("volume copies /srv/dumped", "volume list", "status"):
-            assert "dumped.service has ended with status 1: cat: /srv/dumped/seed: No such file" in site.faering(words), words
+        for words in ("volume copy /srv/dumped", "volume copies /srv/dumped", "volume list", "status"):
+            said = site.faering(words)
+            assert 'dumped.service has ended with status 1; "journalctl -u faering-fleet" on m1' in said and "No such file" not in said, words
+        assert "status 1: cat: /srv/dumped/seed: No such file" in site.machines.sh("m1", "cat /run/faering/init/logs/faering-fleet*")
         site.faering("fleet stop dumped")
         assert not site.copy("/srv/dumped")["warning"]
 

@@ -112,12 +112,14 @@ def test_before_copy_runs_in_the_container_and_stays_secret(three: Machines) -> 
         copy = rows(app)["copy"]
         assert three.sh(copy["hostname"], f"cat /var/lib/faering/fleet/copies/{copy['id']}/data/dump_rows/dump") == f"it's 100%n 1 {SECRET}\n"
 
-        app.services["db"]["x-faering"] = {"before_copy": ["false"], "copy_keep": "1d"}
+        app.services["db"]["x-faering"] = {"before_copy": [f"PASSWORD={SECRET}", "dump"], "copy_keep": "1d"}
         output += app.deploy() + app.app("diff")
         assert "  db: before_copy\n" in output and "  db: copy_keep (new)\n" in output and SECRET not in output
-        assert three.sh("m1", grep_for(SECRET, "/var/lib/faering/store")) == ""
         three.sh("m1", "faering volume copy dump_rows")
         wait_for("the failure is reported", lambda: "the command before the copy" in rows(app)["copyProblem"])
+        assert SECRET not in three.sh("m1", "faering status --all; faering events")
+        assert three.sh("m1", grep_for(SECRET, "/var/lib/faering/store")) == ""
+        assert three.sh(app.home("db"), grep_for(SECRET, "/run/faering/init/logs")) != ""
 
 
 @needs_root
