@@ -86,7 +86,7 @@ static json_t *convert_scalar(Loader *l, const ConfigNode *node, Place *place) {
         }
         if (strlen(node->text.data) != node->text.length || !(value = json_stringn(node->text.data, node->text.length)))
                 return model_text(l, mark(l, place->file, place->line, place->column), node->text);
-        return variables_substitute(l, model_adopt(l, value, place), &(Lookup){{l->variables}});
+        return variables_substitute(l, model_adopt(l, value, place), &(Lookup){.layers = {l->variables}});
 }
 
 static bool has_tag(const ConfigNode *node, const char *tag) {

@@ -124,6 +124,7 @@ void document_reset(Loader *l, json_t *model, json_t *resets);
 /* Objects in which a variable is looked up, in this order. */
 typedef struct Lookup {
         const json_t *layers[3];
+        Slice key; /* in a file like .env: the variable whose value is being read */
 } Lookup;
 
 json_t *variables_substitute(Loader *l, json_t *text, const Lookup *lookup);

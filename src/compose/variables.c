@@ -4,6 +4,8 @@
 #include "compose/loader.h"
 
 #define BLANKS " \t\v\f\r"
+#define BEGINS_UNSET                                                                                                   \
+        "begins the name of a variable that is not set, so both are left out: write \"$$\" for a dollar sign"
 
 typedef struct Substitution {
         Loader *loader;
@@ -47,21 +49,18 @@ static const char *find_closing_brace(const char *at, const char *end) {
         return last;
 }
 
+/* In "PA$SWORD" the name is a part of the password. So a name is shown only if it stands in braces in a Compose file. */
 static void append_variable(Substitution *s, Slice name, bool braced) {
         const char *value = look_up(s->lookup, name);
-        bool lower = false;
+        const Slice key = s->lookup->key;
 
-        if (value) {
+        if (value)
                 (void)buffer_append_string(&s->result, value);
-                return;
-        }
-        /* In "pa$sword" the name is a part of the password. */
-        for (size_t i = 0; i < name.length; i++)
-                lower |= islower((unsigned char)name.data[i]) != 0;
-        if (lower && !braced)
-                loader_warn(s->loader, s->node,
-                            "a \"$\" here begins the name of a variable that is not set, so both "
-                            "are left out: write \"$$\" for a dollar sign");
+        else if (key.data)
+                loader_warn(s->loader, s->node, "a \"$\" in the value of %.*s " BEGINS_UNSET, (int)key.length,
+                            key.data);
+        else if (!braced)
+                loader_warn(s->loader, s->node, "a \"$\" here " BEGINS_UNSET);
         else
                 loader_warn(s->loader, s->node, "the variable %.*s is not set, so it is empty", (int)name.length,
                             name.data);
@@ -87,6 +86,10 @@ static const char *substitute_braced(Substitution *s, const char *at, const char
         set = value && (!colon || value[0]);
         if (sign == close)
                 append_variable(s, name, true);
+        else if (*sign == '?' && !set && s->lookup->key.data)
+                loader_fail(s->loader, s->node,
+                            "a variable in the value of %.*s needs a value, in .env or in the shell",
+                            (int)s->lookup->key.length, s->lookup->key.data);
         else if (*sign == '?' && !set)
                 loader_fail(s->loader, s->node, "the variable %.*s needs a value, in .env or in the shell%s%.*s",
                             (int)name.length, name.data, close > sign + 1 ? ": " : "", (int)(close - sign - 1),
@@ -225,8 +228,11 @@ static const char *read_statement(Loader *l, const json_t *where, const char *at
                 end = strchrnul(at, '\n');
                 value = model_text(l, where, (Slice){at, (size_t)(end - at) - (end[-1] == '\r')});
         } else {
+                Lookup own = *lookup;
+
+                own.key = name;
                 end++;
-                value = read_value(l, where, &end, lookup);
+                value = read_value(l, where, &end, &own);
         }
         if (value)
                 model_put(l, into, text_of(model_text(l, where, name)), value);
@@ -237,7 +243,7 @@ void variables_read(Loader *l, const json_t *path, bool optional, bool raw, cons
                     json_t *into) {
         _cleanup_buffer_ Buffer file = BUFFER_INIT;
         const json_t *start = file_load(l, path, optional, &file);
-        const Lookup lookup = {{first, second, into}};
+        const Lookup lookup = {.layers = {first, second, into}};
         const char *text = buffer_string(&file), *at = text, *counted = text;
         Place place = *model_place(l, start);
 

@@ -361,8 +361,9 @@ static int take_alias(Reader *reader, const yaml_event_t *event) {
 
         if (wants_key(reader))
                 return refuse(reader, line, "the key of a mapping must be plain text");
-        if (!node)
-                return error_set(reader->error, -EINVAL, "line %u: unknown anchor '%s' referenced", line, name);
+        if (!node) /* the name may be a password that begins with "*" */
+                return refuse(reader, line,
+                              "unknown anchor: define it first, or put text that begins with \"*\" in quotes");
         if (!node->complete)
                 return error_set(reader->error, -EINVAL, "line %u: anchor '%s' value contains itself", line, name);
         return count_nodes(reader, node->weight, line)
