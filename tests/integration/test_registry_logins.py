@@ -123,7 +123,8 @@ def test_proxies_go_to_containers_and_builds(docker: Client) -> None:
 
 @OURS
 @pytest.mark.parametrize("text, words", [('{"credsStore": "absent"}', "docker-credential-absent is not in $PATH"), ('{"credsStore": "test"}', "no profile"),
-                                         ('{"auths": ', "config.json is damaged in line 1")])
+                                         ('{"auths": ', "config.json is damaged in line 1"),
+                                         ('{"auths": {"a": {"auth": hush}}}', "line 1, column 29: it is not JSON. Correct")])
 def test_what_cannot_be_read_is_said_and_never_overwritten(docker: Client, registry: ScriptedRegistry, text: str, words: str) -> None:
     docker.file.write_text(text)
     del docker.environment["PROFILE"]

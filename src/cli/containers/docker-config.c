@@ -36,9 +36,13 @@ int docker_config_read(json_t **ret, Error *error) {
         config = slice_trim(buffer_slice(&text)).length == 0
                          ? json_object()
                          : json_loadb(buffer_data(&text), buffer_length(&text), 0, &where);
+        if (!config) /* jansson's text would quote the place, which may be a password */
+                return error_set(error, -EBADMSG,
+                                 "%s is damaged in line %d, column %d: it is not JSON. Correct or remove it", path,
+                                 where.line, where.column);
         if (!json_is_object(config))
-                return error_set(error, -EBADMSG, "%s is damaged in line %d: %s. Correct or remove it", path,
-                                 config ? 1 : where.line, config ? "it is not an object" : where.text);
+                return error_set(error, -EBADMSG, "%s is damaged in line 1: it is not an object. Correct or remove it",
+                                 path);
         *ret = take_ptr(config);
         return 0;
 }
