@@ -38,7 +38,9 @@ int registry_config_load_file(const char *path, json_t **ret, Error *error) {
         if (slice_trim(buffer_slice(&text)).length == 0)
                 return (*ret = json_object()) ? 0 : -ENOMEM;
         *ret = json_loadb(buffer_data(&text), buffer_length(&text), 0, &where);
-        return *ret ? 0 : error_set(error, -EBADMSG, "%s is not JSON: line %d: %s", path, where.line, where.text);
+        /* jansson's text would quote the place, which may be a proxy's password. */
+        return *ret ? 0
+                    : error_set(error, -EBADMSG, "%s is not JSON: line %d, column %d", path, where.line, where.column);
 }
 
 /* What is no list, or no string, becomes an entry that registry_config_check() names. */
