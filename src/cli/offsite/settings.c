@@ -10,6 +10,7 @@
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 #define REPOSITORY "RESTIC_REPOSITORY"
 #define PASSWORD "RESTIC_PASSWORD"
+#define URL_REFUSED "parse \"http" /* how Go begins to quote a URL that it cannot read */
 
 enum { SECRET_MIN = 8 };
 
@@ -89,9 +90,9 @@ static Slice password_in(const char *repository) {
 
 /*
  * How long the longest secret is with which the text begins. A short one counts only as the password of a URL: elsewhere it
- * is part of some word, and the stars would give it away.
+ * is part of some word, and the stars would give it away. A text that was cut may end within a secret.
  */
-static size_t secret_at(const json_t *variables, const char *text, bool after_colon) {
+static size_t secret_at(const json_t *variables, const char *text, bool after_colon, bool is_cut) {
         size_t longest = 0;
         const json_t *value;
         const char *name;
@@ -104,6 +105,8 @@ static size_t secret_at(const json_t *variables, const char *text, bool after_co
                 else if (!strstr(name, "PASS") && !strstr(name, "SECRET") && !strstr(name, "KEY") &&
                          !strstr(name, "TOKEN") && !strstr(name, "SAS"))
                         continue;
+                if (is_cut && strlen(text) <= secret.length && strncmp(text, secret.data, strlen(text)) == 0)
+                        return strlen(text);
                 if (strncmp(text, secret.data, secret.length) == 0 &&
                     (secret.length >= SECRET_MIN || (after_colon && text[secret.length] == '@')))
                         longest = max_of(longest, secret.length);
@@ -113,10 +116,16 @@ static size_t secret_at(const json_t *variables, const char *text, bool after_co
 
 char *offsite_redact(const json_t *variables, const char *text) {
         _cleanup_buffer_ Buffer result = BUFFER_INIT;
+        const bool is_cut = strlen(text) == ERROR_TEXT_MAX - 1;
 
         for (const char *start = text; *text;) {
-                const size_t length = secret_at(variables, text, text > start && text[-1] == ':');
+                const size_t length = secret_at(variables, text, text > start && text[-1] == ':', is_cut);
 
+                if (str_starts_with(text, URL_REFUSED)) { /* the rest has pieces of the password, in other spellings */
+                        (void)buffer_append_string(&result, "the URL is not valid. Check its port, and write signs in "
+                                                            "its password as %XX, such as %2F for \"/\"");
+                        break;
+                }
                 (void)(length > 0 ? buffer_append_string(&result, "***") : buffer_append_byte(&result, *text));
                 text += length ?: 1;
         }

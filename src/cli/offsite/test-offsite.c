@@ -50,6 +50,23 @@ static void test_secrets_are_taken_out_of_messages(void **state) {
         assert_string_equal(text, "https://me:***@host:80/a in eu: ***, ***");
 }
 
+static void test_no_piece_of_a_password_stays_in_a_message(void **state) {
+        json_auto_t *variables = json_pack("{s:s, s:s}", "RESTIC_REPOSITORY", "rest:https://me:hush/more@host/a",
+                                           "AWS_SECRET_ACCESS_KEY", "hush-and-more");
+        _cleanup_free_ char *refused = NULL, *cut = NULL;
+        Error said;
+
+        (void)state;
+        refused =
+                offsite_redact(variables, "url.Parse: parse \"https://me:hush/more@host/a/\": invalid port \":hush\"");
+        assert_non_null(strstr(refused, "url.Parse: the URL is not valid"));
+        assert_null(strstr(refused, "hush"));
+
+        (void)error_set(&said, 0, "%*s%s", ERROR_TEXT_MAX - 1 - (int)strlen("hush-"), "", "hush-and-more");
+        cut = offsite_redact(variables, said.text);
+        assert_string_equal(cut + strspn(cut, " "), "***");
+}
+
 /* ---- snapshots ---- */
 
 /* Adds what restic would list after it has saved such a snapshot. Its ID is its place in `listed`. */
@@ -210,6 +227,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_bad_variables_are_refused_without_their_values),
                 cmocka_unit_test(test_secrets_are_taken_out_of_messages),
+                cmocka_unit_test(test_no_piece_of_a_password_stays_in_a_message),
                 cmocka_unit_test(test_a_snapshot_is_found_by_its_volume_and_time),
                 cmocka_unit_test(test_hours_are_kept_for_a_day_and_days_for_the_set_time),
                 cmocka_unit_test(test_a_copy_stays_for_each_of_its_volumes),
