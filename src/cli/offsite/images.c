@@ -115,6 +115,8 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char
         if (r < 0)
                 return r;
         missing = count_missing(&offsite->restic, &images, false);
+        if (missing == 0 && images.length > 0)
+                printf("The cluster has all built images, so those in the repository were not read.\n");
         if (missing == 0)
                 return 0;
         snapshot = snapshots_find(snapshots, "images", digest, INT64_MAX)

@@ -24,6 +24,13 @@
 
 enum { NOTICE_SEC = 30, LOOK_MSEC = 250 };
 
+/* What "restore" has done for a copy. */
+typedef enum Outcome {
+        OUTCOME_RESTORED,
+        OUTCOME_READ,   /* the cluster has the copy, and the repository's is whole */
+        OUTCOME_UNREAD, /* the cluster has the copy */
+} Outcome;
+
 typedef struct Reading {
         Offsite offsite;
         StringList arguments;
@@ -306,8 +313,6 @@ static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, c
         json_auto_t *manifest = NULL;
         int r;
 
-        if (is_listed(all, snapshot, id) || faccessat(copies, id, F_OK, 0) == 0)
-                return 0;
         r = clear_stage(error) ?: restic_restore(&reading->offsite.restic, cli_text(snapshot, "id"), STAGE, error);
         if (r < 0)
                 return error_prefix(error, r, "cannot restore the copy %s", original);
@@ -320,6 +325,19 @@ static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, c
                 return r;
         if (syncfs(copies) < 0 || renameat(AT_FDCWD, STAGE, copies, id) < 0 || fsync(copies) < 0)
                 return error_set_errno(error, -errno, "cannot put the copy %s into " OFFSITE_COPIES, id);
+        return 0;
+}
+
+/* Reads all data of a snapshot and keeps none, so it needs no room. restic checks each piece against its digest. */
+static int read_through(const Reading *reading, const json_t *snapshot, Error *error) {
+        const char *const words[] = {"dump", "--no-lock", "--quiet", cli_text(snapshot, "id"), "/", NULL};
+        const int r = restic_run(&reading->offsite.restic, words, NULL, (ResticOutput){0}, error);
+
+        if (r < 0)
+                return error_prefix(error, r,
+                                    "the cluster still has the copy %s, but it cannot be read from the repository "
+                                    "(\"restic check --read-data\" finds what is damaged)",
+                                    cli_text(snapshot, "copy"));
         return 0;
 }
 
@@ -354,15 +372,23 @@ static int print_command(const json_t *volume, const char *name, const char *id)
 }
 
 /* One command takes all volumes that the cluster has. Each that it lacks needs its own, and comes back only if it was named. */
-static int announce(const Reading *reading, json_t *all, const json_t *snapshot, const char *id) {
+static int announce(const Reading *reading, json_t *all, const json_t *snapshot, const char *id, Outcome outcome) {
+        static const struct {
+                const char *before, *after;
+        } words[] = {
+                [OUTCOME_RESTORED] = {"Restored", ""},
+                [OUTCOME_READ] = {"The cluster still has", " The repository's was read, and is whole."},
+                [OUTCOME_UNREAD] = {"The cluster still has",
+                                    " The repository's was not read; name the volume for that."},
+        };
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         bool has_printed = false;
         const json_t *value;
         const char *name;
 
         copies_join(json_object_get(snapshot, "volumes"), &volumes);
-        printf("Restored the copy of %s from %s, which is %s old. To start from it:\n", text_of(&volumes),
-               time_of(snapshot).text, age_of(snapshot).text);
+        printf("%s the copy of %s from %s, which is %s old.%s To start from it:\n", words[outcome].before,
+               text_of(&volumes), time_of(snapshot).text, age_of(snapshot).text, words[outcome].after);
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
                 const json_t *volume = fleet_find_volume(all, name);
                 const bool is_wanted = reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name)
@@ -384,11 +410,23 @@ static int bring_back(Reading *reading, json_t *all, const json_t *snapshot, int
         const bool is_same =
                 continues_history(all, snapshot) || (find_volume(all, snapshot) && is_listed(all, snapshot, original));
         _cleanup_free_ char *id = str_printf("%.55s%s", original, is_same ? "" : "-offsite");
-        const int r = id ? restore_copy(reading, all, snapshot, id, copies, error) : -ENOMEM;
+        Outcome outcome = OUTCOME_UNREAD;
+        int r = 0;
 
+        if (!id)
+                return -ENOMEM;
+        /* Whoever names a volume may be trying the backup. Without names the cluster waits for its data, and time counts. */
+        if (!is_listed(all, snapshot, id) && faccessat(copies, id, F_OK, 0) < 0) {
+                outcome = OUTCOME_RESTORED;
+                r = restore_copy(reading, all, snapshot, id, copies, error);
+        } else if (reading->arguments.length > 0) {
+                outcome = OUTCOME_READ;
+                r = read_through(reading, snapshot, error);
+        }
         if (r < 0)
                 return r;
-        return wait_until_listed(reading->offsite.group, snapshot, id, error) ?: announce(reading, all, snapshot, id);
+        return wait_until_listed(reading->offsite.group, snapshot, id, error)
+                       ?: announce(reading, all, snapshot, id, outcome);
 }
 
 static int restore_chosen(Reading *reading, json_t *all, json_t *chosen, int copies, Error *error) {
