@@ -19,6 +19,7 @@ from pages import all_blocks
 pytestmark = needs_hosts
 
 DAEMONS = ["faering-store", "faering-containers", "faering-fleet"]
+OTHERS = {"faering-join": "/usr/sbin/faering-join", "faering-keeper": "/usr/bin/faering", "faering-offsite": "/usr/bin/faering"}
 UNITS = {
     "everywhere.service": "[Service]\nExecStart=/bin/sleep 100000\n[X-Fleet]\nGlobal=true\n",
     "boxed@.service": "[Unit]\nRequires=docker.service\nAfter=docker.service\n"
@@ -83,13 +84,13 @@ def join(host: DebianHost, voter: DebianHost) -> None:
 
 
 def wait_whole(hosts: DebianHosts) -> None:
-    """Three voters answer, and each host runs its two units."""
+    """Three voters answer, and each host runs its two units and the off-site service."""
     def voters() -> bool:
         done = hosts[0].run("faering", "cluster", "status")
         return done.returncode == 0 and len(re.findall(r" (?:leader|voter) +answers", done.stdout)) == 3
 
     wait_until("all three vote", voters)
-    wait_until("all units run", lambda: hosts[0].run("fleetctl", "list-units", "--no-legend", "--fields=sub").stdout.split() == ["running"] * 6)
+    wait_until("all units run", lambda: hosts[0].run("fleetctl", "list-units", "--no-legend", "--fields=sub").stdout.split() == ["running"] * 9)
 
 
 def acknowledged(host: DebianHost) -> list[str]:
@@ -110,7 +111,8 @@ def new_packages() -> Path:
 @pytest.fixture(name="hosts", scope="module")
 def old_cluster(tmp_path_factory: pytest.TempPathFactory, new: Path) -> Iterator[DebianHosts]:
     old = packages_of(RELEASED)
-    with DebianHosts(tmp_path_factory.mktemp("packages"), 3, root_for([old, new], ["busybox-static"]), {"/old": old, "/new": new}) as hosts:
+    binds = {"/old": old, "/new": new, "/mnt/offsite": tmp_path_factory.mktemp("offsite")}
+    with DebianHosts(tmp_path_factory.mktemp("packages"), 3, root_for([old, new], ["busybox-static", "restic"]), binds) as hosts:
         hosts.power_on()
         for host in hosts:
             install(host, "/old")
@@ -123,10 +125,13 @@ def old_cluster(tmp_path_factory: pytest.TempPathFactory, new: Path) -> Iterator
             host.sh("docker run --rm -v data:/data bb sh -c 'echo kept >/data/note'; docker run -d --init --name plain -v data:/data bb sleep 100000")
         for name, text in UNITS.items():
             first.write(f"/root/{name}", text)
+        first.write("/root/offsite.env", "RESTIC_REPOSITORY=/mnt/offsite\nRESTIC_PASSWORD=only-for-this-test\n")
+        first.sh("cd /root; echo open sesame >phrase; faering offsite set offsite.env --passphrase-file phrase")
         first.sh("cd /root; fleetctl submit boxed@.service; fleetctl start --no-block everywhere.service boxed@1 boxed@2 boxed@3")
         wait_whole(hosts)
         for host in hosts:
             wait_until("the unit's container runs", lambda host=host: "sleep 100000" in host.run("docker", "top", "boxed").stdout)
+            wait_until("the off-site service runs", functools.partial(host.is_active, "faering-offsite"))
         yield hosts
 
 
@@ -159,6 +164,8 @@ def test_the_files_are_replaced_and_the_daemons_run_them(hosts: DebianHosts, upg
             installed = host.path(f"/usr/sbin/{name}").stat().st_ino
             assert installed != before.programs[name]
             wait_until(f"{name} on {host.name} runs the new file", functools.partial(runs_inode, host, name, installed))
+        for name, program in OTHERS.items():
+            assert runs_inode(host, name, host.path(program).stat().st_ino), name
         version = host.ok("faering", "--version").split()[1]
         assert host.ok("dpkg-query", "--show", "--showformat=${Version} ", *NAMES).split() == [version] * len(NAMES)
         assert host.failed_units() == "" and host.ok("dpkg", "--audit") == ""

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from hosts import Host, Hosts, needs_hosts, wait_until
 from pages import Command, HostsReader
+from stores import ROOT
 
 pytestmark = [needs_hosts, pytest.mark.skipif(not shutil.which("restic"), reason="needs restic"), pytest.mark.in_order]
 
@@ -35,6 +36,14 @@ python3 -c "import os; print(sorted((name, os.getxattr('table', name)) for name 
 # It stands in for the image of Docker Hub, which the hosts cannot reach.
 INTO_CONTAINER = """mkdir -p /tmp/restic/tmp; cp --parents -L /usr/bin/restic $(ldd /usr/bin/restic | grep -o '/[^ ]*') /tmp/restic
 tar -C /tmp/restic -c . | docker import - restic/restic:0.18.0; rm -r /tmp/restic /usr/bin/restic"""
+# It comes before restic in the search path. Its first backup takes a lock in the repository, and never ends.
+STALLING = """#!/bin/sh
+if [ "$2" = backup ]; then
+    rm /usr/sbin/restic
+    sleep infinity | /usr/bin/restic --no-cache backup --stdin
+fi
+exec /usr/bin/restic "$@"
+"""
 
 
 def volumes(host: Host) -> dict[str, dict]:
@@ -109,6 +118,43 @@ def test_a_failure_needs_attention_and_bad_settings_change_nothing(hosts: Hosts)
     (repository / "away").rename(repository / "config")
     host.ok("faering", "offsite", "run")
     assert problems(host) == []
+
+
+def test_an_upgrade_restarts_the_service_and_its_run_begins_again(hosts: Hosts) -> None:
+    host, locks = hosts[3], hosts.binds["/mnt/offsite"] / "shop/locks"
+    host.write("/usr/sbin/restic", STALLING, 0o755)
+    host.sh("faering volume copy shop_rows; faering offsite run --no-block")
+    wait_until("it saves", lambda: not host.path("/usr/sbin/restic").exists() and host.run("pgrep", "-f", "backup --stdin").returncode == 0
+               and any(locks.iterdir()))
+    before, copy = host.show("faering-offsite", "InvocationID"), volumes(host)["shop_rows"]["copy"]["id"]
+    host.write("/root/postinst", (ROOT / "debian/faering.postinst").read_text())
+    host.ok("sh", "/root/postinst", "configure", "0.2.0")
+    assert host.show("faering-offsite", "InvocationID") != before
+    wait_until("the copy is saved", lambda: f"copy={copy}" in host.sh(f"{RESTIC} --no-lock snapshots"))
+    wait_until("no lock is left", lambda: not any(locks.iterdir()))
+    assert problems(host) == []
+
+
+def test_a_restore_reads_the_repository_although_the_cluster_has_the_copy(hosts: Hosts) -> None:
+    """m3 runs restic in a container."""
+    for host in hosts.hosts[2:4]:
+        said = host.ok("faering", "offsite", "restore", "shop_rows")
+        assert "was read, and is whole" in said and "Restored" not in said
+    said = hosts[3].ok("faering", "offsite", "restore")
+    assert "were not read" in said and "Restored" not in said
+
+    blob = hosts[2].sh(f"sha256sum {ROWS}/table").split()[0]
+    packs = [json.loads(hosts[3].sh(f"{RESTIC} cat index {name}"))["packs"] for name in hosts[3].sh(f"{RESTIC} list index -q").split()]
+    ((name, offset),) = {(pack["id"], one["offset"]) for some in packs for pack in some for one in pack["blobs"] if one["id"] == blob}
+    file = hosts.binds["/mnt/offsite"] / "shop/data" / name[:2] / name
+    whole = file.read_bytes()
+    file.write_bytes(whole[:offset] + bytes([whole[offset] ^ 1]) + whole[offset + 1:])
+    try:
+        for host in hosts.hosts[2:4]:
+            done = host.run("faering", "offsite", "restore", "shop_rows")
+            assert done.returncode == 1 and not done.stdout and "cannot be read from the repository" in done.stderr, done
+    finally:
+        file.write_bytes(whole)
 
 
 @pytest.mark.full

@@ -35,6 +35,7 @@ typedef struct Server {
         Key note_key, busy_key;
         const char *held[HELD_MAX]; /* the keys that are renewed while restic runs */
         size_t n_held;
+        bool has_waited; /* the last step has failed, and a pause has followed */
 } Server;
 
 static int wake_fd = -1;
@@ -113,7 +114,10 @@ static int note_failure(json_t *note, int r, const Error *error) {
         return json_object_set_new(note, "failure", json_string(text)) < 0 ? -ENOMEM : 0;
 }
 
-static int note_result(json_t *note, int r, const Error *error) {
+/* -EREMOTE: fleet has not answered, as for a moment after an upgrade. That becomes a failure only if it outlasts a pause. */
+static int note_result(const Server *server, json_t *note, int r, const Error *error) {
+        if (r == -EREMOTE && !server->has_waited)
+                return r;
         if (r < 0)
                 return note_failure(note, r, error);
         return json_object_set(note, "time", json_object_get(note, "began")) < 0 ? -ENOMEM : 0;
@@ -131,7 +135,7 @@ static int run_copies(Server *server, Error *error) {
 
         if (r < 0 || json_object_get(offsite->notes, "pruning"))
                 return r;
-        r = note_result(note, offsite_save_copies(offsite, server->id, note, &failure), &failure);
+        r = note_result(server, note, offsite_save_copies(offsite, server->id, note, &failure), &failure);
         return r ?: service_put(offsite->system, server->note_key.text, json_incref(note), (unsigned)ttl, error);
 }
 
@@ -210,7 +214,7 @@ static int run_cluster(Server *server, Error *error) {
         if (!note)
                 return -ENOMEM;
         r = offsite_survey(offsite, note, &failure) ?: offsite_save_cluster(offsite, &failure);
-        r = note_result(note, r ?: prune(server, note, &failure), &failure);
+        r = note_result(server, note, r ?: prune(server, note, &failure), &failure);
         return r ?: service_put(offsite->system, OFFSITE_CLUSTER_KEY, json_incref(note), 0, error);
 }
 
@@ -298,7 +302,6 @@ static int prepare(Server *server, const char *directory, Error *error) {
 
 int offsite_serve(FleetGroup *group, const char *directory, Error *error) {
         Server server = {.offsite.group = group};
-        bool has_complained = false;
         int r = prepare(&server, directory, error);
 
         if (r < 0) {
@@ -310,9 +313,9 @@ int offsite_serve(FleetGroup *group, const char *directory, Error *error) {
                 int64_t pause;
 
                 r = step(&server, &pause, error);
-                if (r < 0 && !has_complained)
+                if (r < 0 && !server.has_waited)
                         (void)service_end(group, error_prefix(error, r, "waiting for the store"), error);
-                has_complained = r < 0;
+                server.has_waited = r < 0;
                 if (r < 0)
                         system_sleep(server.offsite.system, AWAY_SEC * USEC_PER_SEC);
                 else
