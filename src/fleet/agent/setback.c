@@ -62,7 +62,9 @@ void setback_read(Setback *setback, const ContainerUse *use, Slice line) {
         } else if (begins(line, "Status: Downloaded newer image") || begins(line, "Status: Image is up to date")) {
                 *setback = (Setback){0};
         } else if (setback->pulling) { /* progress, until the last line says what went wrong */
-                keep_detail(setback, line);
+                if (by_client ||
+                    use->pulls) /* other lines may be the program's own, and the detail goes to the store */
+                        keep_detail(setback, line);
                 setback->pulling = !by_client;
         } else if (by_client) {
                 /* Docker's "pull" of a tag prints nothing before its error. Other errors are about containers. */

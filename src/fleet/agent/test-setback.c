@@ -38,6 +38,7 @@ static void test_only_failures_of_the_pull_or_the_engine_count(void **state) {
                 {"Using default tag: latest\n" NO_ENGINE, NEVER_RAN, {.pulls = true}, SETBACK_ENGINE},
                 {WAITS, TIMED_OUT, {0}, SETBACK_ENGINE},
                 {"1: Pulling from job\npanic\n", 2, {0}, SETBACK_NONE},
+                {"1: Pulling from job\nhush\n", 125, {0}, SETBACK_PULL},
                 {"", 1, {0}, SETBACK_NONE},
                 {"", 125, {0}, SETBACK_NONE},
                 {WAITS, 1, {0}, SETBACK_NONE},
@@ -62,6 +63,7 @@ static void test_only_failures_of_the_pull_or_the_engine_count(void **state) {
                         setback_read(&setback, &cases[i].use, line);
                 if (setback_judge(&setback, &cases[i].use, &end) != cases[i].kind)
                         fail_msg("case %zu: %s", i, cases[i].output);
+                assert_null(strstr(setback.detail, "hush"));
                 if (i < 5)
                         assert_string_equal(setback.detail, "manifest unknown");
         }
