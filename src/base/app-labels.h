@@ -8,5 +8,8 @@
  * that was meant for one never leads to another, on whichever machine. */
 #define APPLICATION_RANGE_LABEL "faering.range"
 
+/* The directory of the store that has the heads, versions and locks of all applications. */
+#define APPLICATION_RECORDS "/_faering/applications"
+
 /* Images of this registry exist only on the cluster's machines. */
 #define APPLICATION_REGISTRY "faering.invalid"

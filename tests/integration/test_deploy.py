@@ -13,6 +13,7 @@ import pytest
 from applications import Application, prepare, service
 from fleets import wait_for
 from machines import Machines
+from stock import program
 from test_compose import comparable, compose, differences
 from test_sealed import grep_for
 
@@ -271,7 +272,11 @@ def test_a_tag_is_fixed_until_pull_and_only_kept_versions_keep_their_images(thre
         assert app.app("logs", "-o", "cat").count("private-11\n") == 1
         assert [row["version"] for row in json.loads(app.app("versions", "--json"))] == list(range(3, 13))
         assert len(set(three.sh("m3", "docker images -q --no-trunc").split()) - set(three.sh("m1", "docker images -q --no-trunc bb").split())) == 10
+        current = app.inspect("job.1")["Config"]["Image"]
+        three.sh("m2", f"docker pull {current}")  # so it lacks the application's tag
         three.sh("m1", "faering fleet destroy registry")
+        assert [len(set(three.sh(name, "docker image prune -af >/dev/null; docker images -q").split()) - {three.sh("m1", "docker images -q bb").strip()})
+                for name in ("m2", "m3")] == [1, 10]
         app.app("rollback", "3", "--yes")
         assert app.app("run", "job") == "private-2\n"
 
@@ -352,3 +357,43 @@ def test_only_voters_and_full_clients_reach_an_engine(three: Machines) -> None:
     ask = "curl -s -o /dev/null -w '%{http_code}' -m 5 -X POST -H 'Connection: Upgrade' -H 'Upgrade: tcp' "
     assert three.sh("m1", ask + "http://10.66.0.12:49154/faering/v1/engine") == "403"
     assert three.sh("m1", ask + "http://10.66.0.12:49154/faering/v1/applications/shop") == "403"
+
+
+def test_a_prune_spares_the_images_of_kept_versions_and_no_others(three: Machines) -> None:
+    """It is the last test, because `bb` goes, too."""
+    def tags(machine: str) -> list[str]:
+        return sorted(three.sh(machine, "docker images --format {{.Tag}} faering.invalid/app").split())
+
+    built = {**service(), "x-faering": {"machines": "m1"}}
+    del built["image"]
+    with Application(three, "spare", {"web": built}) as app:
+        for number in (1, 2):
+            built["build"] = {"context": ".", "dockerfile_inline": f"FROM bb\nRUN echo {number} >/note\n"}
+            app.deploy()
+        (spare,) = [name for name in ("m2", "m3") if tags(name)]
+        kept = tags("m1")
+        assert len(kept) == 2 and tags(spare) == kept
+        for name in ("m1", spare):
+            with open(program("docker"), "rb") as client:
+                subprocess.run(three.command("exec", name, "--", "sh", "-c", "cat >/root/stock; chmod +x /root/stock"), stdin=client, check=True)
+            for docker in ("docker", "/root/stock"):
+                three.sh(name, f"for what in 'image prune' 'image prune -a --filter until=0s' 'builder prune -a' 'system prune -a'; do {docker} $what -f; done")
+                assert tags(name) == kept
+        for docker in ("docker", "/root/stock"):
+            assert "Images 2 0B (0%)" in three.sh(spare, f"{docker} system df --format '{{{{.Type}}}} {{{{.Active}}}} {{{{.Reclaimable}}}}'")
+        app.app("rollback", "--yes")
+        assert app.sh("web", "cat /note") == "1"
+
+        # A deploy that is under way holds its lock, and has tagged images that no version names yet.
+        lock = "curl -sf --unix-socket /run/faering/fleet.sock http://fleet/faering/v1/application-locks/new"
+        three.sh(spare, f"tar -c -C /etc hostname | docker import - faering.invalid/app:new.building; {lock} -X PUT -d me")
+        assert "Deleted" not in three.sh(spare, "docker image prune -af")
+        assert "new.building" in three.sh(spare, f"{lock} -X DELETE; docker image prune -af")
+
+        three.ok("down", spare)
+        app.app("remove", "--yes")
+        three.up(spare)
+        three.wait_healthy(spare)
+        wait_for("its engine runs", lambda: three.run(spare, "docker", "info").returncode == 0)
+        assert tags(spare) == kept
+        assert three.sh(spare, "docker image prune -af >/dev/null; docker images -aq") == ""

@@ -68,6 +68,8 @@ static int prune(ContainersGroup *group, const Kind *kind, const StringList *fil
         }
         code = containers_request(group, "POST", buffer_string(&target), NULL, &answer);
         print_deleted(json_object_get(answer.json, kind->deleted), kind->what);
+        if (*cli_text(answer.json, "Warning"))
+                (void)fprintf(stderr, "WARNING: %s\n", cli_text(answer.json, "Warning"));
         *freed += (uint64_t)json_integer_value(json_object_get(answer.json, "SpaceReclaimed"));
         return code;
 }

@@ -171,9 +171,9 @@ static void judge_disk(Judge *judge, const json_t *machine) {
                 str_printf("A disk of %s is nearly full: %s of %s are free for %s. The machine gets no new units.",
                            name, amount_of_bytes((uint64_t)cli_number(disk, "free")).text,
                            amount_of_bytes((uint64_t)cli_number(disk, "size")).text, cli_text(disk, "path")),
-                str_printf(
-                        "Make room there. \"docker image prune -a\" on %s removes the images that no container uses.",
-                        name));
+                str_printf("Make room there. \"docker image prune -a\" on %s removes the images that no container and "
+                           "no kept version of an application uses.",
+                           name));
 }
 
 /* A note, since such a machine works well as long as no unit needs a limit. */

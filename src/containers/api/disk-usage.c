@@ -1,6 +1,7 @@
 /* GET /system/df */
 #include "containers/api/build-cache.h"
 #include "containers/api/handlers.h"
+#include "containers/api/images-spared.h"
 #include "containers/api/sizes.h"
 #include "containers/build/prune.h"
 #include "containers/engine/volume-store.h"
@@ -39,13 +40,8 @@ static void on_measured(void *userdata, Sizes *sizes) {
         DiskUsage *usage = userdata;
         JsonWriter json = usage->json;
         const Engine *engine = usage->api->engine;
-        uint64_t layers = 0;
-        Image *image;
 
         if (usage->request && !engine->stopping) {
-                for (size_t i = 0; (image = image_store_at(engine->images, i)); i++)
-                        layers += image->size;
-                json_field_u64(&json, "LayersSize", layers);
                 images_write_usage(&json, engine->images);
                 write_containers(&json, engine, sizes);
                 write_volumes(&json, engine, sizes);
@@ -89,12 +85,13 @@ static void on_cache_measured(void *userdata, int r, const Error *error, const C
         free(usage);
 }
 
-void api_disk_usage(ContainersApi *api, HttpRequest *request, const char *argument) {
+static void on_images_marked(ImagesApi *images, HttpRequest *request, const Error *warning) {
+        ContainersApi *api = container_of(images, ContainersApi, images);
         DiskUsage *usage = calloc(1, sizeof(*usage));
         Error error = ERROR_NONE;
         int r;
 
-        (void)argument;
+        (void)warning; /* a prune would spare the same images, and say why */
         if (!usage) {
                 api_fail(request, 500, "out of memory");
                 return;
@@ -105,4 +102,9 @@ void api_disk_usage(ContainersApi *api, HttpRequest *request, const char *argume
         r = build_cache_start(api->engine, NULL, on_cache_measured, usage, &error);
         if (r < 0)
                 on_cache_measured(usage, r, &error, NULL);
+}
+
+void api_disk_usage(ContainersApi *api, HttpRequest *request, const char *argument) {
+        (void)argument;
+        images_mark_spared(&api->images, request, on_images_marked);
 }

@@ -6,9 +6,11 @@
 
 #include "base/encode.h"
 #include "base/json-write.h"
+#include "base/log.h"
 #include "base/map.h"
 #include "containers/api/filters.h"
 #include "containers/api/images-internal.h"
+#include "containers/api/images-spared.h"
 #include "containers/image/login.h"
 #include "containers/image/manifest.h"
 #include "containers/image/reference.h"
@@ -191,18 +193,15 @@ static bool is_hidden(const ImageStore *store, const Image *image) {
         return image->names.length == 0 && image_has_children(store, image);
 }
 
-/* How many images have each layer, by its diff id. */
-static int count_layers(const ImageStore *store, Map *counts) {
-        const Image *image;
-        int r = 0;
+/* `counts` says how many images have each layer, by its diff id. */
+static int count_layers(Map *counts, const Image *image) {
+        for (size_t i = 0; i < image->config.diff_ids.length; i++) {
+                const Slice layer = slice_from(image->config.diff_ids.items[i]);
 
-        for (size_t i = 0; r >= 0 && (image = image_store_at(store, i)); i++)
-                for (size_t k = 0; r >= 0 && !is_hidden(store, image) && k < image->config.diff_ids.length; k++) {
-                        const Slice layer = slice_from(image->config.diff_ids.items[k]);
-
-                        r = map_put(counts, layer, (void *)((uintptr_t)map_get(counts, layer) + 1), NULL);
-                }
-        return r;
+                if (map_put(counts, layer, (void *)((uintptr_t)map_get(counts, layer) + 1), NULL) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
 }
 
 /* Bytes of the layers that another image has, too. */
@@ -216,18 +215,30 @@ static int64_t measure_shared(const ImageStore *store, const Map *counts, const 
         return (int64_t)sum;
 }
 
+/* Docker's client calls everything reclaimable but the layers that an image with containers has for itself. So a spared image
+ * counts as having a container, and a layer of spared images counts as the youngest one's own. */
 void images_write_usage(JsonWriter *writer, const ImageStore *store) {
+        _cleanup_map_ Map all = {0}, spared = {0};
         const Image *image;
-        Map counts = {0};
-        const bool counted = count_layers(store, &counts) >= 0;
+        bool counted = true;
+        int64_t bytes = 0;
 
+        for (size_t i = 0; (image = image_store_at(store, i)); i++)
+                if (!is_hidden(store, image)) {
+                        counted &= count_layers(&all, image) >= 0;
+                        bytes += (int64_t)image->size - measure_shared(store, &all, image);
+                }
+        json_field_i64(writer, "LayersSize", bytes);
         json_key(writer, "Images");
         json_begin_array(writer);
-        for (size_t i = 0; (image = image_store_at(store, i)); i++)
-                if (!is_hidden(store, image))
-                        write_list_row(writer, image, image->users, counted ? measure_shared(store, &counts, image) : -1, NULL);
+        for (size_t i = 0; (image = image_store_at(store, i)); i++) {
+                if (is_hidden(store, image))
+                        continue;
+                counted &= !image->is_spared || count_layers(&spared, image) >= 0;
+                write_list_row(writer, image, image->users ?: image->is_spared,
+                               counted ? measure_shared(store, image->is_spared ? &spared : &all, image) : -1, NULL);
+        }
         json_end_array(writer);
-        map_deinit(&counts);
 }
 
 /* A pattern of --filter reference=… matches a repository, or a whole name. */
@@ -567,13 +578,14 @@ static const Image *find_unused(ImagesApi *api, const ImageFilter *filter) {
         Image *image;
 
         for (size_t i = 0; (image = image_store_at(api->store, i)); i++)
-                if (image->users == 0 && image_passes(filter, image) && !image_has_children(api->store, image))
+                if (image->users == 0 && !image->is_spared && image_passes(filter, image) &&
+                    !image_has_children(api->store, image))
                         return image;
         return NULL;
 }
 
-/* Those that have no name, or with dangling=false all, as long as no container is made of them. */
-void images_api_prune(ImagesApi *api, HttpRequest *request, const char *name) {
+/* Those that have no name, or with dangling=false all, as long as no container is made of them and they are not spared. */
+static void prune(ImagesApi *api, HttpRequest *request, const Error *warning) {
         static const char *const known[] = {"dangling", "label", "label!", "until", NULL};
         _cleanup_(image_filter_deinit) ImageFilter filter = {0};
         _cleanup_string_list_ StringList removed = {0};
@@ -584,7 +596,6 @@ void images_api_prune(ImagesApi *api, HttpRequest *request, const char *name) {
         uint64_t freed = 0;
         int r;
 
-        (void)name;
         r = read_filter(api, request, known, &filter, &error);
         filter.dangling = filter.dangling == 0 ? -1 : 1;
         while (r >= 0 && (image = find_unused(api, &filter))) {
@@ -602,6 +613,15 @@ void images_api_prune(ImagesApi *api, HttpRequest *request, const char *name) {
         json_key(&writer, "ImagesDeleted");
         write_removed(&writer, &removed);
         json_field_u64(&writer, "SpaceReclaimed", freed);
+        if (warning->text[0] && filter.dangling < 0) {
+                log_warning("%s", warning->text);
+                json_field_string(&writer, "Warning", warning->text);
+        }
         json_end_object(&writer);
         images_respond_json(request, 200, &text);
+}
+
+void images_api_prune(ImagesApi *api, HttpRequest *request, const char *name) {
+        (void)name;
+        images_mark_spared(api, request, prune);
 }

@@ -16,7 +16,7 @@ typedef struct ImagesApi {
 /* Whether a request's body is to be taken in pieces: docker import and docker load. `path` without the version. */
 bool images_api_takes_body(HttpMethod method, Slice path, Slice query);
 
-/* For `docker system df`: "Images" with how many containers each has. */
+/* For `docker system df`: "LayersSize", and "Images" with how many containers each has. */
 typedef struct JsonWriter JsonWriter;
 void images_write_usage(JsonWriter *writer, const ImageStore *store);
 

@@ -1,4 +1,4 @@
-api_images = static_library('containers-images', 'filters.c', 'images.c', 'images-jobs.c', include_directories: source_root, dependencies: [image_dep, peers_dep, container_runtime_dep])
+api_images = static_library('containers-images', 'filters.c', 'images.c', 'images-jobs.c', 'images-spared.c', include_directories: source_root, dependencies: [image_dep, peers_dep, container_runtime_dep])
 container_api_sources = files(
   'api.c',
   'attach.c',

@@ -908,8 +908,9 @@ static int remove_names(ImageStore *store, Image *image, const char *full, Strin
 static Image *find_leftover(const ImageStore *store, const ImageStep *step) {
         Image *parent = step->parent[0] ? find_by_id(store, step->parent) : NULL;
 
-        return parent && parent->names.length == 0 && parent->users == 0 && !image_has_children(store, parent) ? parent
-                                                                                                               : NULL;
+        if (!parent || parent->names.length > 0 || parent->users > 0 || parent->is_spared)
+                return NULL;
+        return image_has_children(store, parent) ? NULL : parent;
 }
 
 /* Makes it last that these were taken out, and tells of how many. A full disk has no room for a new list, but an image

@@ -45,6 +45,7 @@ typedef struct Image {
         ImageStep step;
         bool is_large;                  /* it is listed in large/images.json */
         bool is_draft;                  /* see image_store_draft() */
+        bool is_spared;                 /* an application needed it when a prune last asked; in memory only */
 } Image;
 
 /* Reads what is there; what a crash left half made is removed. Blocks. -errno with `error`. */

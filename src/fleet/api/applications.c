@@ -1,10 +1,10 @@
 /* Passes reads and writes of a few directories on to the store. Each change can compare the record's index first. */
 #include "fleet/api/applications.h"
 
+#include "base/app-labels.h"
 #include "fleet/api/write.h"
 #include "net/url.h"
 
-#define RECORDS "/_faering/applications"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789_-@"
 
 enum { NAME_LENGTH_MAX = 128, LOCK_SEC = 30 };
@@ -111,15 +111,15 @@ static void pass_on(FleetApi *api, HttpRequest *request, const char *directory, 
 }
 
 void fleet_applications_handle(FleetApi *api, HttpRequest *request, const char *name) {
-        pass_on(api, request, RECORDS "/heads", name, false);
+        pass_on(api, request, APPLICATION_RECORDS "/heads", name, false);
 }
 
 void fleet_application_versions_handle(FleetApi *api, HttpRequest *request, const char *name) {
-        pass_on(api, request, RECORDS "/versions", name, false);
+        pass_on(api, request, APPLICATION_RECORDS "/versions", name, false);
 }
 
 void fleet_application_locks_handle(FleetApi *api, HttpRequest *request, const char *name) {
-        pass_on(api, request, RECORDS "/locks", name, true);
+        pass_on(api, request, APPLICATION_RECORDS "/locks", name, true);
 }
 
 void fleet_image_servers_handle(FleetApi *api, HttpRequest *request, const char *name) {
