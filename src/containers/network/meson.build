@@ -2,6 +2,7 @@ nftables = dependency('libnftables')
 
 container_network_sources = files(
   'address-pool.c',
+  'bolt.c',
   'bridge-options.c',
   'cluster-document.c',
   'cluster-rules.c',
@@ -10,6 +11,7 @@ container_network_sources = files(
   'dns-forward.c',
   'dns-message.c',
   'dns-servers.c',
+  'docker-ranges.c',
   'echo.c',
   'firewall-plan.c',
   'firewall.c',
@@ -28,7 +30,7 @@ libcontainer_network = static_library('container-network', container_network_sou
                                       dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 container_network_dep = declare_dependency(link_with: libcontainer_network, dependencies: [os_dep, net_dep, nftables, dependency('jansson')])
 
-unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-rules', 'dns-message', 'dns-servers', 'firewall-plan', 'rules', 'subnet', 'subnet6', 'tunnel-plan']}]
+unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-rules', 'dns-message', 'dns-servers', 'docker-ranges', 'firewall-plan', 'rules', 'subnet', 'subnet6', 'tunnel-plan']}]
 fuzzers += [{'name': 'bridge-options', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'cluster-document', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-message', 'dependencies': [container_network_dep]}]

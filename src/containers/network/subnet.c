@@ -54,6 +54,34 @@ static void format(const Range *range, char ret[static SUBNET_TEXT]) {
         format_at(range, 1, ret);
 }
 
+/* Returns the address family, or AF_UNSPEC. */
+static int parse_range(const char *text, uint8_t ret_bytes[static 16], uint64_t *ret_prefix) {
+        const size_t length = strcspn(text, "/");
+        const int family = strchr(text, ':') ? AF_INET6 : AF_INET;
+        char address[INET6_ADDRSTRLEN];
+
+        if (length >= sizeof(address) || !text[length])
+                return AF_UNSPEC;
+        (void)snprintf(address, sizeof(address), "%.*s", (int)length, text);
+        if (inet_pton(family, address, ret_bytes) != 1 ||
+            str_parse_u64(slice_from(text + length + 1), family == AF_INET ? 32 : 128, ret_prefix) < 0)
+                return AF_UNSPEC;
+        return family;
+}
+
+bool subnet_overlaps(const char *a, const char *b) {
+        uint8_t bytes_a[16], bytes_b[16];
+        uint64_t prefix_a, prefix_b;
+        const int family = parse_range(a, bytes_a, &prefix_a);
+
+        if (family == AF_UNSPEC || parse_range(b, bytes_b, &prefix_b) != family)
+                return false;
+        for (uint64_t i = 0; i < min_of(prefix_a, prefix_b); i++)
+                if ((bytes_a[i / 8] ^ bytes_b[i / 8]) & 0x80 >> i % 8)
+                        return false;
+        return true;
+}
+
 bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[static SUBNET_TEXT]) {
         Slice rest = routes, line, link;
         Range range;

@@ -6,6 +6,9 @@
 
 enum { SUBNET_TEXT = 19 };
 
+/* Whether two ranges such as "172.17.0.1/16" or "fd00::/64" have addresses in common. A text that is no range has none. */
+bool subnet_overlaps(const char *a, const char *b);
+
 /*
  * `wanted`, unless that is the default and a network of this machine has some of it: two links with one range would leave
  * one of them without a way. Then the next free range is taken, in Docker's order. `routes`: /proc/net/route. A bridge `own`
