@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "containers/image/registry-config.h"
+#include "containers/network/docker-ranges.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 
@@ -109,7 +110,7 @@ static json_t *take_defaults(json_t *file) {
 }
 
 static int read_file(const char *path, ContainersSettings *settings, Error *error) {
-        const bool has_dockerd = access("/usr/sbin/dockerd", F_OK) == 0 || access("/usr/bin/dockerd", F_OK) == 0;
+        const bool owns_addresses = settings->config_file || !docker_is_installed(); /* else they are dockerd's */
         _cleanup_json_ json_t *file = NULL;
         const char *key;
         json_t *value;
@@ -120,12 +121,12 @@ static int read_file(const char *path, ContainersSettings *settings, Error *erro
         if (!json_is_object(file))
                 return error_set(error, -EINVAL, "%s must hold a JSON object, not a list", path);
         settings->defaults = take_defaults(file);
-        r = take_string(file, "bip", &settings->bridge_address, error);
+        r = owns_addresses ? take_string(file, "bip", &settings->bridge_address, error) : 0;
         if (r >= 0)
                 r = take_switch(file, "debug", &settings->debug, error);
         if (r >= 0)
                 r = take_mtu(file, settings, error);
-        if (r >= 0 && (settings->config_file || !has_dockerd)) /* else the addresses are dockerd's */
+        if (r >= 0 && owns_addresses)
                 r = take_listeners(file, settings, error);
         if (r < 0)
                 return error_prefix(error, r, "%s", path);

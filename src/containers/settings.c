@@ -213,7 +213,6 @@ static int settle(ContainersSettings *s, Error *error) {
         } defaults[] = {
                 {&s->state_dir, "/var/lib/faering/containers"},
                 {&s->run_dir, "/run/faering/containers"},
-                {&s->bridge_address, "172.17.0.1/16"},
                 {&s->store, STORECLIENT_LOCAL},
                 {&s->serve_images, ""},
                 {&s->machine_id, ""},

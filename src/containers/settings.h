@@ -11,7 +11,7 @@ typedef struct ContainersSettings {
         char *state_dir, *run_dir;
         char *runtime; /* NULL: what works */
         char *shim;
-        char *bridge_address;
+        char *bridge_address; /* NULL: the engine chooses */
         char *store;        /* where peers are found; "" for none */
         TlsFlags store_tls; /* --store-ca-file and the like */
         TlsFlags tls;       /* this machine's, for the API over TCP and for images; --tlscacert and the like */

@@ -363,6 +363,25 @@ int link_remove_address(const char *name, const char *address) {
         return change_address(RTM_DELADDR, name, address, address, NULL);
 }
 
+bool link_find_address(const char *name, char ret[static sizeof("255.255.255.255/32")]) {
+        _cleanup_close_ int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        struct ifreq request = {0};
+        struct sockaddr_in address, mask;
+        char text[INET_ADDRSTRLEN];
+
+        (void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", name);
+        if (fd < 0 || ioctl(fd, SIOCGIFADDR, &request) < 0)
+                return false;
+        memcpy(&address, &request.ifr_addr, sizeof(address));
+        if (ioctl(fd, SIOCGIFNETMASK, &request) < 0)
+                return false;
+        memcpy(&mask, &request.ifr_netmask, sizeof(mask));
+        (void)snprintf(ret, sizeof("255.255.255.255/32"), "%s/%d",
+                       inet_ntop(AF_INET, &address.sin_addr, text, sizeof(text)) ?: "",
+                       __builtin_popcount(mask.sin_addr.s_addr));
+        return true;
+}
+
 /* Does nothing if `text` is NULL. */
 static int put_address(struct nlmsghdr *header, uint16_t type, const char *text, Error *error) {
         LinkAddress parsed;

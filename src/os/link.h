@@ -62,6 +62,9 @@ int link_add_address(const char *name, const char *address, Error *error);
 int link_add_peer_address(const char *name, const char *address, const char *peer, Error *error);
 int link_remove_address(const char *name, const char *address);
 
+/* Finds the link's first IPv4 address, as "10.0.0.1/24". False: it has none, or there is no such link. */
+bool link_find_address(const char *name, char ret[static sizeof("255.255.255.255/32")]);
+
 /* A route to `destination` ("10.0.0.0/16") on this link. One that is there already is replaced. `gateway`, and `source` for what
  * this machine sends, may be NULL. */
 int link_add_route(const char *name, const char *destination, const char *gateway, const char *source, Error *error);

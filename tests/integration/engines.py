@@ -21,7 +21,7 @@ PROGRAMS = ["sh", "ls", "echo", "cat", "sleep", "true", "false", "env", "id", "h
             "touch", "mkdir", "chmod", "find", "unshare",  "head", "tail", "kill", "mount", "tty", "seq", "stty"]
 
 
-# No test may reach a device of this machine: the engine has a /dev of its own.
+# No test may reach a device of this machine: the engine has a /dev of its own. Nor does it see a Docker that is installed here.
 ENTER = """set -e
 ip link set lo up
 mount -t tmpfs tmpfs /run
@@ -34,6 +34,8 @@ mount -t devpts -o newinstance,ptmxmode=0666 devpts /run/dev/pts
 ln -s pts/ptmx /run/dev/ptmx
 ln -s /proc/self/fd /run/dev/fd
 mount --move /run/dev /dev
+for folder in /var/lib/docker /etc/docker; do [ ! -d $folder ] || mount -t tmpfs tmpfs $folder; done
+for program in /usr/sbin/dockerd /usr/bin/dockerd; do [ ! -f $program ] || mount --bind /dev/null $program; done
 echo ready
 exec sleep 100000
 """

@@ -222,6 +222,8 @@ static int network_create(void *userdata, int argc, char **argv) {
         (void)json_object_set_new(body, "Attachable", json_boolean(attachable));
         code = body ? containers_request(group, "POST", "/networks/create", body, &answer) : CLI_FAILED;
         json_decref(body);
+        if (*cli_text(answer.json, "Warning"))
+                (void)fprintf(stderr, "WARNING: %s\n", cli_text(answer.json, "Warning"));
         if (code == 0)
                 printf("%s\n", cli_text(answer.json, "Id"));
         return code;

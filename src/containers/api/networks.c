@@ -270,21 +270,21 @@ void api_network_create(ContainersApi *api, HttpRequest *request, const char *ar
         _cleanup_json_ json_t *body = api_body(request);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         JsonWriter json = json_writer(&text);
-        Error error = ERROR_NONE;
+        Error error = ERROR_NONE, warning = ERROR_NONE;
         Network *network;
         int r;
 
         (void)argument;
         if (!body)
                 return;
-        r = network_create(api->engine, body, &network, &error);
+        r = network_create(api->engine, body, &network, &warning, &error);
         if (r < 0) {
                 api_fail_errno(request, r, &error);
                 return;
         }
         json_begin_object(&json);
         json_field_string(&json, "Id", network->id);
-        json_field_string(&json, "Warning", "");
+        json_field_string(&json, "Warning", warning.text);
         json_end_object(&json);
         api_respond_json(request, 201, &text);
 }

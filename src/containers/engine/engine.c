@@ -30,20 +30,6 @@ static int read_id(Engine *engine, Error *error) {
         return file_replace(path, 0600, slice_from(engine->id), false, error);
 }
 
-static int make_network(Engine *engine, Error *error) {
-        _cleanup_free_ char *directory = str_printf("%s/netns", engine->settings->run_dir);
-        const NetworkSettings settings = {.loop = engine->loop,
-                                          .note = engine->settings->note,
-                                          .bridge_address = engine->settings->bridge_address,
-                                          .store_at_gateway = engine->settings->store_at_gateway,
-                                          .options = {.mtu = engine->settings->mtu},
-                                          .directory = directory};
-
-        if (!directory)
-                return -ENOMEM;
-        return engine->settings->no_network ? 0 : container_network_new(&settings, &engine->network, error);
-}
-
 /* wireguard-go runs beside the shims. */
 static int find_lasting_group(void *userdata, const int **ret_fds, size_t *ret_n, Error *error) {
         Engine *engine = userdata;
@@ -98,8 +84,8 @@ int engine_new(uv_loop_t *loop, const EngineSettings *settings, ImageStore *imag
                 r = read_id(engine, error);
         if (r >= 0)
                 r = engine_look_at_host(engine, error);
-        if (r >= 0)
-                r = make_network(engine, error) ?: open_cluster_network(engine, error);
+        if (r >= 0 && !settings->no_network)
+                r = networks_start_first(engine, error) ?: open_cluster_network(engine, error);
         if (r >= 0)
                 networks_start(engine);
         if (r >= 0)

@@ -37,7 +37,7 @@ typedef struct EngineSettings {
         const char *state_dir, *run_dir;
         const char *runtime; /* name or path; NULL: crun, or runc where crun does not work */
         const char *shim;    /* path of faering-shim */
-        const char *bridge_address;
+        const char *bridge_address; /* NULL: a free range */
         bool store_at_gateway; /* for containers */
         bool no_network; /* no bridge: containers can have host and none */
         unsigned mtu;    /* of the first bridge; 0: the kernel's */

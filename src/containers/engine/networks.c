@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
+#include "containers/engine/network-ranges.h"
 #include "containers/network/rules.h"
 #include "containers/network/subnet.h"
 #include "containers/runtime/json-fields.h"
@@ -70,6 +71,7 @@ static int save(const Engine *engine, const Network *network, Error *error) {
                           network->labels, "Options", network->options, "IPAM", network->ipam);
         int r;
 
+        (void)json_object_set_new(record, "Chosen", json_boolean(network->is_chosen));
         if (network->attachable)
                 (void)json_object_set_new(record, "Attachable", json_true());
         if (network->ipv6.gateway[0]) {
@@ -87,6 +89,20 @@ static json_t *object_of(const json_t *record, const char *key) {
         json_t *found = json_object_get(record, key);
 
         return json_is_object(found) ? json_incref(found) : json_object();
+}
+
+/* Earlier releases did not record this. Only the ranges that they gave out in a way of their own can be told from a user's. */
+static bool was_chosen(const json_t *record) {
+        const json_t *labels = json_object_get(record, "Labels");
+        const char *address = json_text(record, "Address");
+
+        if (json_object_get(record, "Chosen"))
+                return json_is_true(json_object_get(record, "Chosen"));
+        if (json_object_size(json_object_get(record, "IPAM")) > 0)
+                return false;
+        return str_equals(address, SUBNET_DEFAULT) ||
+               (json_object_get(labels, APPLICATION_LABEL) &&
+                subnet_is_small(address, (unsigned)strtoul(json_text(labels, APPLICATION_RANGE_LABEL), NULL, 10)));
 }
 
 static int read_record(const char *path, Network **ret, Error *error) {
@@ -108,6 +124,7 @@ static int read_record(const char *path, Network **ret, Error *error) {
         network->created = json_integer_value(json_object_get(record, "Created"));
         network->internal = json_is_true(json_object_get(record, "Internal"));
         network->attachable = json_is_true(json_object_get(record, "Attachable"));
+        network->is_chosen = was_chosen(record);
         network->labels = object_of(record, "Labels");
         network->options = object_of(record, "Options");
         network->ipam = object_of(record, "IPAM");
@@ -149,14 +166,9 @@ static int make_bridge(Engine *engine, Network *network, bool rules_later, Error
         _cleanup_free_ char *directory = str_printf("%s/netns", engine->settings->run_dir);
         _cleanup_string_list_ StringList reserved = {0};
         const char *range = json_text(network->ipam, "IPRange"), *key;
-        const char *wish = json_text(network->labels, APPLICATION_RANGE_LABEL);
-        const bool is_small =
-                json_object_get(network->labels, APPLICATION_LABEL) && str_equals(network->address, SUBNET_DEFAULT);
         const NetworkSettings settings = {.first = engine->network,
                                           .bridge = network->link,
                                           .internal = network->internal,
-                                          .small = is_small,
-                                          .first_small = (unsigned)strtoul(wish, NULL, 10),
                                           .rules_later = rules_later,
                                           .options = network->bridge,
                                           .loop = engine->loop,
@@ -226,22 +238,79 @@ static int check_still_free(const Engine *engine, const Network *network, Error 
                         : 0;
 }
 
-static void start_some(Engine *engine, bool are_new) {
+/* The first network has no record, so its range is chosen anew whenever its bridge is made. The caller frees the result. */
+static char *settle_first(const Engine *engine) {
+        const EngineSettings *given = engine->settings;
+        _cleanup_docker_ranges_ DockerRanges docker = {0};
+        char name[] = NETWORK_BRIDGE_ID, link[] = NETWORK_BRIDGE_NAME, text[160];
+        Network first = {.name = name, .link = link, .is_chosen = !given->bridge_address};
+
+        network_ranges_read(engine, &docker);
+        if (network_ranges_settle(engine, &docker, &first, NULL) < 0)
+                given->note("every range of addresses for containers is in use on this machine: set one with --bip");
+        if (!first.address) {
+                first.address = strdup(given->bridge_address ?: SUBNET_DEFAULT);
+        } else if (!str_equals(first.address, SUBNET_DEFAULT)) {
+                (void)snprintf(text, sizeof(text), "%s is in use on this machine: containers have the addresses of %s",
+                               SUBNET_DEFAULT, first.address);
+                given->note(text);
+        }
+        if (first.address)
+                (void)network_ranges_warn(engine, &docker, &first);
+        return first.address;
+}
+
+int networks_start_first(Engine *engine, Error *error) {
+        _cleanup_free_ char *directory = str_printf("%s/netns", engine->settings->run_dir);
+        _cleanup_free_ char *address = settle_first(engine);
+        const NetworkSettings settings = {.loop = engine->loop,
+                                          .note = engine->settings->note,
+                                          .bridge_address = address,
+                                          .store_at_gateway = engine->settings->store_at_gateway,
+                                          .options = {.mtu = engine->settings->mtu},
+                                          .directory = directory};
+
+        return directory && address ? container_network_new(&settings, &engine->network, error) : -ENOMEM;
+}
+
+/* The bridge is made even if its new address cannot be saved: it then gets one again at the next boot. */
+static int start_one(Engine *engine, const DockerRanges *docker, Network *network, Error *error) {
+        int r = network_ranges_settle(engine, docker, network, error);
+
+        if (r > 0) {
+                (void)error_set(error, -EADDRINUSE, "the network %.128s has moved to %s: its range was in use",
+                                network->name, network->address);
+                engine->settings->note(error->text);
+        }
+        if (r > 0 && save(engine, network, error) < 0)
+                engine->settings->note(error->text);
+        if (r >= 0 && network->is_new)
+                r = check_still_free(engine, network, error);
+        if (r < 0)
+                return r;
+        (void)network_ranges_warn(engine, docker, network);
+        return make_bridge(engine, network, true, error);
+}
+
+static void start_some(Engine *engine, const DockerRanges *docker, bool are_new) {
         map_foreach (&engine->networks, entry) {
                 Network *network = entry->value;
                 Error error = ERROR_NONE;
 
-                if (network->is_new == are_new && ((are_new && check_still_free(engine, network, &error) < 0) ||
-                                                   make_bridge(engine, network, true, &error) < 0))
+                if (network->is_new == are_new && start_one(engine, docker, network, &error) < 0)
                         engine->settings->note(error.text);
         }
 }
 
 void networks_start(Engine *engine) {
+        _cleanup_docker_ranges_ DockerRanges docker = {0};
+
         if (!engine->network)
                 return;
-        start_some(engine, false);
-        start_some(engine, true);
+        if (engine->networks.length > 0)
+                network_ranges_read(engine, &docker);
+        start_some(engine, &docker, false);
+        start_some(engine, &docker, true);
         container_network_update_firewall(engine->network);
 }
 
@@ -435,9 +504,8 @@ static int choose_address(const Engine *engine, const json_t *body, Network *net
         if (r >= 0 && (network->bridge.ipv6 || json_is_true(json_object_get(body, "EnableIPv6"))) &&
             !network->ipv6.gateway[0])
                 r = choose_subnet6(NULL, "", network, error);
-        if (r >= 0 && !network->address)
-                network->address = strdup(SUBNET_DEFAULT); /* the next range that is free */
-        return r < 0 ? r : network->address ? 0 : -ENOMEM;
+        network->is_chosen = !network->address;
+        return r;
 }
 
 /* A network that has no bridge at present keeps the name for it. */
@@ -484,14 +552,18 @@ static int fill(Engine *engine, const json_t *body, Network *network, Error *err
         return r < 0 ? r : choose_address(engine, body, network, error);
 }
 
-int network_create(Engine *engine, const json_t *body, Network **ret, Error *error) {
+int network_create(Engine *engine, const json_t *body, Network **ret, Error *ret_warning, Error *error) {
         _cleanup_(network_freep) Network *network = NULL;
+        _cleanup_docker_ranges_ DockerRanges docker = {0};
         int r = check_body(engine, body, error);
 
         if (r < 0)
                 return r;
+        network_ranges_read(engine, &docker);
         network = calloc(1, sizeof(*network));
         r = network ? fill(engine, body, network, error) : -ENOMEM;
+        if (r >= 0)
+                r = network_ranges_settle(engine, &docker, network, error);
         if (r >= 0)
                 r = make_bridge(engine, network, false, error);
         if (r < 0)
@@ -513,6 +585,7 @@ int network_create(Engine *engine, const json_t *body, Network **ret, Error *err
         }
         container_network_update_firewall(engine->network);
         network_emit(engine, network->id, "create", NULL);
+        *ret_warning = network_ranges_warn(engine, &docker, network);
         *ret = take_ptr(network);
         return 0;
 }

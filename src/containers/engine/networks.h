@@ -17,6 +17,7 @@ typedef struct Network {
         bool internal, attachable;
         char *link;               /* the bridge's name */
         char *address;            /* the gateway's, in its subnet: "172.18.0.1/16" */
+        bool is_chosen;           /* nobody has asked for that subnet, so the engine may change it */
         json_t *labels, *options; /* as they were given */
         BridgeOptions bridge;     /* the options, read */
         bool is_new;  /* release 0.2.0 would get it wrong, so its record has a name that is not read there */
@@ -28,14 +29,17 @@ typedef struct Network {
 /* Reads the records, and changes nothing. -EPROTONOSUPPORT: one is of a later version. */
 int networks_load(Engine *engine, Error *error);
 
-/* Makes the bridges. What goes wrong is noted: the network is then there without one. */
+/* Makes the bridge of the first network. */
+int networks_start_first(Engine *engine, Error *error);
+
+/* Makes the bridges of the others. What goes wrong is noted: the network is then there without one. */
 void networks_start(Engine *engine);
 
 /* With `remove` the bridges go; the records stay in any case. */
 void networks_close(Engine *engine, bool remove);
 
-/* `body`: Docker's create object. -EEXIST, -EINVAL, -EOPNOTSUPP. */
-int network_create(Engine *engine, const json_t *body, Network **ret, Error *error);
+/* `body`: Docker's create object. -EEXIST, -EINVAL, -EOPNOTSUPP. `ret_warning` is empty if there is nothing to say. */
+int network_create(Engine *engine, const json_t *body, Network **ret, Error *ret_warning, Error *error);
 
 /* By name, id, or an unambiguous beginning of an id. -ENODEV with Docker's text. */
 int network_find(const Engine *engine, const char *name, Network **ret, Error *error);

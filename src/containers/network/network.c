@@ -17,7 +17,6 @@
 #include "containers/network/nft.h"
 #include "containers/network/ports.h"
 #include "containers/network/rules.h"
-#include "containers/network/subnet.h"
 #include "containers/network/udp-relay.h"
 #include "net/address.h"
 #include "net/relay.h"
@@ -329,27 +328,6 @@ static int make_bridge(ContainerNetwork *network, Error *error) {
         return r < 0 ? r : set_sysctl(localnet, error);
 }
 
-static int choose_addresses(const NetworkSettings *settings, ContainerNetwork *network, Error *error) {
-        _cleanup_buffer_ Buffer routes = BUFFER_INIT;
-        char chosen[SUBNET_TEXT], text[160];
-
-        (void)file_read("/proc/thread-self/net/route", FILE_SMALL_MAX, &routes, NULL);
-        if (settings->small ? !subnet_choose_small(buffer_slice(&routes), settings->first_small, chosen)
-                            : !subnet_choose(settings->bridge_address, buffer_slice(&routes), network->bridge, chosen)) {
-                if (network->first)
-                        return error_set(error, -ENODEV,
-                                         "could not find an available, non-overlapping IPv4 address pool among the "
-                                         "defaults to assign to the network: give it a subnet, or remove unused networks");
-                settings->note("every range of addresses for containers is in use on this machine: set one with --bip");
-        } else if (!network->first && !str_equals(chosen, settings->bridge_address)) {
-                (void)snprintf(text, sizeof(text), "%s is in use on this machine: containers have the addresses of %s",
-                               settings->bridge_address, chosen);
-                settings->note(text);
-        }
-        network->bridge_address = strdup(chosen);
-        return network->bridge_address ? 0 : -ENOMEM;
-}
-
 static void remove_rules(const ContainerNetwork *network) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
@@ -401,7 +379,8 @@ int container_network_new(const NetworkSettings *settings, ContainerNetwork **re
         network->bridge = strdup(settings->bridge ?: NETWORK_BRIDGE_NAME);
         network->table = settings->first && settings->bridge ? str_printf(RULES_TABLE "-%s", settings->bridge)
                                                              : strdup(RULES_TABLE);
-        r = network->directory && network->bridge && network->table ? choose_addresses(settings, network, error) : -ENOMEM;
+        network->bridge_address = strdup(settings->bridge_address);
+        r = network->directory && network->bridge && network->table && network->bridge_address ? 0 : -ENOMEM;
         if (r >= 0)
                 r = address_pool_init(&network->pool, network->bridge_address, error);
         if (r >= 0 && settings->range)

@@ -26,14 +26,12 @@ typedef struct NetworkSettings {
         ContainerNetwork *first; /* NULL: this is the first one */
         const char *bridge;      /* name of the link; NULL: NETWORK_BRIDGE_NAME */
         bool internal;           /* no way to other networks */
-        bool small;              /* a range that is chosen is one of subnet_choose_small() */
-        unsigned first_small;    /* its `first` */
         bool rules_later;        /* with container_network_update_firewall(); not for the first one */
         bool store_at_gateway;   /* for this and all others: containers reach the machine's store at their gateway */
         BridgeOptions options;   /* their `name` and `ipv6` are not looked at */
         uv_loop_t *loop;
         void (*note)(const char *text); /* hears what a person should know */
-        const char *bridge_address; /* "172.17.0.1/16", which is another range where that is in use */
+        const char *bridge_address; /* "172.17.0.1/16" */
         const char *range;          /* the part of it that containers get addresses of; NULL: all */
         const StringList *reserved; /* addresses that no container gets; NULL: none */
         const Subnet6 *ipv6;        /* beside it; NULL: none */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 enum { FIELDS = 8 };
+enum { SHIFT = 10, PARTS = 64, BLOCKS = 14 }; /* of the small ranges: each /16 has 64 of them */
 
 typedef struct Range {
         uint32_t network, mask; /* host byte order */
@@ -82,18 +83,21 @@ bool subnet_overlaps(const char *a, const char *b) {
         return true;
 }
 
-bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[static SUBNET_TEXT]) {
-        Slice rest = routes, line, link;
+void subnet_add_route(Buffer *routes, const char *range) {
+        uint8_t bytes[16];
+        uint64_t prefix;
+        uint32_t address, mask;
+
+        if (parse_range(range, bytes, &prefix) != AF_INET)
+                return;
+        memcpy(&address, bytes, sizeof(address));
+        mask = htonl((uint32_t)(UINT64_MAX << (32 - prefix)));
+        (void)buffer_printf(routes, "br-stored\t%08X\t0\t0\t0\t0\t0\t%08X\t0\n", address & mask, mask);
+}
+
+bool subnet_choose(Slice routes, char ret[static SUBNET_TEXT]) {
         Range range;
 
-        (void)snprintf(ret, SUBNET_TEXT, "%s", wanted);
-        if (!str_equals(wanted, SUBNET_DEFAULT))
-                return true;
-        while (rest.length > 0 && slice_split(&rest, '\n', &line))
-                if (parse_route(line, &link, &range) && slice_equals(link, slice_from(own))) {
-                        format(&range, ret);
-                        return true;
-                }
         for (uint32_t i = 17; i < 32; i++) {
                 range = (Range){172U << 24 | i << 16, 0xffff0000};
                 if (is_free(&range, routes)) {
@@ -112,7 +116,6 @@ bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[s
 }
 
 bool subnet_choose_small(Slice routes, unsigned first, char ret[static SUBNET_TEXT]) {
-        enum { SHIFT = 10, PARTS = 64, BLOCKS = 14 };
         const uint32_t mask = UINT32_MAX << SHIFT;
 
         for (uint32_t i = 0; i < BLOCKS; i++) {
@@ -137,6 +140,16 @@ bool subnet_choose_small(Slice routes, unsigned first, char ret[static SUBNET_TE
                 format(&(Range){block.network | part << SHIFT, mask}, ret);
                 return true;
         }
+        return false;
+}
+
+bool subnet_is_small(const char *address, unsigned first) {
+        char text[SUBNET_TEXT];
+
+        for (unsigned block = 0; block < BLOCKS; block++)
+                if (subnet_choose_small(slice_from(""), block * PARTS + first % PARTS, text) &&
+                    str_equals(text, address))
+                        return true;
         return false;
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 /* Which addresses the containers' bridge gets. Pure. */
+#include "base/buffer.h"
 #include "base/str.h"
 
 #define SUBNET_DEFAULT "172.17.0.1/16"
@@ -9,12 +10,14 @@ enum { SUBNET_TEXT = 19 };
 /* Whether two ranges such as "172.17.0.1/16" or "fd00::/64" have addresses in common. A text that is no range has none. */
 bool subnet_overlaps(const char *a, const char *b);
 
+/* Appends a line to `routes` as if a containers' bridge had `range`. It leaves out a text that is no IPv4 range. */
+void subnet_add_route(Buffer *routes, const char *range);
+
 /*
- * `wanted`, unless that is the default and a network of this machine has some of it: two links with one range would leave
- * one of them without a way. Then the next free range is taken, in Docker's order. `routes`: /proc/net/route. A bridge `own`
- * that is there keeps what it has. False: all are taken, and *ret is `wanted`.
+ * Finds the first range, in Docker's order, of which no network of this machine has a part: two links with one range would
+ * leave one of them without a way. `routes`: /proc/net/route. False: all are taken.
  */
-bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[static SUBNET_TEXT]);
+bool subnet_choose(Slice routes, char ret[static SUBNET_TEXT]);
 
 /*
  * For the network of an application, of which a machine may have hundreds: a free /22, from the one with the number `first` on, in 172.18.0.0/16 to
@@ -22,6 +25,9 @@ bool subnet_choose(const char *wanted, Slice routes, const char *own, char ret[s
  * the rest of it may lie behind the machine's router. False: all are taken.
  */
 bool subnet_choose_small(Slice routes, unsigned first, char ret[static SUBNET_TEXT]);
+
+/* Whether subnet_choose_small() gives `address` when the part that `first` asks for is free. */
+bool subnet_is_small(const char *address, unsigned first);
 
 /* Finds the first route on `link`, as "10.210.0.0/16". False: it has none. */
 bool subnet_find_route(Slice routes, const char *link, char ret[static SUBNET_TEXT]);

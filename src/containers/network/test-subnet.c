@@ -8,28 +8,53 @@
 #define HEAD "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n"
 #define ROUTE(link, network, mask) link "\t" network "\t00000000\t0001\t0\t0\t0\t" mask "\t0\t0\t0\n"
 
-static void expect(const char *wanted, const char *routes, const char *chosen) {
+static void expect(const char *routes, const char *chosen) {
         char text[SUBNET_TEXT];
 
-        assert_true(subnet_choose(wanted, slice_from(routes), "br0", text));
+        assert_true(subnet_choose(slice_from(routes), text));
         assert_string_equal(text, chosen);
 }
 
 static void test_the_next_free_range_is_taken(void **state) {
         (void)state;
-        expect(SUBNET_DEFAULT, HEAD ROUTE("eth0", "00000000", "00000000") ROUTE("eth0", "0000090A", "00FFFFFF"),
-               "172.17.0.1/16");
-        expect(SUBNET_DEFAULT, HEAD ROUTE("docker0", "000011AC", "0000FFFF"), "172.18.0.1/16");
-        expect(SUBNET_DEFAULT, HEAD ROUTE("lan", "050011AC", "FFFFFFFF") ROUTE("vpn", "000012AC", "0000FEFF"),
-               "172.20.0.1/16");
-        expect(SUBNET_DEFAULT, HEAD ROUTE("vpn", "000010AC", "0000F0FF"), "192.168.0.1/20");
+        expect(HEAD ROUTE("eth0", "00000000", "00000000") ROUTE("eth0", "0000090A", "00FFFFFF"), "172.17.0.1/16");
+        expect(HEAD ROUTE("docker0", "000011AC", "0000FFFF"), "172.18.0.1/16");
+        expect(HEAD ROUTE("lan", "050011AC", "FFFFFFFF") ROUTE("vpn", "000012AC", "0000FEFF"), "172.20.0.1/16");
+        expect(HEAD ROUTE("vpn", "000010AC", "0000F0FF"), "192.168.0.1/20");
 }
 
-static void test_what_is_asked_for_or_there_is_kept(void **state) {
+static void test_a_stored_range_counts_like_a_route(void **state) {
+        static const char *const ranges[] = {
+                "172.17.0.1/16", "172.18.0.1/22", "fd00::1/64", "172.19.0.1", "172.19.0.1/33", "", "0.0.0.0/0"};
+        _cleanup_buffer_ Buffer routes = BUFFER_INIT;
+        char text[SUBNET_TEXT];
+
         (void)state;
-        expect("10.0.0.1/24", HEAD ROUTE("eth0", "0000000A", "000000FF"), "10.0.0.1/24");
-        expect(SUBNET_DEFAULT, HEAD ROUTE("docker0", "000011AC", "0000FFFF") ROUTE("br0", "000013AC", "0000FFFF"),
-               "172.19.0.1/16");
+        for (size_t i = 0; i < ARRAY_SIZE(ranges); i++)
+                subnet_add_route(&routes, ranges[i]);
+        expect(buffer_string(&routes), "172.19.0.1/16");
+        assert_true(subnet_choose_small(buffer_slice(&routes), 0, text));
+        assert_string_equal(text, "172.18.4.1/22");
+}
+
+static void test_ranges_of_one_family_overlap(void **state) {
+        (void)state;
+        assert_true(subnet_overlaps("172.17.0.1/16", "172.17.255.0/24"));
+        assert_true(subnet_overlaps("172.31.0.1/32", "172.16.0.0/12"));
+        assert_true(subnet_overlaps("fd00:1::1/64", "fd00::/16"));
+        assert_false(subnet_overlaps("172.18.0.1/22", "172.18.4.1/22"));
+        assert_false(subnet_overlaps("fd00:1::1/64", "fd00:1:0:1::/64"));
+        assert_false(subnet_overlaps("253.0.0.0/8", "fd00::/8"));
+        assert_false(subnet_overlaps("", ""));
+}
+
+static void test_a_small_range_is_recognised_by_its_number(void **state) {
+        (void)state;
+        assert_true(subnet_is_small("172.18.4.1/22", 1));
+        assert_true(subnet_is_small("172.31.4.1/22", 65));
+        assert_false(subnet_is_small("172.18.0.1/22", 1));
+        assert_false(subnet_is_small("172.18.4.1/24", 1));
+        assert_false(subnet_is_small("10.18.4.1/22", 1));
 }
 
 static void test_no_range_is_free(void **state) {
@@ -37,9 +62,7 @@ static void test_no_range_is_free(void **state) {
 
         (void)state;
         assert_false(subnet_choose(
-                SUBNET_DEFAULT, slice_from(HEAD ROUTE("a", "000010AC", "0000F0FF") ROUTE("b", "0000A8C0", "0000FFFF")),
-                "br0", text));
-        assert_string_equal(text, SUBNET_DEFAULT);
+                slice_from(HEAD ROUTE("a", "000010AC", "0000F0FF") ROUTE("b", "0000A8C0", "0000FFFF")), text));
 }
 
 static void test_applications_share_a_range_that_nothing_else_uses(void **state) {
@@ -82,7 +105,9 @@ static void test_routes_in_the_way_of_the_cluster_network(void **state) {
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_next_free_range_is_taken),
-                cmocka_unit_test(test_what_is_asked_for_or_there_is_kept),
+                cmocka_unit_test(test_a_stored_range_counts_like_a_route),
+                cmocka_unit_test(test_ranges_of_one_family_overlap),
+                cmocka_unit_test(test_a_small_range_is_recognised_by_its_number),
                 cmocka_unit_test(test_applications_share_a_range_that_nothing_else_uses),
                 cmocka_unit_test(test_no_range_is_free),
                 cmocka_unit_test(test_routes_in_the_way_of_the_cluster_network),
