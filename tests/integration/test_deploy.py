@@ -362,7 +362,7 @@ def test_only_voters_and_full_clients_reach_an_engine(three: Machines) -> None:
 def test_a_prune_spares_the_images_of_kept_versions_and_no_others(three: Machines) -> None:
     """It is the last test, because `bb` goes, too."""
     def tags(machine: str) -> list[str]:
-        return sorted(three.sh(machine, "docker images --format {{.Tag}} faering.invalid/app").split())
+        return sorted(three.sh(machine, "docker images --format {{.Tag}} 'faering.invalid/app:spare.*'").split())
 
     built = {**service(), "x-faering": {"machines": "m1"}}
     del built["image"]
