@@ -4,5 +4,11 @@ They import the modules of tests/integration and tools/hostimage."""
 import sys
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / "tests/integration"), str(ROOT / "tools")]
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "full: marks a test that is imported from tests/integration; all run here")

@@ -7,7 +7,7 @@ import pytest
 from applications import BUSYBOX, IDLE, service
 from hosts import Host, Hosts, needs_hosts, wait_until
 
-pytestmark = [needs_hosts, pytest.mark.in_order]
+pytestmark = needs_hosts
 
 ENGINE = "faering-containers.service"
 DEPLOY_SECONDS = 180
@@ -75,7 +75,7 @@ def test_units_stop_their_containers_while_the_engine_is_stopped(host: Host) -> 
             wait_until("the client has noticed it", lambda name=name: "Waiting for the engine" in host.journal(f"{name}.service"))
         assert host.run("docker", "stop", "other").returncode == 1  # a person's command does not go round the engine
         host.ok("faering", "fleet", "destroy", "signals", *units)
-        wait_until("the units are gone", lambda: not host.sh("fleetctl list-units --no-legend"))
+        wait_until("the units are gone", lambda: not host.sh("systemctl list-units --no-legend " + " ".join(f"{name}.service" for name in ("signals", *units))))
         assert [name for name in ("other", "signals", *units) if is_running(host, name)] == ["other"]
     finally:
         host.ok("systemctl", "start", ENGINE)
@@ -97,3 +97,4 @@ def test_a_service_stops_with_its_own_signal_while_the_engine_hangs(host: Host) 
         host.ok("kill", "-CONT", engine)
     host.ok("faering", "app", "start", "hang")
     assert is_running(host, "hang")
+    host.ok("faering", "app", "remove", "hang", "--yes")
