@@ -332,9 +332,10 @@ def test_no_command_waits_for_the_machine_with_the_data(three: Machines) -> None
 
 
 def test_a_container_differs_from_that_of_compose_only_as_the_manual_says(three: Machines) -> None:
-    """test_compose.py tries many more options, but without the steps of a deploy. The MAC address keeps it in a bridge."""
+    """test_compose.py tries many more options, but without the steps of a deploy. The MAC address keeps it in a bridge.
+    The volume is read-only, because both containers run at once."""
     web = service(environment={"A": "b"}, labels={"a": "b"}, user="70", working_dir="/tmp", restart="always", init=True, mem_limit="64m", ports=["80"],
-                  volumes=["rows:/rows", "./pages:/pages:ro", "/etc/passwd:/etc/passwd:ro"], tmpfs="/run", healthcheck={**CHECK, "test": "true"},
+                  volumes=["rows:/rows:ro", "./pages:/pages:ro", "/etc/passwd:/etc/passwd:ro"], tmpfs="/run", healthcheck={**CHECK, "test": "true"},
                   networks={"default": {"aliases": ["other"]}}, mac_address="02:42:ac:11:00:42", stop_grace_period="3s", **{"x-faering": {"machines": "m1"}})
     with open(compose(), "rb") as program:
         subprocess.run(three.command("exec", "m1", "--", "install", "/dev/stdin", "/root/compose"), stdin=program, check=True)
