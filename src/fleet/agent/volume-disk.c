@@ -31,8 +31,8 @@ enum { MARK_TEXT_MAX = 64, EMPTY_FOLDERS_MAX = 32 };
 static const char *const attributes[] = {VOLUME_GENERATION_ATTRIBUTES};
 
 const char *local_volumes_folder(const LocalVolumes *volumes) {
-        static const char *const places[] = {(ENGINE_RUN_DIR "/" VOLUMES_LINK),
-                                             "/var/lib/faering/containers/volumes", "/var/lib/docker/volumes"};
+        static const char *const places[] = {(ENGINE_RUN_DIR "/" VOLUMES_LINK), "/var/lib/faering/containers/volumes",
+                                             "/var/lib/docker/volumes"};
 
         if (*volumes->volumes_dir)
                 return volumes->volumes_dir;
