@@ -64,7 +64,7 @@ typedef void (*SupervisorDone)(void *userdata, int r, const Error *error);
 typedef struct SupervisorEvents {
         /* A unit's state is another one than told before. Not called from within an operation. `state` is borrowed. The
          * unit may be operated on from here. After unloading: load "not-found". A running service that is restarted goes to
-         * "auto-restart", and is not told as inactive or failed on the way. */
+         * "auto-restart", and is not reported as inactive or failed on the way. */
         void (*changed)(void *userdata, const char *name, const SupervisorState *state);
         /* May be NULL. The service manager is out of reach (connection to systemd lost): a text for people. Operations end with -ENOTCONN
          * until it is there again, which the supervisor sees to; then changes are told. */

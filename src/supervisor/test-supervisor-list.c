@@ -410,7 +410,7 @@ static void test_a_unit_that_is_restarted_never_seems_to_have_ended(void **state
                 (void)wait_other_pid(f, "web.service", pid);
                 wait_state(f, "web.service", "active");
                 if (strstr(f->states, "inactive/") || strstr(f->states, "failed/"))
-                        fail_msg("after signal %d it was told as: %s", signals[i], f->states);
+                        fail_msg("after signal %d the reported states were: %s", signals[i], f->states);
         }
         assert_int_equal(stop(f, "web.service"), 0);
         assert_string_equal(state_of(f, "web.service").active, "inactive");

@@ -61,7 +61,7 @@ static int prepare(Container *container, Error *error) {
         int r = container_refuse_second_writer(container, error);
 
         if (r < 0) {
-                container->stopped_by_hand = true; /* its restart policy must not lie in wait for the volume */
+                container->stopped_by_hand = true; /* so that its restart policy does not retry, and take the volume later */
                 return r;
         }
         remove_exit_file(container);

@@ -91,7 +91,7 @@ static json_t *object_of(const json_t *record, const char *key) {
         return json_is_object(found) ? json_incref(found) : json_object();
 }
 
-/* Earlier releases did not record this. Only the ranges that they gave out in a way of their own can be told from a user's. */
+/* Earlier releases did not record this. Their ranges count as chosen only if they are the default, or an application's /22. */
 static bool was_chosen(const json_t *record) {
         const json_t *labels = json_object_get(record, "Labels");
         const char *address = json_text(record, "Address");

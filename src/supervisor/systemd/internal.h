@@ -23,7 +23,7 @@ typedef struct SystemdUnit {
         bool was_known;    /* systemd had it in memory before its file was linked */
         bool has_job;      /* systemd has queued a job for it, or runs one */
         unsigned fetches;  /* under way */
-        Request *end_check; /* it has ended by itself, and a restart may follow: see await_restart(); NULL: no */
+        Request *end_check; /* the ping of await_restart(), or NULL if none is pending */
         ListNode changed_link; /* in owner->changed: its state is to be told */
         ListNode unseen_link;  /* in owner->unseen: nobody has asked systemd for its state yet */
         KeptState state, told;

@@ -376,7 +376,8 @@ static void job_removed(Call *call, const char *result) {
 
         (void)map_remove(&call->owner->by_job, slice_from(call->job));
         free(take_ptr(call->job));
-        if (unit && !unit->start_asked) { /* systemd says so only later, and the state must be told before the end */
+        /* systemd clears the unit's Job property only later, but the caller must get the stopped state before its call ends. */
+        if (unit && !unit->start_asked) {
                 unit->has_job = false;
                 systemd_state_changed(call->owner, unit);
         }

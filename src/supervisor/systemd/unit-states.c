@@ -153,7 +153,7 @@ void systemd_state_changed(Systemd *s, SystemdUnit *unit) {
  *
  *     active - failed or inactive - auto-restart - inactive (only before systemd 254) - active
  *
- * Neither is told. Whoever waits for the service would take "inactive" for finished work.
+ * The supervisor does not report these states. Otherwise a deploy would conclude from "inactive" that the service had finished.
  */
 
 static bool is_at_rest(const KeptState *state) {
@@ -170,7 +170,7 @@ static bool is_passing(const SystemdUnit *unit) {
 static int on_end_checked(sd_bus_message *m, void *userdata, sd_bus_error *error) {
         SystemdUnit *unit = userdata;
 
-        (void)m; /* after an error, too, the end counts */
+        (void)m; /* the end is reported even if the ping has failed */
         (void)error;
         unit->end_check = NULL;
         systemd_state_changed(unit->owner, unit);
@@ -182,11 +182,11 @@ static void await_restart(Systemd *s, SystemdUnit *unit) {
         sd_bus_message *m = NULL;
 
         if (libsystemd.sd_bus_message_new_method_call(s->bus, &m, SYSTEMD_DESTINATION, SYSTEMD_PATH, "org.freedesktop.DBus.Peer", "Ping") >= 0)
-                (void)systemd_request(s, m, on_end_checked, unit, &unit->end_check); /* without memory the end is told at once */
+                (void)systemd_request(s, m, on_end_checked, unit, &unit->end_check); /* if this fails, the end is reported at once */
         libsystemd.sd_bus_message_unref(m);
 }
 
-/* ---- telling ---- */
+/* ---- reporting ---- */
 
 static void tell_unit(Systemd *s, SystemdUnit *unit) {
         SupervisorState state;
