@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/volume-files.h"
 #include "containers/daemon-file.h"
 #include "os/file.h"
 #include "storeclient/http-storeclient.h"
@@ -212,7 +213,7 @@ static int settle(ContainersSettings *s, Error *error) {
                 const char *value;
         } defaults[] = {
                 {&s->state_dir, "/var/lib/faering/containers"},
-                {&s->run_dir, "/run/faering/containers"},
+                {&s->run_dir, ENGINE_RUN_DIR},
                 {&s->store, STORECLIENT_LOCAL},
                 {&s->serve_images, ""},
                 {&s->machine_id, ""},

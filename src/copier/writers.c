@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <glob.h>
-#include <unistd.h>
 
 #include "base/volume-files.h"
 #include "copier/pause-internal.h"
