@@ -183,5 +183,5 @@ void shim_run(Shim *shim) {
                 if (shim->linger_until > 0)
                         linger(shim);
         }
-        (void)unlink(SHIM_SOCKET);
+        /* The socket's file stays: the container may have been started again, and then the name is the new shim's. */
 }
