@@ -101,6 +101,11 @@ def frames(data: bytes) -> tuple[bytes, bytes]:
     return found[1], found[2]
 
 
+def process_fields(pid: int) -> list[str]:
+    """Its state, its parent, and so on."""
+    return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+
+
 class Engine:
     """A context; what it made is gone after it."""
 
@@ -169,6 +174,11 @@ class Engine:
             if words and words[0].endswith(b"faering-shim") and any(word.startswith(str(self.state).encode()) for word in words):
                 found.append(int(entry.name))
         return found
+
+    def shim_of(self, pid: int) -> int:
+        """When a start is answered, the parent of the new process may still be a child of the runtime."""
+        wait_until("the runtime has left it to the shim", lambda: int(process_fields(pid)[1]) in self.shims())
+        return int(process_fields(pid)[1])
 
     def left_on_host(self) -> list[int]:
         """What `host` and tests started in the background: known by the network that only they have."""

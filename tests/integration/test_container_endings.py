@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from dockerd import Dockerd
-from engines import WAIT_SECONDS, Connection, Engine, Raw
+from engines import WAIT_SECONDS, Connection, Engine, Raw, process_fields
 from hosts import wait_until
 
 ENDS_AT_SIGNAL = ["sh", "-c", "trap 'echo last; exit 6' USR1; echo ready; while :; do sleep 0.05; done"]
@@ -48,8 +48,7 @@ class Command:
             engine.json("POST", f"{self.path}/start", status=204)
         self.client.until(b"ready")
         self.pid = wait_until("its start is known", lambda: self.state()["Pid"])
-        wait_until("the runtime has left it to the shim", lambda: isinstance(engine, Dockerd) or int(process_fields(self.pid)[1]) in engine.shims())
-        self.shim = int(process_fields(self.pid)[1])
+        self.shim = None if isinstance(engine, Dockerd) else engine.shim_of(self.pid)
 
     def state(self) -> dict:
         found = self.engine.json("GET", f"{self.path}/json")
@@ -74,11 +73,6 @@ class Command:
             wait_until("the shim has ended", lambda: self.shim not in self.engine.shims())
         finally:
             self.engine.process.send_signal(signal.SIGCONT)
-
-
-def process_fields(pid: int) -> list[str]:
-    """Its state, its parent, and so on."""
-    return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
 
 
 @pytest.mark.parametrize("tty", [False, True])
@@ -130,12 +124,12 @@ def test_a_request_that_comes_too_late_leaves_the_exit_code(engine: Engine, kind
 @pytest.mark.parametrize("verbs", [["restart"], ["stop", "start"], ["kill?signal=USR1"]], ids=["restart", "start", "policy"])
 def test_a_shim_that_ends_late_leaves_the_next_run_reachable(engine: Engine, tmp_path: Path, verbs: list[str]):
     """The last output is more than a socket holds, so the shim of the first run stays until its client leaves."""
-    script = "trap 'seq 50000; exit 1' TERM USR1; while :; do echo ready >&2; sleep 0.05; done"
+    script = "trap 'seq -s , 50000; exit 1' TERM USR1; while :; do echo ready >&2; sleep 0.05; done"
     container = engine.start_container("sh", "-c", script, host={"RestartPolicy": {"Name": "always"}})
     path = f"/containers/{container}"
     wait_until("it handles the signals", lambda: engine.logs(container)[1])
     first = engine.inspect(container)["State"]["Pid"]
-    shim = int(process_fields(first)[1])
+    shim = engine.shim_of(first)
     (tmp_path / "shim").symlink_to(engine.state / "containers" / container / "shim.sock")  # the whole path is too long for an address
 
     with socket.socket(socket.AF_UNIX) as slow:

@@ -106,7 +106,7 @@ def test_a_power_cut_after_each_step_of(engine: Engine, action: str):
 def test_an_answered_start_survives_a_power_cut(engine: Engine):
     container = engine.start_container("sleep", "1000", host=NO_NETWORK)
     before = engine.inspect(container)["State"]
-    shim = os.pidfd_open(int(Path(f"/proc/{before['Pid']}/stat").read_text().rpartition(")")[2].split()[1]))
+    shim = os.pidfd_open(engine.shim_of(before["Pid"]))
     cut_power(engine, WITHOUT_JOURNAL)
     assert select.select([shim], [], [], WAIT_SECONDS)[0]  # it listened on the old disk, so the engine has ended its container
     os.close(shim)
