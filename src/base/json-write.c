@@ -62,7 +62,10 @@ static size_t json_escape(Buffer *buffer, const char *p, size_t length) {
                 break;
         }
         if (c < 0x80) {
-                (void)buffer_printf(buffer, "\\u%04x", c);
+                static const char digits[] = "0123456789abcdef";
+                const char escape[] = {'\\', 'u', '0', '0', digits[c >> 4], digits[c & 15]};
+
+                (void)buffer_append(buffer, escape, sizeof(escape));
                 return 1;
         }
         n = utf8_sequence_length(p, length);
