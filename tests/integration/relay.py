@@ -6,6 +6,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 
+class LastAnswer(Exception):
+    """Raised by a relay's `before`: the client gets these bytes in place of the daemon's answer, and the connection ends."""
+
+
 def pass_on(source: socket.socket, to: socket.socket, noted: bytearray, change: tuple[bytes, bytes] = (b"", b""),
             before: Callable[[bytes], None] = lambda _: None) -> None:
     try:
@@ -14,6 +18,10 @@ def pass_on(source: socket.socket, to: socket.socket, noted: bytearray, change: 
             before(piece)
             to.sendall(piece.replace(*change) if change[0] else piece)
         to.shutdown(socket.SHUT_WR)
+    except LastAnswer as answer:
+        source.sendall(answer.args[0])
+        source.shutdown(socket.SHUT_RDWR)
+        to.shutdown(socket.SHUT_RDWR)
     except OSError:  # the other side has gone
         pass
 

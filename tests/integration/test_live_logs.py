@@ -2,6 +2,7 @@
 import contextlib
 import json
 import os
+import re
 import subprocess
 import time
 from collections.abc import Iterator
@@ -11,7 +12,7 @@ import pytest
 from applications import Application, prepare, service
 from fleets import BUILD, EXPIRY_SECONDS, Fleet, wait_for
 from machines import Machines
-from relay import Relay
+from relay import LastAnswer, Relay
 
 FOLLOW = ["-f", "-n", "200", "-o", "json"]
 SERVES = ("--serve-logs", "http://127.0.0.1:{port}")
@@ -78,6 +79,23 @@ def test_following_outlasts_more_output_than_the_daemon_holds(fleet: Fleet, tmp_
     with following(tmp_path, journal(one.socket, "--retry", "flood")) as output:
         one.ok("start", "flood")
         output.wait(text="end")
+
+
+def test_each_answer_that_is_cut_off_leads_to_a_smaller_request(fleet: Fleet, tmp_path: Path) -> None:
+    """Each answer brings a new line before it breaks. Only the fourth lasts until the daemon's sign of life, an empty line."""
+    asked = []
+
+    def cut_off(request: bytes) -> None:
+        if found := re.search(rb"/logs/\S+lines=(\d+)", request):
+            asked.append(int(found[1]))
+            line = json.dumps({"time": time.time_ns() // 1000, "text": str(len(asked))}) + ("\n\n" if len(asked) == 4 else "\n")
+            raise LastAnswer(f"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n{len(line):x}\r\n{line}\r\n".encode())
+
+    one = fleet.machines[0]
+    one.ok("start", write(tmp_path, "cut.service", "true"))
+    with Relay(tmp_path / "relay", one.socket, before=cut_off) as relay, following(tmp_path, journal(relay.path, "--retry", "cut")) as output:
+        output.wait(text="5")
+    assert asked[:5] == [200, 1000, 250, 62, 1000]
 
 
 def test_a_broken_stream_goes_on_where_it_was(fleet: Fleet, tmp_path: Path) -> None:

@@ -91,6 +91,7 @@ static int note_state(const Follower *follower, const char *unit, const char *ma
                 if (!stream)
                         return CLI_FAILED;
                 stream->lines = CATCH_UP_LINES;
+                stream->catches_up = true;
                 stream->skip = follower->began;
         }
         stream->is_listed = true;
@@ -120,12 +121,14 @@ static int look(Follower *follower) {
         return 0;
 }
 
-/* A daemon cuts off an answer that is too large to send at once. So a call that was answered and broke at once is followed by a smaller one. */
+/* A daemon cuts off an answer that is too large to send at once. So a call that was answered and broke at once is
+ * followed by a smaller one, also if it has brought some new lines. */
 static void reopen(const Follower *follower, JournalStream *stream) {
         if (stream->found) {
-                const bool had_caught_up = stream->has_settled || stream->skip == 0;
+                const bool was_too_large = stream->catches_up && !stream->has_settled;
 
-                stream->lines = had_caught_up ? CATCH_UP_LINES : max_of(stream->lines / 4, (uint64_t)1);
+                stream->lines = was_too_large ? max_of(stream->lines / 4, (uint64_t)1) : CATCH_UP_LINES;
+                stream->catches_up = true;
                 stream->skip = stream->last ?: follower->began;
                 stream->resumes = stream->last > 0;
         }

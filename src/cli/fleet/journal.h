@@ -30,6 +30,7 @@ typedef struct JournalStream {
         /* While following. */
         bool is_listed;   /* the machine has the unit */
         bool is_hopeless; /* asking again would not help */
+        bool catches_up;  /* `lines` is no longer the number that the user gave */
         bool has_settled; /* the call has outlived its earlier lines */
         bool is_left_out; /* the user was told that it waits for its turn */
         Usec due;         /* when it is opened again, or closed; 0: not set */
