@@ -62,10 +62,8 @@ static size_t json_escape(Buffer *buffer, const char *p, size_t length) {
                 break;
         }
         if (c < 0x80) {
-                static const char digits[] = "0123456789abcdef";
-                const char escape[] = {'\\', 'u', '0', '0', digits[c >> 4], digits[c & 15]};
-
-                (void)buffer_append(buffer, escape, sizeof(escape));
+                (void)buffer_append_string(buffer, "\\u00");
+                (void)encode_hex(buffer, &c, 1);
                 return 1;
         }
         n = utf8_sequence_length(p, length);
