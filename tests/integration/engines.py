@@ -180,6 +180,14 @@ class Engine:
         wait_until("the runtime has left it to the shim", lambda: int(process_fields(pid)[1]) in self.shims())
         return int(process_fields(pid)[1])
 
+    def attach_at_shim(self, id: str, client: socket.socket) -> None:
+        """Connects `client` to the container's output, without the engine's queue in between."""
+        link = self.folder / id[:12]  # the whole path is too long for an address
+        link.symlink_to(self.state / "containers" / id / "shim.sock")
+        client.connect(str(link))
+        client.sendall(b"A\0\0\0\0\0\0\1\2")  # see docs/formats/shim.md
+        assert client.recv(8)
+
     def left_on_host(self) -> list[int]:
         """What `host` and tests started in the background: known by the network that only they have."""
         own = os.readlink(f"/proc/{self.holder.pid}/ns/net")

@@ -8,7 +8,6 @@ import os
 import signal
 import socket
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 from dockerd import Dockerd
@@ -122,7 +121,7 @@ def test_a_request_that_comes_too_late_leaves_the_exit_code(engine: Engine, kind
 
 
 @pytest.mark.parametrize("verbs", [["restart"], ["stop", "start"], ["kill?signal=USR1"]], ids=["restart", "start", "policy"])
-def test_a_shim_that_ends_late_leaves_the_next_run_reachable(engine: Engine, tmp_path: Path, verbs: list[str]):
+def test_a_shim_that_ends_late_leaves_the_next_run_reachable(engine: Engine, verbs: list[str]):
     """The last output is more than a socket holds, so the shim of the first run stays until its client leaves."""
     script = "trap 'seq -s , 50000; exit 1' TERM USR1; while :; do echo ready >&2; sleep 0.05; done"
     container = engine.start_container("sh", "-c", script, host={"RestartPolicy": {"Name": "always"}})
@@ -130,12 +129,9 @@ def test_a_shim_that_ends_late_leaves_the_next_run_reachable(engine: Engine, tmp
     wait_until("it handles the signals", lambda: engine.logs(container)[1])
     first = engine.inspect(container)["State"]["Pid"]
     shim = engine.shim_of(first)
-    (tmp_path / "shim").symlink_to(engine.state / "containers" / container / "shim.sock")  # the whole path is too long for an address
 
     with socket.socket(socket.AF_UNIX) as slow:
-        slow.connect(str(tmp_path / "shim"))
-        slow.sendall(b"A\0\0\0\0\0\0\1\2")  # attaches to the output (docs/formats/shim.md)
-        assert slow.recv(8)
+        engine.attach_at_shim(container, slow)
         for verb in verbs:
             engine.json("POST", f"{path}/{verb}", status=204)
         wait_until("it runs again", lambda: engine.inspect(container)["State"]["Pid"] not in (0, first))

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from engines import WAIT_SECONDS, Connection, Engine, Raw, frames
+from engines import WAIT_SECONDS, Connection, Engine, Raw, frames, process_fields
 from hosts import wait_until
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="namespaces and mounts need root")
@@ -382,7 +382,7 @@ def test_events_tell_of_a_life(engine):
 def is_alive(pid: int) -> bool:
     """Dead ones that nobody has waited for yet are not."""
     try:
-        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] not in "ZX"
+        return process_fields(pid)[0] not in "ZX"
     except OSError:
         return False
 

@@ -72,10 +72,7 @@ def test_a_shim_that_waits_for_a_slow_client_tells_a_new_engine_of_the_end(tmp_p
     with Engine(tmp_path, "--no-bridge") as engine, socket.socket(socket.AF_UNIX) as slow:
         id = engine.start_container("sh", "-c", script, host={"NetworkMode": "none", "Binds": [f"{tmp_path}/test:/test"]})
         folder = engine.state / "containers" / id
-        (tmp_path / "shim").symlink_to(folder / "shim.sock")  # the whole path is too long for an address
-        slow.connect(str(tmp_path / "shim"))
-        slow.sendall(b"A\0\0\0\0\0\0\1\2")  # attaches to the output (docs/formats/shim.md)
-        assert slow.recv(8)
+        engine.attach_at_shim(id, slow)
         engine.kill()
         (tmp_path / "test/go").touch()
         wait_until("the container has ended", (folder / "exit").exists)
