@@ -279,6 +279,9 @@ static void engine_clear_states(Engine *engine) {
 
                 if (machine->present || machine->states.length == 0 || engine->writing >= WRITES_AT_ONCE)
                         continue;
+                /* It may only have missed the store. A daemon that starts now must still find its containers. */
+                if (engine->now < engine_hold_of(engine, machine->id))
+                        continue;
                 if (registry_drop_states(engine->registry, machine->id, engine_step_done, engine) >= 0)
                         engine->writing++;
         }

@@ -152,10 +152,24 @@ static void store_elects(const Trial *trial) {
         expect_counts(trial, 0, 0);
 }
 
-/* Some pulses end and others do not, depending on the phase. Units with OnPartition=stop may stop. */
+/* Units with OnPartition=stop may stop. All states stay, or a daemon that starts now would not know of those units. */
+static void expect_outage_is_forgiven(const Trial *trial) {
+        expect_counts(trial, 0, MACHINES);
+        if (trial->world->counts[COUNT_STATES_CLEARED] > 0)
+                world_violate(trial->world, "the states of a machine that only missed the store were cleared");
+}
+
+/* Some pulses end and others do not, depending on the phase. */
 static void store_is_away(const Trial *trial) {
         elect(trial->world, PULSE_TTL);
-        expect_counts(trial, 0, MACHINES);
+        expect_outage_is_forgiven(trial);
+}
+
+/* All keys end, and the follower's writes come through two seconds after those of the others. */
+static void follower_is_late_after_an_outage(const Trial *trial) {
+        elect(trial->world, AGENT_TTL_DEFAULT);
+        trial->follower->link.deaf_until = trial->world->now + 2 * USEC_PER_SEC;
+        expect_outage_is_forgiven(trial);
 }
 
 static void slow_down(const Trial *trial, const Machine *only) {
@@ -250,6 +264,7 @@ static const struct {
         {"the store elects a leader", store_elects, MIX_NONE},
         {"the store is away", store_is_away, MIX_NONE},
         {"the store is away, and the engines have no pulse", store_is_away, MIX_LONG_TTLS},
+        {"a follower is late after an outage", follower_is_late_after_an_outage, MIX_NONE},
         {"a follower's disk is slow", disk_of_follower_is_slow, MIX_NONE},
         {"the leader's disk is slow", disk_of_leader_is_slow, MIX_NONE},
         {"all disks are slow", all_disks_are_slow, MIX_NONE},

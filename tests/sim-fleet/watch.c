@@ -223,6 +223,10 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
                         note_unit(world, (size_t)index);
                 note_globals(world);
                 break;
+        case REGISTRY_STATE:
+                if (!subject)
+                        world_count(world, COUNT_STATES_CLEARED);
+                break;
         case REGISTRY_VOLUME:
                 volumes_watch_record(world, subject);
                 for (size_t i = 0; i < world->plan.units; i++)

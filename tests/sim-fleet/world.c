@@ -50,6 +50,7 @@ const char *count_name(Count count) {
                 [COUNT_SWITCHES] = "moves, rewinds and recoveries",
                 [COUNT_STEPS_HIT] = "faults in a step of a transfer",
                 [COUNT_ADDRESSES] = "starts in the cluster network",
+                [COUNT_STATES_CLEARED] = "machines whose states were cleared",
         };
 
         return names[count];

@@ -84,6 +84,7 @@ typedef enum Count {
         COUNT_SWITCHES,
         COUNT_STEPS_HIT,
         COUNT_ADDRESSES,
+        COUNT_STATES_CLEARED,
         COUNT_KINDS,
 } Count;
 

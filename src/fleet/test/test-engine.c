@@ -269,6 +269,41 @@ static void test_machines_are_not_judged_when_the_store_has_been_away(void **sta
         seat_deinit(&seat);
 }
 
+static size_t count_states(Seat *seat, const char *machine) {
+        return registry_machine(seat->bench.registry, machine)->states.length;
+}
+
+/* A daemon that starts just then learns of the other machines' containers only from these states. */
+static void check_states_outlast_an_outage(const char *unit, const char *section) {
+        Seat seat;
+
+        seat_init(&seat);
+        bench_put_machine(&seat.bench, "m2", 30 * USEC_PER_SEC);
+        put_unit_with(&seat, unit, BENCH_HASH, section);
+        seat_run(&seat, 1 * USEC_PER_SEC);
+        tell(&seat, "m2", unit, "active", 0);
+        fake_store_set_reachable(seat.bench.store, false);
+        fake_store_advance(seat.bench.store, 60 * USEC_PER_SEC);
+        seat_run(&seat, 60 * USEC_PER_SEC);
+        fake_store_set_reachable(seat.bench.store, true);
+        bench_fire_timer(&seat.bench);
+        for (Usec now = 62; now < 67; now++) {
+                seat_run(&seat, now * USEC_PER_SEC);
+                assert_true(engine_leads(seat.engine, now * USEC_PER_SEC));
+                assert_false(registry_machine(seat.bench.registry, "m2")->present);
+                assert_int_equal(count_states(&seat, "m2"), 1);
+        }
+        seat_run(&seat, 69 * USEC_PER_SEC);
+        assert_int_equal(count_states(&seat, "m2"), 0);
+        seat_deinit(&seat);
+}
+
+static void test_states_stay_while_their_machine_may_return(void **state) {
+        (void)state;
+        check_states_outlast_an_outage("placed.service", "");
+        check_states_outlast_an_outage("global.service", "Global=true\n");
+}
+
 static void test_units_are_placed_and_move_off_a_dead_machine(void **state) {
         const char *was;
         Seat seat;
@@ -372,6 +407,7 @@ int main(void) {
                 cmocka_unit_test(test_ordered_move_is_made_and_forgotten),
                 cmocka_unit_test(test_unit_that_keeps_failing_moves),
                 cmocka_unit_test(test_machines_are_not_judged_when_the_store_has_been_away),
+                cmocka_unit_test(test_states_stay_while_their_machine_may_return),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
