@@ -10,7 +10,7 @@ enum {
 
 typedef struct EngineFigures {
         Usec leads_since;                  /* counts while the lease is ours */
-        uint64_t rounds, rounds_failed;    /* plans made; given up, as the store had not taken a step */
+        uint64_t rounds, rounds_failed;    /* plans made; given up, as a step failed or the lease ended */
         uint64_t placed, place_failed;     /* units placed on a machine; of them not taken by the store */
         uint64_t unplaced, unplace_failed; /* likewise, taken away from one */
 } EngineFigures;

@@ -53,6 +53,22 @@ bool engine_leads(const Engine *engine, Usec now) {
         return engine->lease_index != 0 && now >= engine->lease_from && now + LEASE_MARGIN_MSEC * USEC_PER_MSEC < engine->lease_until;
 }
 
+/* The picture has seen steps that did not happen, so it is built anew for the next plan. */
+static void engine_give_up_plan(Engine *engine) {
+        engine->cluster->stale = true;
+        engine->dirty = true;
+        engine->figures.rounds_failed++;
+        engine->finishes = true;
+        plan_deinit(&engine->plan);
+        engine->next_step = 0;
+}
+
+/* Another engine may have decided otherwise when this one leads again. The remaining steps could then place a unit twice. */
+static void engine_note_lapse(Engine *engine) {
+        if (engine->next_step < engine->plan.length)
+                engine_give_up_plan(engine);
+}
+
 /* ---- the store was away ---- */
 
 void engine_doubt(Engine *engine, Usec now) {
@@ -134,8 +150,10 @@ static void on_lease(void *userdata, const StoreReply *reply) {
                 return;
         engine_note_contact(engine, reply->r >= 0 || lease_is_lost(reply));
         if (reply->r >= 0 && reply->node) {
-                if (led && reply->node->created != engine->lease_created) /* a late request of ours took it anew */
+                if (led && reply->node->created != engine->lease_created) { /* a late request of ours took it anew */
                         engine->blind = engine->dirty = true;
+                        engine_note_lapse(engine);
+                }
                 if (engine->lease_contested)
                         lease_wait_out(engine, LEASE_TTL_MAX);
                 engine->lease_contested = false;
@@ -358,10 +376,6 @@ static void engine_go_on(Engine *engine) {
 
                 if (changes && engine->writing > 0)
                         return;
-                if (!engine_leads(engine, engine->now)) {
-                        engine->failed = true;
-                        return;
-                }
                 if (!engine_carry_out(engine, step))
                         return;
                 engine->next_step++;
@@ -454,16 +468,14 @@ void engine_run(Engine *engine, Usec now) {
                 engine->lease_seized = 0;
         }
         engine_ask_lease(engine);
-        if (engine->closing || !engine_leads(engine, now) || !registry_is_loaded(engine->registry))
+        if (!engine_leads(engine, now)) {
+                engine_note_lapse(engine);
                 return;
-        if (engine->failed && engine->writing == 0) { /* the picture saw steps that did not happen */
-                engine->cluster->stale = true;
-                engine->dirty = true;
-                engine->figures.rounds_failed++;
-                engine->finishes = true;
-                plan_deinit(&engine->plan);
-                engine->next_step = 0;
         }
+        if (engine->closing || !registry_is_loaded(engine->registry))
+                return;
+        if (engine->failed && engine->writing == 0)
+                engine_give_up_plan(engine);
         if (engine->moving && now >= engine->moving_until)
                 engine->dirty = true;
         if (engine->trials_next && now >= engine->trials_next) {

@@ -348,6 +348,53 @@ static void test_engine_decides_nothing_while_another_has_the_lease(void **state
         seat_deinit(&seat);
 }
 
+/* The engine's next plan has two steps: it takes a.service from the dead m2, and places it on m1. */
+static void seat_init_failover(Seat *seat) {
+        seat_init(seat);
+        bench_put_machine(&seat->bench, "m2", 1000 * USEC_PER_SEC);
+        bench_put_unit(&seat->bench, "a.service", BENCH_HASH, UNIT_LAUNCHED);
+        seat_run(seat, 1 * USEC_PER_SEC);
+        bench_put_machine(&seat->bench, "m1", 1000 * USEC_PER_SEC);
+        bench_put_machine(&seat->bench, "m3", 1000 * USEC_PER_SEC);
+        assert_int_equal(registry_remove_machine(seat->bench.registry, "m2", NULL, NULL), 0);
+        bench_settle(&seat->bench);
+}
+
+/* After the first step the lease runs out, and another engine places the unit. */
+static void test_plan_ends_with_the_lease(void **state) {
+        Seat seat;
+
+        (void)state;
+        seat_init_failover(&seat);
+        engine_run(seat.engine, 2 * USEC_PER_SEC);
+        bench_settle(&seat.bench);
+        assert_string_equal(placed(&seat, "a.service"), "");
+        fake_store_advance(seat.bench.store, 30 * USEC_PER_SEC);
+        assert_int_equal(registry_place(seat.bench.registry, "a.service", "m3", "", NULL, NULL), 0);
+        bench_settle(&seat.bench);
+        seat_run(&seat, 32 * USEC_PER_SEC);
+        assert_true(engine_leads(seat.engine, 32 * USEC_PER_SEC));
+        assert_string_equal(placed(&seat, "a.service"), "m3");
+        seat_deinit(&seat);
+}
+
+/* A renewal succeeds although another engine has led, because a late request of this daemon has taken the lease again. */
+static void test_plan_ends_with_a_lease_that_was_lost_unnoticed(void **state) {
+        Seat seat;
+
+        (void)state;
+        seat_init_failover(&seat);
+        assert_int_equal(registry_release_lease(seat.bench.registry, "m1", NULL, NULL), 0);
+        assert_int_equal(registry_place(seat.bench.registry, "a.service", "m3", "", NULL, NULL), 0);
+        assert_int_equal(registry_lease(seat.bench.registry, "m1", false, false, 10 * USEC_PER_SEC, NULL, NULL), 0);
+        engine_run(seat.engine, 5 * USEC_PER_SEC); /* the store takes its renewal and its first step after those three */
+        bench_settle(&seat.bench);
+        seat_run(&seat, 6 * USEC_PER_SEC);
+        assert_true(engine_leads(seat.engine, 6 * USEC_PER_SEC));
+        assert_string_equal(placed(&seat, "a.service"), "m3");
+        seat_deinit(&seat);
+}
+
 static void test_store_that_is_away_makes_nothing_move(void **state) {
         Seat seat;
 
@@ -399,6 +446,8 @@ int main(void) {
                 cmocka_unit_test(test_text_that_a_unit_has_got_unseen_is_kept),
                 cmocka_unit_test(test_units_are_placed_and_move_off_a_dead_machine),
                 cmocka_unit_test(test_engine_decides_nothing_while_another_has_the_lease),
+                cmocka_unit_test(test_plan_ends_with_the_lease),
+                cmocka_unit_test(test_plan_ends_with_a_lease_that_was_lost_unnoticed),
                 cmocka_unit_test(test_store_that_is_away_makes_nothing_move),
                 cmocka_unit_test(test_drained_unit_starts_there_before_it_stops_here),
                 cmocka_unit_test(test_engine_that_dies_in_a_move_is_followed_by_another),
