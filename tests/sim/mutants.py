@@ -20,7 +20,7 @@ PLACE = ROOT / "build-check/mutants"
 TREE = PLACE / "tree"
 BUILD = PLACE / "build"
 PROGRAM = "tests/sim/sim-store"
-COPIED = ["meson.build", "meson_options.txt", "src", "tests", "tools", "docs", "data"]
+COPIED = ["meson.build", "meson_options.txt", "src", "tests", "tools", "docs", "data", "debian"]
 SEEDS = "1-200"
 # Above the copy git must not see the repository around it: it would take the patch for one of that.
 ENVIRONMENT = {**os.environ, "GIT_CEILING_DIRECTORIES": str(PLACE)}
