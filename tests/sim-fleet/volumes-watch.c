@@ -132,7 +132,12 @@ static void judge_first_start(Machine *machine, size_t index, const FakeDirector
         }
 }
 
-/* False: the start is on data that was given up. */
+/* A release that knows no volumes can start a unit that a newer one has loaded, and does not watch the disk below it. */
+static bool disk_changed_unwatched(const Machine *machine) {
+        return machine->old && machine->disk_changed >= machine->was_old;
+}
+
+/* False: the start is on other data than the latest, and the daemon could not know that. */
 static bool judge_start(Machine *machine, size_t index, const FakeDirectory *directory) {
         World *world = machine->world;
         const Volume *volume = &world->volumes.each[index];
@@ -141,6 +146,8 @@ static bool judge_start(Machine *machine, size_t index, const FakeDirectory *dir
         if (volume->stamp != 0 && directory->data == volume->stamp)
                 return true;
         if (directory->mark > 0 && directory->mark < volume->generation && is_behind(machine, volume_names[index]))
+                return false;
+        if (disk_changed_unwatched(machine))
                 return false;
         if (order && order->machine == NOBODY && directory->data != 0)
                 world_violate(world, "%s was to start empty, and starts on %.4s with old data", volume_names[index],
