@@ -81,6 +81,13 @@ static int listen_for_logs(HttpServer *http, const FleetSettings *settings, Erro
         /* "faering cluster" names the machine's own address: units must run even if that cannot be served */
         if (r >= 0 || !(settings->logs_by_default || str_equals(settings->logs_url.host, settings->machine.address)))
                 return r;
+        if (r == -EADDRINUSE) {
+                log_warning("other machines cannot read the logs of this one: it cannot listen at port %u, because a program or an "
+                            "outgoing connection has that port. It keeps trying; --serve-logs selects another address or none",
+                            settings->logs_url.port);
+                *error = ERROR_NONE;
+                return LISTENERS_PORT_TAKEN;
+        }
         if (r == -EADDRNOTAVAIL && http_server_listen_ahead(http, &settings->logs_url, logs_data, error) >= 0)
                 (void)error_set(error, r, "it does not have the address %s at present", settings->logs_url.host);
         log_warning("other machines cannot read the logs of this one: %s; --serve-logs selects another address or none",
@@ -122,6 +129,15 @@ int fleet_listeners_open(HttpServer *http, const FleetSettings *settings, Error 
         if (r >= 0)
                 serve_old_clients(&settings->listen_url);
         return r;
+}
+
+bool fleet_listeners_retry(HttpServer *http, const FleetSettings *settings) {
+        Error ignored = ERROR_NONE;
+
+        if (http_server_listen(http, &settings->logs_url, 0, logs_data, NULL, &ignored) < 0)
+                return false;
+        log_info("other machines can reach this one at port %u now", settings->logs_url.port);
+        return true;
 }
 
 /* ---- to the next one ---- */

@@ -33,6 +33,7 @@ enum {
         TELL_MSEC = 5000,     /* longest wait for the store when they have ended: what it keeps of this machine runs out by itself */
         YIELD_MSEC = 1000,    /* longest wait for requests under way */
         YIELD_STEP_MSEC = 20,
+        LISTEN_MSEC = 1000,   /* between two tries at a port that is taken */
 };
 
 struct FleetServer {
@@ -65,6 +66,7 @@ struct FleetServer {
         void (*retry_expired)(void *registry);
         void *retry_data;
         uv_timer_t timer;     /* engine and presence */
+        uv_timer_t listen;    /* runs while the port of the logs is taken */
         uv_timer_t leave;     /* also: yields */
         void (*yielded)(void *userdata);
         void *yielded_data;
@@ -341,12 +343,20 @@ static void on_check(uv_check_t *check) {
 
 /* ---- beginning ---- */
 
+static void on_listen_timer(uv_timer_t *timer) {
+        FleetServer *server = timer->data;
+
+        if (server->stopping || fleet_listeners_retry(server->http, server->settings))
+                (void)uv_timer_stop(timer);
+}
+
 static void server_init_handles(FleetServer *server) {
         (void)uv_timer_init(server->loop, &server->retry);
         (void)uv_timer_init(server->loop, &server->timer);
+        (void)uv_timer_init(server->loop, &server->listen);
         (void)uv_timer_init(server->loop, &server->leave);
         (void)uv_check_init(server->loop, &server->check);
-        server->retry.data = server->timer.data = server->leave.data = server->check.data = server;
+        server->retry.data = server->timer.data = server->listen.data = server->leave.data = server->check.data = server;
         server->handles_open = true;
 }
 
@@ -530,6 +540,8 @@ int fleet_server_start(FleetServer *server, Supervisor *supervisor, Error *error
         r = fleet_listeners_open(server->http, server->settings, error);
         if (r < 0)
                 return r;
+        if (r == LISTENERS_PORT_TAKEN)
+                (void)uv_timer_start(&server->listen, on_listen_timer, LISTEN_MSEC, LISTEN_MSEC);
         (void)uv_check_start(&server->check, on_check);
         recorder_enable(server->registry, &(RecorderConfig){
                 .machine = server->settings->machine.id,
@@ -586,6 +598,7 @@ static void server_close(FleetServer *server) {
                 server->supervisor->ops->close(server->supervisor, on_supervisor_closed, server);
         server_close_handle((uv_handle_t *)&server->retry);
         server_close_handle((uv_handle_t *)&server->timer);
+        server_close_handle((uv_handle_t *)&server->listen);
         server_close_handle((uv_handle_t *)&server->leave);
         server_close_handle((uv_handle_t *)&server->check);
 }

@@ -92,6 +92,8 @@ void stream_connected(Stream *stream) {
                 return;
         (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
         (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &count, sizeof(count));
+        /* The kernel may have given this connection the port at which fleet is about to listen. */
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
 }
 
 static void stream_fail(Stream *stream, int r) {

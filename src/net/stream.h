@@ -143,7 +143,8 @@ static inline const char *stream_problem(const Stream *stream) {
 /* Hands the stream to another owner (protocol upgrade); `closed` then goes to the new one. */
 void stream_set_events(Stream *stream, const StreamEvents *events, void *owner);
 
-/* TCP_NODELAY, and keepalive, so that a peer that vanished fails within a minute or so; call once connected. */
+/* TCP_NODELAY, and keepalive, so that a peer that vanished fails within a minute or so; call once connected.
+ * The connection then keeps no listener from its local port. */
 void stream_connected(Stream *stream);
 
 int stream_start_reading(Stream *stream);
