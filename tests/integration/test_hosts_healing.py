@@ -227,7 +227,7 @@ def wait_for_question_to_journal(host: Host) -> None:
 @pytest.mark.parametrize(("service", "words"), [
     (f"ExecStart=docker run {NOWHERE}", "its image could not be pulled"),
     (f"ExecStartPre=docker pull {NOWHERE}\nExecStart=/bin/sleep 1000", "its image could not be pulled"),
-    ("ExecStart=/bin/sh -c 'echo port $$((40 + 40)) is in use; exit 4'", "port 80 is in use"),
+    ("Type=oneshot\nExecStart=/bin/sh -c 'echo port $$((40 + 40)) is in use; exit 4'", "port 80 is in use"),
 ], ids=["run", "pull", "program"])
 def test_start_names_the_reason_that_reaches_the_journal_late(hosts, service, words):
     host = hosts[0]
