@@ -1,4 +1,5 @@
 libcrypto = dependency('libcrypto', version: '>=3.0')
+jansson = dependency('jansson')
 
 # In the order of the layers: a folder may use only what stands above it here. tools/check-layers has the exact rule.
 subdir('base')

@@ -39,3 +39,4 @@ unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
   'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
   'random', 'str', 'suggest', 'wire', 'words',
 ]}]
+unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]

@@ -6,7 +6,6 @@ if not http_library.found()
   http_library = compiler.find_library('http_parser')
   http_library_source = 'http-library-http-parser.c'
 endif
-jansson = dependency('jansson')
 openssl = dependency('openssl', version: '>=3.0')
 
 net_sources = files(

@@ -1,20 +1,7 @@
 #pragma once
-/* Small helpers for texts: those in JSON that stores and other machines answer with, and those of a fixed size. */
-#include <jansson.h>
-
+/* Small helpers for texts in arrays of a fixed size and in buffers. */
+#include "base/json.h"
 #include "base/secret.h"
-
-/* A member of an object as text; "" when it is none. Borrowed. */
-static inline const char *json_text(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
-/* A member of an object that counts something; 0 when it is none. */
-static inline unsigned json_count(const json_t *object, const char *key) {
-        json_int_t number = json_integer_value(json_object_get(object, key));
-
-        return number > 0 && number < INT32_MAX ? (unsigned)number : 0;
-}
 
 /* Copies as much as fits. */
 static inline void text_copy(char *to, size_t size, const char *from) {

@@ -9,7 +9,7 @@ dockerfile_sources = files(
   'path.c',
   'words.c',
 )
-dockerfile_dependencies = [base_dep, dependency('jansson')]
+dockerfile_dependencies = [base_dep, jansson]
 libdockerfile = static_library('dockerfile', dockerfile_sources, include_directories: source_root, dependencies: dockerfile_dependencies)
 dockerfile_dep = declare_dependency(link_with: libdockerfile, dependencies: dockerfile_dependencies)
 

@@ -115,7 +115,3 @@ int json_field_get_array(const json_t *object, const char *key, json_t **ret, Er
         *ret = value;
         return 0;
 }
-
-const char *json_text(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}

@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "base/str.h"
 
 enum { JSON_STRING_MAX = 131072 /* as the kernel takes a variable */, JSON_LIST_MAX = 4096 };
@@ -28,6 +29,3 @@ int json_field_get_list(const json_t *object, const char *key, StringList *ret, 
 /* The object, or NULL when not given. */
 int json_field_get_object(const json_t *object, const char *key, json_t **ret, Error *error);
 int json_field_get_array(const json_t *object, const char *key, json_t **ret, Error *error);
-
-/* Text of a string value, "" of anything else. */
-const char *json_text(const json_t *object, const char *key);

@@ -1,4 +1,3 @@
-jansson = dependency('jansson')
 
 container_runtime_sources = files(
   'apparmor.c',
