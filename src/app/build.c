@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "app/internal.h"
+#include "base/json.h"
 
 /* An option with a value for each entry of the key. */
 static const struct {
@@ -27,8 +28,8 @@ static int add_value(json_t *arguments, const char *option, const char *name, co
                 return 0;
         (void)buffer_printf(&text, "%s=%s%s", option, name ?: "", name ? "=" : "");
         if (json_is_object(value))
-                (void)buffer_printf(&text, "%lld:%lld", (long long)app_number(value, "soft"),
-                                    (long long)app_number(value, "hard"));
+                (void)buffer_printf(&text, "%lld:%lld", (long long)json_int(value, "soft"),
+                                    (long long)json_int(value, "hard"));
         else if (json_is_integer(value))
                 (void)buffer_printf(&text, "%lld", (long long)json_integer_value(value));
         else
@@ -78,15 +79,15 @@ static int add_secrets(Drafting *service, const json_t *build, json_t *image) {
         size_t i;
 
         json_array_foreach (json_object_get(build, "secrets"), i, use) {
-                const char *name = app_text(use, "source");
+                const char *name = json_text(use, "source");
                 const json_t *declared = json_object_get(json_object_get(service->project->model, "secrets"), name);
-                const char *variable = app_text(declared, "environment");
+                const char *variable = json_text(declared, "environment");
                 json_t *value = json_object_get(service->project->variables, variable);
 
                 if (add(json_object_get(image, "arguments"),
-                        json_sprintf("--secret=id=%s,%s=%s", *app_text(use, "target") ? app_text(use, "target") : name,
-                                     *variable ? "env" : "src", *variable ? variable : app_text(declared, "file"))) <
-                            0 ||
+                        json_sprintf(
+                                "--secret=id=%s,%s=%s", *json_text(use, "target") ? json_text(use, "target") : name,
+                                *variable ? "env" : "src", *variable ? variable : json_text(declared, "file"))) < 0 ||
                     (value && json_object_set(json_object_get(image, "variables"), variable, value) < 0))
                         return -ENOMEM;
         }
@@ -94,7 +95,7 @@ static int add_secrets(Drafting *service, const json_t *build, json_t *image) {
 }
 
 static int read_build(Drafting *service, json_t *build, json_t *image, Error *error) {
-        const char *context = app_text(build, "context"), *file = app_text(build, "dockerfile"), *key;
+        const char *context = json_text(build, "context"), *file = json_text(build, "dockerfile"), *key;
         json_t *arguments = json_array(), *text = json_object_get(build, "dockerfile_inline"), *value;
         const bool is_beside = context[0] == '/' && file[0] != '/';
         int r;
@@ -123,11 +124,11 @@ static int read_build(Drafting *service, json_t *build, json_t *image, Error *er
 
 int app_draft_image(Drafting *service, Error *error) {
         json_t *build = json_object_get(service->model, "build");
-        const char *policy = app_text(service->model, "pull_policy");
+        const char *policy = json_text(service->model, "pull_policy");
         const bool is_known = !*policy || slice_find_word(slice_from("always never missing if_not_present build"), ' ',
                                                           slice_from(policy)) >= 0;
-        json_t *image = json_pack("{s:s, s:s, s:s}", "name", app_text(service->model, "image"), "platform",
-                                  app_text(service->model, "platform"), "pull",
+        json_t *image = json_pack("{s:s, s:s, s:s}", "name", json_text(service->model, "image"), "platform",
+                                  json_text(service->model, "platform"), "pull",
                                   str_equals(policy, "always") || str_equals(policy, "never") ? policy : "missing");
 
         if (json_object_set_new(service->work, "image", image) < 0)

@@ -5,6 +5,7 @@
 
 #include "app/internal.h"
 #include "base/encode.h"
+#include "base/json.h"
 #include "fleet/unit/application-keys.h"
 
 #define OWN_SECTION "\n[X-Faering]\n"
@@ -112,7 +113,7 @@ int app_read_before_copy(Drafting *service, const json_t *own, Error *error) {
                 return 0;
         if (!words)
                 return -ENOMEM;
-        if (!str_equals(app_text(service->record, "kind"), "service"))
+        if (!str_equals(json_text(service->record, "kind"), "service"))
                 return compose_refuse(service->project, own, "before_copy", error,
                                       "before_copy needs a container that keeps running, and %s is meant to end",
                                       service->name);
@@ -151,14 +152,14 @@ static bool is_carrier(const json_t *version, const char *service) {
 
         if (!has_volumes(record))
                 return false;
-        if (!str_equals(app_text(record, "kind"), "job") || json_object_get(record, "copies"))
+        if (!str_equals(json_text(record, "kind"), "job") || json_object_get(record, "copies"))
                 return true;
         (void)app_group_of(version, service, &group); /* without memory, the job carries them, too */
         for (size_t i = 0; i < group.length; i++) {
                 const json_t *other = json_object_get(services, group.items[i]);
 
-                if (has_volumes(other) && !str_equals(app_text(other, "kind"), "job") &&
-                    app_number(other, "replicas") > 0)
+                if (has_volumes(other) && !str_equals(json_text(other, "kind"), "job") &&
+                    json_int(other, "replicas") > 0)
                         return false;
         }
         return true;
@@ -219,7 +220,7 @@ static json_t *written_values(const json_t *version, AppCopyKey key) {
         const char *name;
 
         json_object_foreach (json_object_get(version, "services"), name, record) {
-                const char *value = app_text(json_object_get(record, "copies"), keys[key].record);
+                const char *value = json_text(json_object_get(record, "copies"), keys[key].record);
 
                 if (*value && json_object_set_new(values, value, json_true()) < 0) {
                         json_decref(values);
@@ -258,8 +259,8 @@ const char *app_copying_value(const json_t *options, const json_t *version, cons
 
         if (!is_carrier(version, service))
                 return "";
-        value = option_holds(option, version, key) ? app_text(option, "value")
-                                                   : app_text(json_object_get(record, "copies"), keys[key].record);
+        value = option_holds(option, version, key) ? json_text(option, "value")
+                                                   : json_text(json_object_get(record, "copies"), keys[key].record);
         return key == APP_COPY_EVERY && str_equals(value, APP_COPY_NEVER) ? "" : value;
 }
 
@@ -309,13 +310,13 @@ static int find_followed(const json_t *version, const char *text, StringList *fo
                 }
                 if (next == followed->length)
                         return 0;
-                text = app_text(json_object_get(json_object_get(version, "services"), followed->items[next]), "unit");
+                text = json_text(json_object_get(json_object_get(version, "services"), followed->items[next]), "unit");
         }
 }
 
 char *app_unit_text(const json_t *options, const json_t *version, const char *service, bool is_timer) {
         const json_t *record = json_object_get(json_object_get(version, "services"), service);
-        const char *text = app_text(record, is_timer ? "timer" : "unit");
+        const char *text = json_text(record, is_timer ? "timer" : "unit");
         const char *own = strstr(text, OWN_SECTION) ?: text + strlen(text);
         _cleanup_buffer_ Buffer result = BUFFER_INIT, theirs = BUFFER_INIT;
         _cleanup_string_list_ StringList followed = {0};

@@ -6,21 +6,22 @@
 
 #include "app/copying.h"
 #include "base/encode.h"
+#include "base/json.h"
 
 json_t *app_container_of(const json_t *files) {
         for (size_t i = 0; i < json_array_size(files); i++) {
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
                 const json_t *file = json_array_get(files, i);
 
-                if (str_equals(app_text(file, "path"), "container.json") &&
-                    decode_base64(&text, BASE64_STANDARD, slice_from(app_text(file, "data"))) == 0)
+                if (str_equals(json_text(file, "path"), "container.json") &&
+                    decode_base64(&text, BASE64_STANDARD, slice_from(json_text(file, "data"))) == 0)
                         return json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
         }
         return NULL;
 }
 
 const char *app_network_settings(const json_t *body) {
-        return app_text(json_object_get(body, "Labels"), APP_SETTINGS_LABEL);
+        return json_text(json_object_get(body, "Labels"), APP_SETTINGS_LABEL);
 }
 
 bool app_network_changes(const json_t *from, const json_t *to, const char *name) {
@@ -55,7 +56,7 @@ static int put_members(json_t *flat, const char *what, json_t *object, const cha
 
 /* mounts.c has encoded the path in the container as the first part of the name. */
 static int put_file(json_t *flat, json_t *file) {
-        const char *path = app_text(file, "path");
+        const char *path = json_text(file, "path");
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
         const char *end;
 
@@ -83,7 +84,7 @@ static int flatten_bundle(const json_t *files, json_t *flat) {
         size_t i;
 
         json_array_foreach (json_object_get(body, "Env"), i, value) {
-                const char *text = json_string_value(value) ?: "";
+                const char *text = json_as_text(value);
 
                 if (put(flat, "variable ", (Slice){text, strcspn(text, "=")}, value) < 0)
                         return -ENOMEM;
@@ -93,7 +94,7 @@ static int flatten_bundle(const json_t *files, json_t *flat) {
                         return -ENOMEM;
         json_array_foreach (json_object_get(container, "seeds"), i, value)
                 if (json_object_get(value, "incoming") &&
-                    put(flat, "files in ", slice_from(app_text(value, "to")), value) < 0)
+                    put(flat, "files in ", slice_from(json_text(value, "to")), value) < 0)
                         return -ENOMEM;
         return put_members(flat, "label ", json_object_get(body, "Labels"), "")
                ?: put_members(flat, "setting ", body, "Env Labels Image HostConfig NetworkingConfig")
@@ -139,10 +140,11 @@ int app_diff(AppSide from, AppSide to, json_t *phrases) {
                 if (!json_object_get(new, phrase) &&
                     json_array_append_new(phrases, json_sprintf("%s (removed)", phrase)) < 0)
                         return -ENOMEM;
-        if (json_array_size(phrases) > before || str_equals(app_text(from.record, "unit"), app_text(to.record, "unit")))
+        if (json_array_size(phrases) > before ||
+            str_equals(json_text(from.record, "unit"), json_text(to.record, "unit")))
                 return 0;
         return app_list_add(phrases,
-                            with_bundles || str_equals(app_text(from.record, "bundle"), app_text(to.record, "bundle"))
+                            with_bundles || str_equals(json_text(from.record, "bundle"), json_text(to.record, "bundle"))
                                     ? "its unit file"
                                     : "settings or files");
 }

@@ -3,6 +3,7 @@
 
 #include "app/internal.h"
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "compose/container.h"
 #include "fleet/unit/volume-name.h"
 
@@ -41,10 +42,10 @@ static int put_in_order(const json_t *services, json_t *order) {
                         return -ENOMEM;
         }
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const json_t *next = json_object_get(followers, app_item(order, i));
+                const json_t *next = json_object_get(followers, json_item(order, i));
 
                 for (size_t k = 0; k < json_array_size(next); k++) {
-                        json_t *count = json_object_get(waiting, app_item(next, k));
+                        json_t *count = json_object_get(waiting, json_item(next, k));
 
                         (void)json_integer_set(count, json_integer_value(count) - 1);
                         if (json_integer_value(count) == 0 && json_array_append(order, json_array_get(next, k)) < 0)
@@ -55,7 +56,7 @@ static int put_in_order(const json_t *services, json_t *order) {
 }
 
 static const char *condition_of(const json_t *how) {
-        const char *condition = app_text(how, "condition");
+        const char *condition = json_text(how, "condition");
 
         return str_equals(condition, "service_healthy")                  ? "healthy"
                : str_equals(condition, "service_completed_successfully") ? "done"
@@ -68,9 +69,9 @@ static int read_needs(Drafting *service, const json_t *records, Error *error) {
 
         json_object_foreach (all, other, how) {
                 const json_t *record = json_object_get(records, other);
-                const char *kind = app_text(record, "kind");
+                const char *kind = json_text(record, "kind");
 
-                if (!record || app_number(record, "replicas") == 0) /* as in Compose */
+                if (!record || json_int(record, "replicas") == 0) /* as in Compose */
                         continue;
                 if (str_equals(kind, "scheduled"))
                         return compose_refuse(service->project, all, other, error,
@@ -82,8 +83,7 @@ static int read_needs(Drafting *service, const json_t *records, Error *error) {
                 /* A job that has finished is not started again, so others can wait only for its end. */
                 if (json_object_set_new(json_object_get(service->record, "needs"), other,
                                         json_string(str_equals(kind, "job") ? "done" : condition_of(how))) < 0 ||
-                    (json_is_true(json_object_get(how, "restart")) &&
-                     app_list_add(json_object_get(service->unit, "follows"), other) < 0))
+                    (json_flag(how, "restart") && app_list_add(json_object_get(service->unit, "follows"), other) < 0))
                         return -ENOMEM;
         }
         return 0;
@@ -123,7 +123,7 @@ static int check_all_replicas(const ComposeProject *project, const AppDraft *dra
                 const bool has_scale = json_object_get(model, "scale");
                 Error why = ERROR_NONE;
 
-                if (app_check_replicas(name, record, (uint64_t)app_number(record, "replicas"), &why) < 0)
+                if (app_check_replicas(name, record, (uint64_t)json_int(record, "replicas"), &why) < 0)
                         return compose_refuse(project, has_scale ? model : json_object_get(model, "deploy"),
                                               has_scale ? "scale" : "replicas", error, "%s", why.text);
         }
@@ -139,7 +139,7 @@ int app_check_replicas(const char *name, const json_t *record, uint64_t replicas
                 return error_set(error, -EINVAL,
                                  "%s can have only one instance, because it publishes the port %s and its instances "
                                  "share a machine. Use --publish instead of the port, or give a range of ports",
-                                 name, app_item(ports, 0));
+                                 name, json_item(ports, 0));
         return 0;
 }
 
@@ -235,7 +235,7 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
                 return r;
         r = app_read_published(input, published, error) ?: app_survey_sources(input, &sources, error);
         for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
-                r = add_service(input, draft, app_item(order, i), json_object_get(jobs, app_item(order, i)), sources,
+                r = add_service(input, draft, json_item(order, i), json_object_get(jobs, json_item(order, i)), sources,
                                 published, error);
         if (r < 0)
                 return r;
@@ -245,7 +245,7 @@ int app_draft(const AppInput *input, AppDraft *draft, Error *error) {
 /* ---- the image ---- */
 
 static json_int_t health_setting(const json_t *own, const json_t *image, const char *key) {
-        return app_number(own, key) ?: app_number(image, key);
+        return json_int(own, key) ?: json_int(image, key);
 }
 
 /* How long the engine may take to call the container healthy or unhealthy. 0: it has no check. */
@@ -257,7 +257,7 @@ static json_int_t health_msec(const json_t *own, const json_t *image) {
         const double msec = (double)health_setting(own, image, "StartPeriod") / NSEC_PER_MSEC +
                             round * ((double)(health_setting(own, image, "Retries") ?: RETRIES) + 1);
 
-        if (json_array_size(test) == 0 || str_equals(app_item(test, 0), "NONE"))
+        if (json_array_size(test) == 0 || str_equals(json_item(test, 0), "NONE"))
                 return 0;
         return msec < INT32_MAX ? (json_int_t)max_of(msec, 1.0) : INT32_MAX;
 }
@@ -268,8 +268,8 @@ static bool is_mounted(const json_t *work, const char *path) {
         const json_t *mounts = json_object_get(json_object_get(work, "model"), "volumes");
 
         for (size_t i = 0; i < json_array_size(mounts); i++)
-                if (volume_contains(path, app_text(json_array_get(mounts, i), "target")) &&
-                    strlen(app_text(json_array_get(mounts, i), "target")) <= strlen(path) + 1)
+                if (volume_contains(path, json_text(json_array_get(mounts, i), "target")) &&
+                    strlen(json_text(json_array_get(mounts, i), "target")) <= strlen(path) + 1)
                         return true;
         return json_object_get(json_object_get(host, "Tmpfs"), path);
 }
@@ -279,7 +279,7 @@ static bool gets_from_other(const AppDraft *draft, const json_t *work, const cha
         const json_t *others = json_object_get(json_object_get(work, "model"), "volumes_from");
 
         for (size_t i = 0; i < json_array_size(others); i++) {
-                const char *name = app_item(others, i);
+                const char *name = json_item(others, i);
                 const json_t *record =
                         json_object_getn(json_object_get(draft->version, "services"), name, strcspn(name, ":"));
 
@@ -301,7 +301,7 @@ static int add_image_volume(AppDraft *draft, const char *service, const char *wr
         volume_name_normalize(path);
         if (is_mounted(work, path) || gets_from_other(draft, work, path))
                 return 0;
-        r = app_add_unnamed_volume(app_text(draft->version, "name"), service, path, record, work, &name);
+        r = app_add_unnamed_volume(json_text(draft->version, "name"), service, path, record, work, &name);
         if (r < 0 ||
             (!json_is_array(json_object_get(host, "Mounts")) && json_object_set_new(host, "Mounts", json_array()) < 0))
                 return -ENOMEM;
@@ -316,12 +316,12 @@ int app_draft_set_image(AppDraft *draft, const char *service, json_t *image, Err
         json_t *container = json_object_get(json_object_get(draft->work, service), "container");
         json_t *body = json_object_get(container, "create");
         /* A migration often runs in its database's image. That image's VOLUME must not make it wait for a machine. */
-        const bool is_free_job = str_equals(app_text(record, "kind"), "job") && !app_instances_share(record);
+        const bool is_free_job = str_equals(json_text(record, "kind"), "job") && !app_instances_share(record);
         const json_t *volumes = is_free_job ? NULL : json_object_get(image, "volumes");
         const json_int_t msec = health_msec(json_object_get(body, "Healthcheck"), json_object_get(image, "health"));
 
         for (size_t i = 0; i < json_array_size(volumes); i++)
-                if (add_image_volume(draft, service, app_item(volumes, i)) < 0)
+                if (add_image_volume(draft, service, json_item(volumes, i)) < 0)
                         return -ENOMEM;
         if (json_array_size(json_object_get(record, "volumes")) > UNIT_VOLUMES_MAX)
                 return error_set(error, -EINVAL, "%s has more than %d volumes, with those of its image", service,
@@ -331,8 +331,8 @@ int app_draft_set_image(AppDraft *draft, const char *service, json_t *image, Err
             json_object_set(body, "Image", json_object_get(image, "use")) < 0)
                 return -ENOMEM;
         return json_object_set_new(container, "image",
-                                   json_pack("{s:s, s:s}", "tag", app_text(image, "tag"), "platform",
-                                             app_text(image, "platform"))) < 0
+                                   json_pack("{s:s, s:s}", "tag", json_text(image, "tag"), "platform",
+                                             json_text(image, "platform"))) < 0
                        ? -ENOMEM
                        : 0;
 }

@@ -1,6 +1,7 @@
 /* Reads an entry of fleet's list of instances. */
 #include "app/instance.h"
 
+#include "base/json.h"
 #include "fleet/unit/progress.h"
 
 enum {
@@ -11,39 +12,39 @@ enum {
 };
 
 static const char *first_text(const json_t *entry, const char *first, const char *second) {
-        return *app_text(entry, first) ? app_text(entry, first) : app_text(entry, second);
+        return *json_text(entry, first) ? json_text(entry, first) : json_text(entry, second);
 }
 
 static Instance judge_active(const json_t *entry, const char *kind) {
-        const char *health = app_text(entry, "health");
+        const char *health = json_text(entry, "health");
 
-        if (str_equals(app_text(entry, "sub"), "exited")) /* a job is done when the cluster has recorded that */
+        if (str_equals(json_text(entry, "sub"), "exited")) /* a job is done when the cluster has recorded that */
                 return (Instance){INSTANCE_STARTING, ""};
         if (str_equals(health, "failing"))
-                return (Instance){INSTANCE_UNHEALTHY, app_text(entry, "healthText")};
+                return (Instance){INSTANCE_UNHEALTHY, json_text(entry, "healthText")};
         if (str_equals(health, "pending"))
                 return (Instance){INSTANCE_STARTING, "its health check has not passed yet"};
         return (Instance){str_equals(kind, "job") ? INSTANCE_STARTING : INSTANCE_RUNNING, ""};
 }
 
 Instance instance_judge(const json_t *entry, const char *kind) {
-        const char *active = app_text(entry, "active"), *desired = app_text(entry, "desired");
+        const char *active = json_text(entry, "active"), *desired = json_text(entry, "desired");
         const bool is_scheduled = str_equals(kind, "scheduled");
 
-        if (json_is_true(json_object_get(entry, "done")))
+        if (json_flag(entry, "done"))
                 return (Instance){INSTANCE_DONE, ""};
         if (!str_equals(desired, "launched") && !(is_scheduled && str_equals(desired, "loaded")))
                 return (Instance){INSTANCE_STOPPED, ""};
-        if (*app_text(entry, "waiting"))
-                return (Instance){INSTANCE_WAITING, app_text(entry, "waiting")};
-        if (!str_equals(app_text(entry, "stateHash"), app_text(entry, "hash")))
-                return (Instance){INSTANCE_WAITING, app_text(entry, "progress")};
-        if (app_number(entry, "retries") > 0 && !*app_text(entry, "progress"))
+        if (*json_text(entry, "waiting"))
+                return (Instance){INSTANCE_WAITING, json_text(entry, "waiting")};
+        if (!str_equals(json_text(entry, "stateHash"), json_text(entry, "hash")))
+                return (Instance){INSTANCE_WAITING, json_text(entry, "progress")};
+        if (json_int(entry, "retries") > 0 && !*json_text(entry, "progress"))
                 return (Instance){INSTANCE_FAILED, first_text(entry, "why", "ended")};
-        if (str_starts_with(app_text(entry, "sub"), "auto-restart"))
+        if (str_starts_with(json_text(entry, "sub"), "auto-restart"))
                 return (Instance){INSTANCE_RESTARTING, first_text(entry, "ended", "why")};
-        if (*app_text(entry, "progress") || (!is_scheduled && !json_is_true(json_object_get(entry, "launched"))))
-                return (Instance){INSTANCE_WAITING, app_text(entry, "progress")};
+        if (*json_text(entry, "progress") || (!is_scheduled && !json_flag(entry, "launched")))
+                return (Instance){INSTANCE_WAITING, json_text(entry, "progress")};
         if (str_equals(active, "failed"))
                 return (Instance){INSTANCE_FAILED, first_text(entry, "why", "ended")};
         if (str_equals(active, "active") || (str_equals(active, "activating") && !str_equals(kind, "service")))
@@ -58,9 +59,9 @@ Instance instance_judge(const json_t *entry, const char *kind) {
 
 /* While a new text waits, the container that runs is that of the earlier text. */
 static bool is_held_back(const json_t *entry) {
-        const char *progress = app_text(entry, "progress");
+        const char *progress = json_text(entry, "progress");
 
-        if (*app_text(entry, "waiting") || !str_equals(app_text(entry, "stateHash"), app_text(entry, "hash")))
+        if (*json_text(entry, "waiting") || !str_equals(json_text(entry, "stateHash"), json_text(entry, "hash")))
                 return true;
         return str_starts_with(progress, PROGRESS_WAITING) && !str_starts_with(progress, PROGRESS_NETWORK);
 }
@@ -74,9 +75,9 @@ Instance instance_judge_running(const json_t *entry, const char *kind) {
 }
 
 bool instance_has_stopped(const json_t *entry) {
-        const char *active = app_text(entry, "active");
+        const char *active = json_text(entry, "active");
 
-        return !json_is_true(json_object_get(entry, "launched")) &&
+        return !json_flag(entry, "launched") &&
                (!*active || str_equals(active, "inactive") || str_equals(active, "failed"));
 }
 
@@ -92,15 +93,14 @@ const char *instance_state_name(InstanceState state) {
 
 Verdict instance_watch(InstanceWatch *watch, const json_t *entry, const char *kind, Usec now, WallUsec wall) {
         const InstanceState state = instance_judge(entry, kind).state;
-        const json_int_t start = app_number(entry, "since");
-        const bool has_crashed = state == INSTANCE_RESTARTING || *app_text(entry, "ended");
+        const json_int_t start = json_int(entry, "since");
+        const bool has_crashed = state == INSTANCE_RESTARTING || *json_text(entry, "ended");
         const Usec steady = has_crashed ? STEADY_AFTER_CRASH_SEC * USEC_PER_SEC : STEADY_MSEC * USEC_PER_MSEC;
 
         watch->look_again = 0;
-        if (state == INSTANCE_DONE || (state == INSTANCE_RUNNING && *app_text(entry, "health")))
+        if (state == INSTANCE_DONE || (state == INSTANCE_RUNNING && *json_text(entry, "health")))
                 return VERDICT_GOOD;
-        if (state == INSTANCE_FAILED || state == INSTANCE_UNHEALTHY ||
-            json_is_true(json_object_get(entry, "unplaceable")))
+        if (state == INSTANCE_FAILED || state == INSTANCE_UNHEALTHY || json_flag(entry, "unplaceable"))
                 return VERDICT_BAD;
         if (has_crashed && watch->troubled_since == 0)
                 watch->troubled_since = now;

@@ -13,17 +13,18 @@
 
 #include "app/internal.h"
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "compose/container.h"
 #include "fleet/unit/run-mounts.h"
 
 enum { SLUG_MAX = 40, FILE_NAME_MAX = 200, SECRET_MODE = 0444 };
 
 static bool is_type(const json_t *mount, const char *type) {
-        return str_equals(app_text(mount, "type"), type);
+        return str_equals(json_text(mount, "type"), type);
 }
 
 static bool is_read_only(const json_t *mount) {
-        return json_is_true(json_object_get(mount, "read_only"));
+        return json_flag(mount, "read_only");
 }
 
 static bool is_relative_bind(const ComposeProject *project, const json_t *mount) {
@@ -40,7 +41,7 @@ static bool looks_like_data(const char *path) {
 }
 
 static int survey_source(const AppInput *input, const json_t *mount, json_t *sources, Error *error) {
-        const char *path = app_text(mount, "source");
+        const char *path = json_text(mount, "source");
         json_t *known = json_object_get(sources, path);
         AppSource source = {0};
         Error why = ERROR_NONE;
@@ -53,7 +54,7 @@ static int survey_source(const AppInput *input, const json_t *mount, json_t *sou
                 if (json_object_set_new(sources, path, known) < 0)
                         return -ENOMEM;
         }
-        source.kind = (AppSourceKind)app_number(known, "kind");
+        source.kind = (AppSourceKind)json_int(known, "kind");
         if (source.kind == APP_SOURCE_SPECIAL)
                 return compose_refuse(
                         input->project, mount, NULL, error,
@@ -65,8 +66,8 @@ static int survey_source(const AppInput *input, const json_t *mount, json_t *sou
                                       "you may not read all of %s. Change its modes, or deploy with \"sudo -E\"", path);
         if (source.kind == APP_SOURCE_MISSING || source.kind == APP_SOURCE_CLOSED ||
             (source.kind == APP_SOURCE_FILE && !is_read_only(mount) &&
-             (app_number(known, "bytes") == 0 || looks_like_data(path))) ||
-            (source.kind == APP_SOURCE_FOLDER && (!is_read_only(mount) || app_number(known, "entries") == 0)))
+             (json_int(known, "bytes") == 0 || looks_like_data(path))) ||
+            (source.kind == APP_SOURCE_FOLDER && (!is_read_only(mount) || json_int(known, "entries") == 0)))
                 return json_object_set_new(known, "data", json_true()) < 0 ? -ENOMEM : 0;
         return 0;
 }
@@ -110,7 +111,7 @@ int app_survey_sources(const AppInput *input, json_t **ret, Error *error) {
 
 /* The place of a source in the folder volume. It must not depend on where the project is checked out. */
 static char *place_in_folder(const Drafting *service, const json_t *mount) {
-        const char *path = app_text(mount, "source"), *home = service->input->home;
+        const char *path = json_text(mount, "source"), *home = service->input->home;
         const char *directory = service->project->directory;
         size_t length = str_equals(directory, "/") ? 0 : strlen(directory);
         unsigned up = 0;
@@ -170,7 +171,7 @@ static bool is_on_all_machines(const Drafting *service, const char *source) {
         const json_t *shared = json_object_get(service->unit, "shared");
 
         for (size_t i = 0; i < json_array_size(shared); i++)
-                if (volume_contains(app_item(shared, i), source))
+                if (volume_contains(json_item(shared, i), source))
                         return true;
         return false;
 }
@@ -203,7 +204,7 @@ static int note_local(Drafting *service, const char *source) {
 }
 
 static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
-        _cleanup_free_ char *path = strdup(app_text(mount, "source"));
+        _cleanup_free_ char *path = strdup(json_text(mount, "source"));
         int r;
 
         if (!path)
@@ -221,7 +222,7 @@ static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
         if (volume_is_system_path(path) || str_ends_with(path, ".sock") ||
             (is_read_only(mount) && volume_contains("/var/log", path)))
                 return note_local(service, path);
-        r = note_data(service->record, app_text(mount, "target"), path);
+        r = note_data(service->record, json_text(mount, "target"), path);
         if (r < 0)
                 return r;
         /* An editor replaces a file, and fleet's mark would go with it. So the directory stands for the file. */
@@ -229,15 +230,15 @@ static int add_absolute(Drafting *service, const json_t *mount, Error *error) {
                 *strrchr(path, '/') = '\0';
                 if (volume_is_system_path(path))
                         return compose_warn(service->project, mount, NULL,
-                                            "%s must exist on every machine that may run %s", app_text(mount, "source"),
-                                            service->name);
+                                            "%s must exist on every machine that may run %s",
+                                            json_text(mount, "source"), service->name);
         }
         return tie(service, mount, path, error);
 }
 
 static bool fits(Drafting *service, const json_t *source) {
-        const size_t bytes = service->bytes + (size_t)app_number(source, "bytes");
-        const size_t entries = service->entries + (size_t)app_number(source, "entries") + 1;
+        const size_t bytes = service->bytes + (size_t)json_int(source, "bytes");
+        const size_t entries = service->entries + (size_t)json_int(source, "entries") + 1;
 
         if (bytes > APP_BUNDLE_BYTES || entries > APP_BUNDLE_ENTRIES)
                 return false;
@@ -252,18 +253,18 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
                              json_object_get(source, "inData");
         _cleanup_free_ char *place = place_in_folder(service, mount), *shown = NULL;
         const AppName volume = app_folder_volume(service->app);
-        const char *path = app_text(mount, "source");
+        const char *path = json_text(mount, "source");
         json_auto_t *closed = json_pack("{s:{s:s}}", "closed", path, place);
         int r = 0;
 
         shown = place ? str_printf("%s/%s", volume.text, place) : NULL;
         if (!shown || json_object_set_new(service->container, "folder", json_string(volume.text)) < 0)
                 return -ENOMEM;
-        if (app_number(source, "kind") == APP_SOURCE_MISSING) {
-                if (looks_like_file(path) && looks_like_file(app_text(mount, "target")))
+        if (json_int(source, "kind") == APP_SOURCE_MISSING) {
+                if (looks_like_file(path) && looks_like_file(json_text(mount, "target")))
                         r = compose_warn(service->project, mount, NULL,
                                          "%s does not exist, so %s gets an empty folder there", path, service->name);
-        } else if (app_number(source, "kind") == APP_SOURCE_CLOSED) {
+        } else if (json_int(source, "kind") == APP_SOURCE_CLOSED) {
                 r = json_object_update_recursive(service->work, closed) < 0 ? -ENOMEM : 0;
         } else if (bundled) {
                 r = append(service->work, "files",
@@ -282,7 +283,7 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
         }
         if (r < 0)
                 return r;
-        r = note_data(service->record, app_text(mount, "target"), shown);
+        r = note_data(service->record, json_text(mount, "target"), shown);
         if (r < 0)
                 return r;
         r = set_source(own, APP_IN_FOLDER, place);
@@ -292,9 +293,9 @@ static int add_to_folder(Drafting *service, const json_t *mount, json_t *own, co
 }
 
 static int add_relative(Drafting *service, const json_t *mount, json_t *own, const json_t *sources, Error *error) {
-        const char *path = app_text(mount, "source");
+        const char *path = json_text(mount, "source");
         const json_t *source = json_object_get(sources, path);
-        _cleanup_free_ char *bundled = place_in_bundle(service, app_text(mount, "target"));
+        _cleanup_free_ char *bundled = place_in_bundle(service, json_text(mount, "target"));
         int r;
 
         if (!bundled)
@@ -348,11 +349,11 @@ int app_add_unnamed_volume(const char *app, const char *service, const char *tar
 }
 
 static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error *error) {
-        const char *key = app_text(mount, "source"), *target = app_text(mount, "target"), *name, *device;
+        const char *key = json_text(mount, "source"), *target = json_text(mount, "target"), *name, *device;
         const json_t *declared = json_object_get(json_object_get(service->project->model, "volumes"), key);
         const json_t *options = json_object_get(declared, "driver_opts");
         _cleanup_free_ char *unnamed = NULL, *own_name = str_printf("%s_%s", service->app, key);
-        const bool is_external = json_is_true(json_object_get(declared, "external"));
+        const bool is_external = json_flag(declared, "external");
         json_auto_t *body = NULL;
         int r;
 
@@ -363,22 +364,22 @@ static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error
         r = own_name ? compose_volume(service->project, key, &body, error) : -ENOMEM;
         if (r < 0)
                 return r;
-        name = *app_text(service->input->known.renamed, app_text(declared, "name"))
-                       ? app_text(service->input->known.renamed, app_text(declared, "name"))
-                       : app_text(declared, "name");
+        name = *json_text(service->input->known.renamed, json_text(declared, "name"))
+                       ? json_text(service->input->known.renamed, json_text(declared, "name"))
+                       : json_text(declared, "name");
         if (json_object_set_new(body, "Name", json_string(name)) < 0 ||
             (is_external ? app_list_add(json_object_get(service->work, "external"), name)
                          : append(service->container, "volumes", json_incref(body))) < 0 ||
-            (!is_external && str_equals(app_text(declared, "name"), own_name) &&
+            (!is_external && str_equals(json_text(declared, "name"), own_name) &&
              app_list_add(json_object_get(service->record, "ownVolumes"), name) < 0) ||
             set_source(own, "", name) < 0)
                 return -ENOMEM;
         if (is_on_all_machines(service, key))
                 return 0;
-        if (str_equals(app_text(options, "type"), "tmpfs"))
+        if (str_equals(json_text(options, "type"), "tmpfs"))
                 return note_local(service, name);
-        device = app_text(options, "device");
-        if (device[0] == '/' && strstr(app_text(options, "o"), "bind")) /* the data lies there, not in the volume */
+        device = json_text(options, "device");
+        if (device[0] == '/' && strstr(json_text(options, "o"), "bind")) /* the data lies there, not in the volume */
                 name = device;
         return note_data(service->record, target, name) ?: tie(service, mount, name, error);
 }
@@ -388,7 +389,7 @@ static int add_volume(Drafting *service, const json_t *mount, json_t *own, Error
 /* The model has modes as octal text, and owners as decimal text. */
 static int copy_number(Drafting *service, const json_t *use, const char *key, int base, json_t *file, Error *error) {
         const json_t *value = json_object_get(use, key);
-        const char *text = json_string_value(value) ?: "";
+        const char *text = json_as_text(value);
         char *end = NULL;
         const long long number = json_is_integer(value) ? json_integer_value(value) : strtoll(text, &end, base);
 
@@ -400,9 +401,9 @@ static int copy_number(Drafting *service, const json_t *use, const char *key, in
 }
 
 static int add_secret(Drafting *service, const char *kind, const json_t *use, json_t *mounts, Error *error) {
-        const char *key = app_text(use, "source"), *given = *app_text(use, "target") ? app_text(use, "target") : key;
+        const char *key = json_text(use, "source"), *given = *json_text(use, "target") ? json_text(use, "target") : key;
         const json_t *declared = json_object_get(json_object_get(service->project->model, kind), key);
-        const char *variable = app_text(declared, "environment");
+        const char *variable = json_text(declared, "environment");
         json_t *text = *variable ? json_object_get(service->project->variables, variable)
                                  : json_object_get(declared, "content");
         _cleanup_free_ char *target = str_printf("%s%s",
@@ -417,23 +418,24 @@ static int add_secret(Drafting *service, const char *kind, const json_t *use, js
 
         if (!file)
                 return -ENOMEM;
-        if (json_is_true(json_object_get(declared, "external")))
+        if (json_flag(declared, "external"))
                 return compose_refuse(service->project, declared, "external", error,
                                       "external %s belong to Docker Swarm. Give \"file\" or \"environment\"", kind);
         if (*variable && !text)
                 return compose_refuse(service->project, declared, "environment", error,
                                       "the variable %s is not set. Set it in .env or in the shell", variable);
         if (text ? json_object_set(file, "text", text) || json_object_set_new(file, "mode", json_integer(SECRET_MODE))
-                 : json_object_set_new(file, "source", json_string(app_text(declared, "file"))))
+                 : json_object_set_new(file, "source", json_string(json_text(declared, "file"))))
                 return -ENOMEM;
         if (!text) {
                 AppSource source = {0};
                 Error why = ERROR_NONE;
 
-                if (service->input->look(service->input->disk->userdata, app_text(declared, "file"), &source, &why) < 0)
+                if (service->input->look(service->input->disk->userdata, json_text(declared, "file"), &source, &why) <
+                    0)
                         return compose_refuse(service->project, declared, "file", error, "%s", why.text);
                 if (source.kind == APP_SOURCE_MISSING &&
-                    compose_warn(service->project, declared, "file", "%s does not exist", app_text(declared, "file")) <
+                    compose_warn(service->project, declared, "file", "%s does not exist", json_text(declared, "file")) <
                             0)
                         return -ENOMEM;
         }

@@ -7,6 +7,7 @@
 
 #include "app/internal.h"
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "compose/container.h"
 #include "fleet/unit/network-keys.h"
 
@@ -57,7 +58,7 @@ static bool find_service_need(const ComposeProject *project, const char *name, c
                 return true;
         }
         json_array_foreach (json_object_get(service, "volumes"), i, value)
-                if (str_ends_with(app_text(value, "source"), "/docker.sock")) {
+                if (str_ends_with(json_text(value, "source"), "/docker.sock")) {
                         (void)buffer_printf(why, "%s uses docker.sock", name);
                         return true;
                 }
@@ -72,7 +73,7 @@ static bool find_service_need(const ComposeProject *project, const char *name, c
                 key = find_key(json_object_get(declared, "ipam"), "config")
                               ? "ipam"
                               : find_key(declared, "driver_opts enable_ipv6");
-                if (key && !json_is_true(json_object_get(declared, "external"))) {
+                if (key && !json_flag(declared, "external")) {
                         (void)buffer_printf(why, "the network %s has %s", network, key);
                         return true;
                 }
@@ -115,9 +116,9 @@ static int label_network(json_t *body, const char *app) {
 
 /* An external network is made on demand, as its own application defines it or else with the defaults. */
 static int make_body(Drafting *service, const char *key, const json_t *declared, json_t **ret, Error *error) {
-        const bool is_external = json_is_true(json_object_get(declared, "external"));
+        const bool is_external = json_flag(declared, "external");
         json_t *defined = json_object_get(service->version, "networks");
-        const char *name = app_text(declared, "name");
+        const char *name = json_text(declared, "name");
         int r;
 
         *ret = json_incref(json_object_get(is_external ? service->input->known.shared : defined, name));
@@ -137,7 +138,7 @@ static int join_bridge(Drafting *service, json_t *network, bool is_external) {
         if (json_array_append_new(json_object_get(service->container, "networks"),
                                   json_pack("{s:O, s:b}", "create", network, "external", is_external)) < 0)
                 return -ENOMEM;
-        return app_list_add(json_object_get(service->record, "networks"), app_text(network, "Name"));
+        return app_list_add(json_object_get(service->record, "networks"), json_text(network, "Name"));
 }
 
 /* ---- the cluster network ---- */
@@ -171,10 +172,10 @@ static int list_names(Drafting *service, const json_t *endpoint, json_t *names, 
         _cleanup_free_ char *longest = str_printf("%s-%s-%d", service->app, service->name, APP_REPLICAS_MAX);
 
         for (size_t i = 0; i < json_array_size(aliases); i++)
-                if (add_name(service, app_item(aliases, i), names) < 0)
+                if (add_name(service, json_item(aliases, i), names) < 0)
                         return -ENOMEM;
-        if (!longest || (*app_text(service->model, "hostname") &&
-                         add_name(service, app_text(service->model, "hostname"), names) < 0))
+        if (!longest || (*json_text(service->model, "hostname") &&
+                         add_name(service, json_text(service->model, "hostname"), names) < 0))
                 return -ENOMEM;
         if (unit_network_name_check(longest, NULL) == 0 &&
             json_array_append_new(names, json_sprintf("%s-%s-%s", service->app, service->name, APP_INSTANCE)) < 0)
@@ -202,17 +203,16 @@ static int join_cluster(Drafting *service, const json_t *network, const json_t *
         if (json_object_size(json_object_get(service->record, "cluster")) + 1 >= UNIT_NETWORKS_MAX)
                 return compose_refuse(service->project, service->model, "networks", error,
                                       "a service can be in %d networks", UNIT_NETWORKS_MAX - 1);
-        return add_membership(service, app_text(network, "Name"), json_is_true(json_object_get(network, "Internal")),
-                              take_ptr(names));
+        return add_membership(service, json_text(network, "Name"), json_flag(network, "Internal"), take_ptr(names));
 }
 
 /* ---- a service ---- */
 
 static int read_network(Drafting *service, const char *key, json_t *endpoints, Error *error) {
         const json_t *declared = json_object_get(json_object_get(service->project->model, "networks"), key);
-        const bool is_external = json_is_true(json_object_get(declared, "external"));
+        const bool is_external = json_flag(declared, "external");
         const bool is_spread = app_is_spread(service->record);
-        const char *name = app_text(declared, "name");
+        const char *name = json_text(declared, "name");
         const AppKnown *known = &service->input->known;
         json_auto_t *network = NULL;
         int r;
@@ -238,12 +238,13 @@ static int attach(Drafting *service, json_t *body) {
         json_auto_t *endpoints = json_object(),
                     *place = json_sprintf(APP_CLUSTER_NETWORK "%s", app_unit_pattern(service->app, service->name).text);
         const json_t *bridges = json_object_get(service->record, "networks");
-        const char *mode = app_text(host, "NetworkMode"), *name;
+        const char *mode = json_text(host, "NetworkMode"), *name;
         const bool keeps_mode = !app_is_spread(service->record) || str_equals(mode, "bridge");
 
         json_object_foreach (json_object_get(json_object_get(body, "NetworkingConfig"), "EndpointsConfig"), name,
                              endpoint)
-                if ((app_list_has(bridges, name) || is_builtin(name)) && json_object_set(endpoints, name, endpoint) < 0)
+                if ((json_has_text(bridges, name) || is_builtin(name)) &&
+                    json_object_set(endpoints, name, endpoint) < 0)
                         return -ENOMEM;
         if (keeps_mode && !json_object_get(endpoints, mode) && json_object_set_new(endpoints, mode, json_object()) < 0)
                 return -ENOMEM;
@@ -255,7 +256,7 @@ static int attach(Drafting *service, json_t *body) {
 
 int app_draft_networks(Drafting *service, json_t *body, Error *error) {
         json_t *endpoints = json_object_get(json_object_get(body, "NetworkingConfig"), "EndpointsConfig");
-        const char *mode = app_text(json_object_get(body, "HostConfig"), "NetworkMode"), *key;
+        const char *mode = json_text(json_object_get(body, "HostConfig"), "NetworkMode"), *key;
         const json_t *used = json_object_get(service->model, "networks"), *value;
         int r = !used && json_object_size(endpoints) > 0 ? read_network(service, "default", endpoints, error) : 0;
 

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "app/internal.h"
+#include "base/json.h"
 #include "fleet/unit/volume-name.h"
 
 /* ---- the draft ---- */
@@ -38,8 +39,8 @@ static int list_sources(const AppDraft *draft, const char *service, json_t *sour
 
         for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
                 for (size_t k = 0; k < json_array_size(lists[i]); k++)
-                        if (!strstr(app_item(lists[i], k), APP_INSTANCE) &&
-                            app_list_add(sources, app_item(lists[i], k)) < 0)
+                        if (!strstr(json_item(lists[i], k), APP_INSTANCE) &&
+                            app_list_add(sources, json_item(lists[i], k)) < 0)
                                 return -ENOMEM;
         return 0;
 }
@@ -51,7 +52,7 @@ static const char *find_outermost(const json_t *sources, const char *service, co
 
         json_object_foreach ((json_t *)sources, other, list)
                 for (size_t i = 0; i < json_array_size(list); i++) {
-                        const char *theirs = app_item(list, i);
+                        const char *theirs = json_item(list, i);
 
                         *ret_shared |= !str_equals(other, service) &&
                                        (volume_contains(theirs, source) || volume_contains(source, theirs));
@@ -73,13 +74,13 @@ static int share_data(AppDraft *draft) {
                         return -ENOMEM;
         json_object_foreach (sources, service, value)
                 for (size_t i = 0; i < json_array_size(value); i++) {
-                        const char *source = app_item(value, i);
+                        const char *source = json_item(value, i);
                         json_t *record = record_of(draft, service);
                         bool counts =
-                                !volume_is_path(source) || app_list_has(json_object_get(record, "volumes"), source);
+                                !volume_is_path(source) || json_has_text(json_object_get(record, "volumes"), source);
                         const char *outermost = find_outermost(sources, service, source, &counts);
 
-                        if (counts && add_word(record, app_text(draft->version, "name"), "data", outermost) < 0)
+                        if (counts && add_word(record, json_text(draft->version, "name"), "data", outermost) < 0)
                                 return -ENOMEM;
                 }
         return 0;
@@ -87,7 +88,7 @@ static int share_data(AppDraft *draft) {
 
 /* `container` is "APP.SERVICE.1", perhaps with a mode behind a colon, or else it is not the application's. */
 static int join_container(AppDraft *draft, const char *service, const char *container) {
-        const char *app = app_text(draft->version, "name"), *other;
+        const char *app = json_text(draft->version, "name"), *other;
         const Slice name = {container, strcspn(container, ":")};
         const json_t *work;
 
@@ -103,11 +104,11 @@ static int share_containers(AppDraft *draft, const char *service, const json_t *
         const json_t *from = json_object_get(host, "VolumesFrom");
 
         for (size_t i = 0; i < ARRAY_SIZE(modes); i++)
-                if (str_starts_with(app_text(host, modes[i]), "container:") &&
-                    join_container(draft, service, app_text(host, modes[i]) + strlen("container:")) < 0)
+                if (str_starts_with(json_text(host, modes[i]), "container:") &&
+                    join_container(draft, service, json_text(host, modes[i]) + strlen("container:")) < 0)
                         return -ENOMEM;
         for (size_t i = 0; i < json_array_size(from); i++)
-                if (join_container(draft, service, app_item(from, i)) < 0)
+                if (join_container(draft, service, json_item(from, i)) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -117,10 +118,10 @@ static bool reaches_host(const json_t *host) {
         const json_t *names = json_object_get(host, "ExtraHosts");
 
         for (size_t i = 0; i < json_array_size(names); i++)
-                if (str_ends_with(app_item(names, i), ":host-gateway"))
+                if (str_ends_with(json_item(names, i), ":host-gateway"))
                         return true;
-        return str_equals(app_text(host, "NetworkMode"), "host") || str_equals(app_text(host, "IpcMode"), "host") ||
-               str_equals(app_text(host, "PidMode"), "host");
+        return str_equals(json_text(host, "NetworkMode"), "host") || str_equals(json_text(host, "IpcMode"), "host") ||
+               str_equals(json_text(host, "PidMode"), "host");
 }
 
 /* A service in the host's network finds the others only at their published ports. */
@@ -133,9 +134,9 @@ static int share_host(AppDraft *draft) {
         json_object_foreach (draft->work, service, work) {
                 const json_t *host = host_config_of(work);
 
-                has_host_network |= str_equals(app_text(host, "NetworkMode"), "host");
-                has_namespace |=
-                        str_equals(app_text(host, "IpcMode"), "host") || str_equals(app_text(host, "PidMode"), "host");
+                has_host_network |= str_equals(json_text(host, "NetworkMode"), "host");
+                has_namespace |= str_equals(json_text(host, "IpcMode"), "host") ||
+                                 str_equals(json_text(host, "PidMode"), "host");
         }
         json_object_foreach (draft->work, service, work)
                 if ((reaches_host(host_config_of(work)) ||
@@ -145,7 +146,8 @@ static int share_host(AppDraft *draft) {
         if (json_array_size(members) < 2 || (!has_host_network && !has_namespace))
                 return 0;
         for (size_t i = 0; i < json_array_size(members); i++)
-                if (add_word(record_of(draft, app_item(members, i)), app_text(draft->version, "name"), "host", "") < 0)
+                if (add_word(record_of(draft, json_item(members, i)), json_text(draft->version, "name"), "host", "") <
+                    0)
                         return -ENOMEM;
         return 0;
 }
@@ -161,7 +163,7 @@ int app_draft_groups(AppDraft *draft) {
                 const json_t *bridges = json_object_get(record, "networks");
 
                 for (size_t i = 0; i < json_array_size(bridges); i++)
-                        if (add_word(record, NULL, "network", app_item(bridges, i)) < 0)
+                        if (add_word(record, NULL, "network", json_item(bridges, i)) < 0)
                                 return -ENOMEM;
                 if (share_containers(draft, service, host_config_of(work)) < 0)
                         return -ENOMEM;
@@ -175,7 +177,7 @@ static bool share_machine(const json_t *a, const json_t *b) {
         const json_t *words = json_object_get(a, "together");
 
         for (size_t i = 0; i < json_array_size(words); i++)
-                if (app_list_has(json_object_get(b, "together"), app_item(words, i)))
+                if (json_has_text(json_object_get(b, "together"), json_item(words, i)))
                         return true;
         return !app_is_spread(a) && !app_is_spread(b);
 }

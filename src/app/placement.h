@@ -1,11 +1,12 @@
 #pragma once
 /* Which services of a version must share a machine. Pure. */
 #include "app/names.h"
+#include "base/json.h"
 #include "base/str.h"
 
 /* Whether fleet places the service by itself. Otherwise it is on bridges, and on one machine with its whole application. */
 static inline bool app_is_spread(const json_t *record) {
-        return json_is_true(json_object_get(record, "spread"));
+        return json_flag(record, "spread");
 }
 
 /* Whether all instances of the service run on one machine. */

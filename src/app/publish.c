@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "app/internal.h"
+#include "base/json.h"
 #include "fleet/unit/network-keys.h"
 #include "fleet/unit/port.h"
 
@@ -84,7 +85,7 @@ static int read_key(const ComposeProject *project, const json_t *node, const cha
         const json_t *own = json_object_get(node, "x-faering"), *value = json_object_get(own, "publish");
 
         for (size_t i = 0; value && i < (json_is_array(value) ? json_array_size(value) : 1); i++) {
-                const char *text = json_string_value(json_is_array(value) ? json_array_get(value, i) : value) ?: "";
+                const char *text = json_as_text(json_is_array(value) ? json_array_get(value, i) : value);
                 Error why = ERROR_NONE;
                 const int r = read_entry(text, service, targets, &why);
 
@@ -120,7 +121,7 @@ static int forget_outdated(ComposeProject *project, const json_t *written, const
         void *next;
 
         json_object_foreach_safe(options, next, name, option) {
-                const char *target = app_text(option, "value");
+                const char *target = json_text(option, "value");
                 const bool is_gone = *target && !has_service(project, target);
 
                 if (is_gone && !json_object_get(given, name) &&
@@ -128,7 +129,7 @@ static int forget_outdated(ComposeProject *project, const json_t *written, const
                                      str_printf("%s is no longer published, since the service %.*s is gone", name,
                                                 (int)service_of(target).length, target)) < 0)
                         return -ENOMEM;
-                if (is_gone || !str_equals(app_text(option, "instead"), app_text(written, name)))
+                if (is_gone || !str_equals(json_text(option, "instead"), json_text(written, name)))
                         (void)json_object_del(options, name);
         }
         return 0;
@@ -159,7 +160,7 @@ int app_publish_remember(ComposeProject *project, const json_t *given, json_t *h
         if (r < 0)
                 return r;
         json_object_foreach ((json_t *)given, name, target) {
-                r = note_option(project, name, json_string_value(target), app_text(written, name), options, error);
+                r = note_option(project, name, json_string_value(target), json_text(written, name), options, error);
                 if (r < 0)
                         return r;
         }
@@ -198,7 +199,7 @@ static int drop_replaced_ports(Drafting *service, json_t *bindings) {
 
         json_object_foreach_safe(bindings, next, port, list) {
                 for (size_t i = json_array_size(list); i-- > 0;) {
-                        const char *published = app_text(json_array_get(list, i), "HostPort");
+                        const char *published = json_text(json_array_get(list, i), "HostPort");
 
                         if (!app_is_port_replaced(service->record, published, strchr(port, '/') + 1))
                                 continue;
@@ -215,9 +216,9 @@ static int drop_replaced_ports(Drafting *service, json_t *bindings) {
 }
 
 static int check_reachable(Drafting *service, const json_t *body, Error *error) {
-        const char *mode = app_text(json_object_get(body, "HostConfig"), "NetworkMode");
+        const char *mode = json_text(json_object_get(body, "HostConfig"), "NetworkMode");
 
-        if (!str_equals(app_text(service->record, "kind"), "service"))
+        if (!str_equals(json_text(service->record, "kind"), "service"))
                 return compose_refuse(service->project, service->model, NULL, error,
                                       "%s cannot be published, since it is meant to end", service->name);
         if (str_starts_with(mode, "container:"))
@@ -249,7 +250,7 @@ int app_draft_published(Drafting *service, json_t *body, Error *error) {
                 return 0;
         string_list_sort(&names);
         for (size_t i = 0; i < names.length; i++) {
-                const char *port = app_text(service->published, names.items[i]) + strlen(service->name) + 1;
+                const char *port = json_text(service->published, names.items[i]) + strlen(service->name) + 1;
 
                 if (json_object_set_new(own, names.items[i], json_integer(strtol(port, NULL, 10))) < 0)
                         return -ENOMEM;
@@ -281,9 +282,9 @@ const char *app_port_of_entrance(const json_t *record) {
         UnitPort port;
 
         for (size_t i = 0; i < json_array_size(ports); i++)
-                if (unit_port_parse(app_item(ports, i), &port, NULL) == 0 &&
+                if (unit_port_parse(json_item(ports, i), &port, NULL) == 0 &&
                     (unit_ports_collide(&port, &taken[0]) || unit_ports_collide(&port, &taken[1])))
-                        return app_item(ports, i);
+                        return json_item(ports, i);
         return NULL;
 }
 
@@ -297,10 +298,10 @@ static unsigned guess_port(const json_t *service) {
         json_object_foreach (json_object_get(service, "labels"), label, value)
                 if (str_starts_with(label, "traefik.http.services.") &&
                     str_ends_with(label, ".loadbalancer.server.port"))
-                        return (uint16_t)strtoul(json_string_value(value) ?: "", NULL, 10);
-        return (uint16_t)(strtoul(app_item(json_object_get(service, "expose"), 0), NULL, 10)
-                                  ?: (unsigned long)app_number(json_array_get(json_object_get(service, "ports"), 0),
-                                                               "target"));
+                        return (uint16_t)strtoul(json_as_text(value), NULL, 10);
+        return (uint16_t)(strtoul(json_item(json_object_get(service, "expose"), 0), NULL, 10)
+                                  ?: (unsigned long)json_int(json_array_get(json_object_get(service, "ports"), 0),
+                                                             "target"));
 }
 
 /* The first argument of the rule's next call of that matcher, as in Host(`a.example`). Advances *at; NULL at the end. */
@@ -335,11 +336,11 @@ int app_publish_suggest(const char *name, const json_t *service, json_t *argumen
         const json_t *labels = json_object_get(service, "labels"), *value;
         const char *label;
 
-        if (str_equals(app_text(labels, "traefik.enable"), "false"))
+        if (str_equals(json_text(labels, "traefik.enable"), "false"))
                 return 0;
         json_object_foreach ((json_t *)labels, label, value)
                 if (str_starts_with(label, "traefik.http.routers.") && str_ends_with(label, ".rule") &&
-                    suggest_rule(name, guess_port(service), json_string_value(value) ?: "", arguments) < 0)
+                    suggest_rule(name, guess_port(service), json_as_text(value), arguments) < 0)
                         return -ENOMEM;
         return 0;
 }

@@ -10,6 +10,7 @@
 #include "app/placement.h"
 #include "app/publish.h"
 #include "app/test-project.h"
+#include "base/json.h"
 
 /* `keys` are those of the service "web" in flow style. All that it gives is searched: its units, its work and warnings. */
 static void expect(const char *keys, const char *rest, const char *wanted, const char *unwanted) {
@@ -25,7 +26,7 @@ static void expect(const char *keys, const char *rest, const char *wanted, const
 
                 (void)json_object_del(json_object_get(draft.work, "web"), "model");
                 work = json_dumps(json_object_get(draft.work, "web"), JSON_COMPACT);
-                (void)buffer_printf(&all, "%s%s%s", unit, app_text(record, "timer"), work);
+                (void)buffer_printf(&all, "%s%s%s", unit, json_text(record, "timer"), work);
         }
         for (size_t i = 0; i < project.warnings.length; i++)
                 (void)buffer_printf(&all, "%s\n", project.warnings.items[i]);
@@ -196,8 +197,8 @@ static void expect_both_forms(bool is_bound) {
                               &project, &draft, NULL),
                 0);
         web = json_object_get(json_object_get(draft.version, "services"), "web");
-        assert_non_null(strstr(app_text(web, "unit"), "\nNetwork=n web"));
-        assert_non_null(strstr(app_text(web, "unit"), "network:n"));
+        assert_non_null(strstr(json_text(web, "unit"), "\nNetwork=n web"));
+        assert_non_null(strstr(json_text(web, "unit"), "network:n"));
         assert_int_equal(json_array_size(json_object_get(web, "networks")), is_bound ? 2 : 1);
         assert_int_equal(json_object_size(json_object_get(web, "cluster")), is_bound ? 1 : 2);
         assert_int_equal(app_instances_share(json_object_get(json_object_get(draft.version, "services"), "db")),
@@ -395,9 +396,9 @@ static void test_a_job_keeps_its_text_until_it_changes(void **state) {
         record = json_object_get(json_object_get(draft.version, "services"), "job");
         earlier = json_deep_copy(record);
         assert_int_equal(app_draft_finish(&draft, "job", "b@v", earlier, 5), 0);
-        assert_true(str_ends_with(app_text(record, "unit"), "\nSince=1\n"));
+        assert_true(str_ends_with(json_text(record, "unit"), "\nSince=1\n"));
         assert_int_equal(app_draft_finish(&draft, "job", "b@w", earlier, 5), 0);
-        assert_true(str_ends_with(app_text(record, "unit"), "\nSince=5\n"));
+        assert_true(str_ends_with(json_text(record, "unit"), "\nSince=5\n"));
 }
 
 static void test_names_of_two_applications_differ(void **state) {

@@ -1,6 +1,7 @@
 #pragma once
 /* For tests: drafts a project of compose/test-disk.h. The ending of a path says what lies there. */
 #include "app/copying.h"
+#include "base/json.h"
 #include "compose/test-disk.h"
 
 static inline int look_by_name(void *userdata, const char *path, AppSource *ret, Error *error) {
@@ -31,10 +32,10 @@ static inline int draft_knowing(Slice text, AppKnown known, ComposeProject *proj
                                  draft, error);
         order = json_object_get(draft->version, "order");
         for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
-                r = app_draft_set_image(draft, app_item(order, i), image, error);
+                r = app_draft_set_image(draft, json_item(order, i), image, error);
         r = r ?: app_copying_settle(project, draft, error);
         for (size_t i = 0; r == 0 && i < json_array_size(order); i++)
-                r = app_draft_finish(draft, app_item(order, i), "b@v", NULL, 1);
+                r = app_draft_finish(draft, json_item(order, i), "b@v", NULL, 1);
         return r;
 }
 

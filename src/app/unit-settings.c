@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "app/internal.h"
+#include "base/json.h"
 #include "base/suggest.h"
 #include "fleet/unit/port.h"
 
@@ -44,7 +45,7 @@ static int read_machines(Drafting *service, const json_t *own, Error *error) {
         const json_t *machines = json_object_get(service->unit, "machines");
 
         for (size_t i = 0; i < json_array_size(machines); i++) {
-                const char *text = app_item(machines, i), *equals = strchr(text, '=');
+                const char *text = json_item(machines, i), *equals = strchr(text, '=');
 
                 if (text[strspn(text, APP_PLAIN_CHARACTERS "=/:")] || equals == text ||
                     (equals && (!equals[1] || strchr(equals + 1, '='))))
@@ -104,10 +105,10 @@ static int read_kind(Drafting *service, const json_t *own, Error *error) {
                 return -ENOMEM;
         if (!json_object_get(own, "schedule"))
                 return 0;
-        if (str_equals(app_text(service->record, "kind"), "job"))
+        if (str_equals(json_text(service->record, "kind"), "job"))
                 return compose_refuse(service->project, own, "schedule", error,
                                       "a service with a schedule cannot also be a job that runs once");
-        r = app_schedule_read(app_text(own, "schedule"), json_object_get(service->unit, "calendars"), &why);
+        r = app_schedule_read(json_text(own, "schedule"), json_object_get(service->unit, "calendars"), &why);
         if (r == -EINVAL)
                 return compose_refuse(
                         service->project, own, "schedule", error,
@@ -144,10 +145,10 @@ int app_draft_own_keys(Drafting *service, Error *error) {
 /* deploy.restart_policy overrides restart, as in Compose. */
 static int read_restart(Drafting *service, Error *error) {
         const json_t *policy = json_object_get(json_object_get(service->model, "deploy"), "restart_policy");
-        const char *text = policy ? app_text(policy, "condition") : app_text(service->model, "restart");
-        const bool is_service = str_equals(app_text(service->record, "kind"), "service");
+        const char *text = policy ? json_text(policy, "condition") : json_text(service->model, "restart");
+        const bool is_service = str_equals(json_text(service->record, "kind"), "service");
         const char *restart = "no", *colon = strchr(text, ':');
-        uint64_t attempts = (uint64_t)app_number(policy, "max_attempts");
+        uint64_t attempts = (uint64_t)json_int(policy, "max_attempts");
         Usec delay = USEC_PER_SEC;
         int r;
 
@@ -166,7 +167,7 @@ static int read_restart(Drafting *service, Error *error) {
         if (json_object_get(policy, "window") &&
             compose_warn(service->project, policy, "window", "window has no effect, as in Compose") < 0)
                 return -ENOMEM;
-        if (*app_text(policy, "delay") && str_parse_duration(slice_from(app_text(policy, "delay")), &delay) < 0)
+        if (*json_text(policy, "delay") && str_parse_duration(slice_from(json_text(policy, "delay")), &delay) < 0)
                 return compose_refuse(service->project, policy, "delay", error, "expected a time such as 5s");
         if (str_equals(restart, "no"))
                 return add_line(service->unit, "Unit", "StartLimitIntervalSec=0");
@@ -201,7 +202,7 @@ static int flush_port(Drafting *service, const UnitPort *port) {
 static int note_link(Drafting *service, const json_t *entry, const UnitPort *port) {
         static const int others[] = {21,  22,   25,   53,   110,  143,  389,  465,   587,  993,
                                      995, 1433, 1883, 3306, 5432, 5672, 6379, 11211, 27017};
-        const json_int_t target = app_number(entry, "target");
+        const json_int_t target = json_int(entry, "target");
         json_t *links = json_object_get(service->record, "links");
 
         for (size_t i = 0; i < ARRAY_SIZE(others); i++)
@@ -222,17 +223,17 @@ static int read_ports(Drafting *service, Error *error) {
         size_t i;
 
         json_array_foreach (json_object_get(service->model, "ports"), i, entry) {
-                const char *address = app_text(entry, "host_ip"), *published = app_text(entry, "published");
+                const char *address = json_text(entry, "host_ip"), *published = json_text(entry, "published");
                 const bool is_ipv6 = strchr(address, ':') && address[0] != '[';
                 _cleanup_free_ char *text = NULL;
                 Error why = ERROR_NONE;
                 UnitPort port;
 
                 if (!*published || str_equals(published, "0") || strchr(published, '-') ||
-                    app_is_port_replaced(service->record, published, app_text(entry, "protocol")))
+                    app_is_port_replaced(service->record, published, json_text(entry, "protocol")))
                         continue;
                 text = str_printf("%s%s%s%s%s/%s", is_ipv6 ? "[" : "", address, is_ipv6 ? "]" : "", *address ? ":" : "",
-                                  published, *app_text(entry, "protocol") ? app_text(entry, "protocol") : "tcp");
+                                  published, *json_text(entry, "protocol") ? json_text(entry, "protocol") : "tcp");
                 if (!text)
                         return -ENOMEM;
                 if (unit_port_parse(text, &port, &why) < 0)
@@ -255,7 +256,7 @@ static int read_reservations(Drafting *service, const json_t *body) {
         const json_t *resources = json_object_get(json_object_get(service->model, "deploy"), "resources");
         const json_t *cpus = json_object_get(json_object_get(resources, "reservations"), "cpus");
         const double cpu = json_is_string(cpus) ? strtod(json_string_value(cpus), NULL) : json_number_value(cpus);
-        const json_int_t memory = app_number(json_object_get(body, "HostConfig"), "MemoryReservation");
+        const json_int_t memory = json_int(json_object_get(body, "HostConfig"), "MemoryReservation");
         int r;
 
         r = memory > 0 ? add_line(service->unit, "X-Fleet", "Memory=%" JSON_INTEGER_FORMAT, memory) : 0;
@@ -270,7 +271,7 @@ int app_draft_unit(Drafting *service, const json_t *body, Error *error) {
         int r;
 
         for (size_t i = 0; i < json_array_size(devices); i++) {
-                const char *path = app_text(json_array_get(devices, i), "PathOnHost");
+                const char *path = json_text(json_array_get(devices, i), "PathOnHost");
 
                 if (json_array_size(json_object_get(service->unit, "machines")) == 0 &&
                     slice_find_word(slice_from("/dev/net/tun /dev/fuse /dev/kmsg"), ' ', slice_from(path)) < 0 &&

@@ -3,10 +3,11 @@
 
 #include "app/copying.h"
 #include "app/internal.h"
+#include "base/json.h"
 
 static void write_each(Buffer *to, const char *before, const json_t *list, const char *after) {
         for (size_t i = 0; i < json_array_size(list); i++)
-                (void)buffer_printf(to, "%s%s%s\n", before, app_item(list, i), after);
+                (void)buffer_printf(to, "%s%s%s\n", before, json_item(list, i), after);
 }
 
 /* Begins [X-Fleet] with the keys that choose the machine. A service and its timer get the same. */
@@ -19,7 +20,7 @@ static void write_placement(Buffer *to, const char *app, const char *name, const
                 (void)buffer_printf(to, "Together=application:%s", app);
                 for (size_t i = 0; i < json_array_size(networks); i++) {
                         (void)buffer_append_string(to, " network:");
-                        app_encode_name(app_item(networks, i), to);
+                        app_encode_name(json_item(networks, i), to);
                 }
                 (void)buffer_append_byte(to, '\n');
                 return;
@@ -27,7 +28,7 @@ static void write_placement(Buffer *to, const char *app, const char *name, const
         write_each(to, "Together=", json_object_get(record, "together"), "");
         if (app_instances_share(record))
                 return;
-        if (str_equals(app_text(record, "kind"), "scheduled"))
+        if (str_equals(json_text(record, "kind"), "scheduled"))
                 (void)buffer_printf(to, "Together=timer:%s.%%i\n", app_container_name(app, name, 0).text);
         (void)buffer_printf(to, "Avoids=%.*s*.service\n", (int)strlen(template.text) - 1, template.text);
 }
@@ -39,11 +40,10 @@ static void write_networks(Buffer *to, const json_t *record) {
         json_object_foreach (json_object_get(record, "cluster"), name, value) {
                 const json_t *names = json_object_get(value, "names");
 
-                (void)buffer_printf(to,
-                                    "%sNetwork=", json_is_true(json_object_get(value, "internal")) ? "Internal" : "");
+                (void)buffer_printf(to, "%sNetwork=", json_flag(value, "internal") ? "Internal" : "");
                 app_encode_name(name, to);
                 for (size_t i = 0; i < json_array_size(names); i++)
-                        (void)buffer_printf(to, " %s", app_item(names, i));
+                        (void)buffer_printf(to, " %s", json_item(names, i));
                 (void)buffer_append_byte(to, '\n');
         }
         json_object_foreach (json_object_get(record, "publish"), name, value)
@@ -58,7 +58,7 @@ static int collect_needs(const json_t *services, const json_t *record, bool is_i
         json_object_foreach (json_object_get(record, "needs"), other, condition) {
                 const bool is_job = str_equals(json_string_value(condition), "done");
 
-                if (!(is_job && is_inherited) && !str_equals(app_text(needs, other), "healthy") &&
+                if (!(is_job && is_inherited) && !str_equals(json_text(needs, other), "healthy") &&
                     json_object_set(needs, other, condition) < 0)
                         return -ENOMEM;
                 if (is_job && !json_object_get(jobs, other) &&
@@ -86,7 +86,7 @@ static int write_follows(Buffer *to, const char *other, const json_t *record) {
         char digest[APP_DIGEST_TEXT];
         int r;
 
-        r = app_digest(slice_from(app_text(record, "unit")), digest);
+        r = app_digest(slice_from(json_text(record, "unit")), digest);
         if (r < 0)
                 return r;
         return buffer_printf(to, "Follows=%s %.12s\n", other, digest);
@@ -111,7 +111,7 @@ static int write_timer(const char *app, const char *name, json_t *record, const 
 
 static void write_service(Buffer *to, const char *app, const char *name, const json_t *record, const json_t *unit,
                           json_t *needs) {
-        const char *kind = app_text(record, "kind"), *other;
+        const char *kind = json_text(record, "kind"), *other;
         const AppName container = app_container_name(app, name, 0);
         const json_t *condition;
 
@@ -131,12 +131,12 @@ static void write_service(Buffer *to, const char *app, const char *name, const j
         write_each(to, "", json_object_get(unit, "Service"), "");
         write_placement(to, app, name, record);
         write_networks(to, record);
-        (void)buffer_printf(to, "Files=%s\n", app_text(record, "bundle"));
+        (void)buffer_printf(to, "Files=%s\n", json_text(record, "bundle"));
         if (!str_equals(kind, "scheduled"))
                 write_needs(to, app, needs);
         write_each(to, "Port=", json_object_get(record, "ports"), "");
         for (size_t i = 0; i < json_array_size(json_object_get(record, "volumes")); i++) {
-                const char *volume = app_item(json_object_get(record, "volumes"), i);
+                const char *volume = json_item(json_object_get(record, "volumes"), i);
                 const char *quote = strpbrk(volume, " '") ? "\"" : "";
 
                 (void)buffer_printf(to, "Volume=%s%s%s\n", quote, volume, quote);
@@ -147,7 +147,7 @@ static void write_service(Buffer *to, const char *app, const char *name, const j
                                     container.text);
         if (str_equals(kind, "job"))
                 (void)buffer_append_string(to, "Once=true\n");
-        else if (str_equals(kind, "service") && app_number(record, "healthMsec") > 0)
+        else if (str_equals(kind, "service") && json_int(record, "healthMsec") > 0)
                 (void)buffer_printf(to, "HealthCheck=container:%s.%%i\n", container.text);
         (void)buffer_printf(to, "\n[X-Faering]\nApplication=%s\n", app);
 }
@@ -156,7 +156,7 @@ int app_draft_finish(AppDraft *draft, const char *service, const char *bundle, c
         const json_t *services = json_object_get(draft->version, "services");
         const json_t *unit = json_object_get(json_object_get(draft->work, service), "unit");
         const json_t *follows = json_object_get(unit, "follows");
-        const char *app = app_text(draft->version, "name"), *before = app_text(earlier, "unit");
+        const char *app = json_text(draft->version, "name"), *before = json_text(earlier, "unit");
         json_t *record = json_object_get(services, service);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_auto_t *jobs = json_object(), *needs = json_object();
@@ -166,10 +166,10 @@ int app_draft_finish(AppDraft *draft, const char *service, const char *bundle, c
                 return -ENOMEM;
         write_service(&text, app, service, record, unit, needs);
         for (size_t i = 0; i < json_array_size(follows); i++)
-                if (write_follows(&text, app_item(follows, i), json_object_get(services, app_item(follows, i))) < 0)
+                if (write_follows(&text, json_item(follows, i), json_object_get(services, json_item(follows, i))) < 0)
                         return -ENOMEM;
         /* fleet remembers which texts of a job have finished. A rollback brings such a text back, and a deploy never. */
-        if (str_equals(app_text(record, "kind"), "job")) {
+        if (str_equals(json_text(record, "kind"), "job")) {
                 (void)buffer_append_string(&text, "Since=");
                 if (str_starts_with(before, buffer_string(&text) ?: "?"))
                         (void)buffer_append_string(&text, before + buffer_length(&text));
@@ -178,5 +178,5 @@ int app_draft_finish(AppDraft *draft, const char *service, const char *bundle, c
         }
         if (buffer_failed(&text) || json_object_set_new(record, "unit", json_string(buffer_string(&text))) < 0)
                 return -ENOMEM;
-        return str_equals(app_text(record, "kind"), "scheduled") ? write_timer(app, service, record, unit, needs) : 0;
+        return str_equals(json_text(record, "kind"), "scheduled") ? write_timer(app, service, record, unit, needs) : 0;
 }

@@ -5,6 +5,7 @@
 
 #include "base/cluster-keys.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "base/wire.h"
 #include "store/api/guard.h"
 #include "store/tree/restore.h"
@@ -50,7 +51,7 @@ int backup_head_format(const BackupHead *head, Buffer *to) {
 }
 
 static char *copy_text(const json_t *json, const char *key) {
-        return strdup(json_string_value(json_object_get(json, key)) ?: "");
+        return strdup(json_text(json, key));
 }
 
 static int parse_head(Slice text, BackupHead *ret, Error *error) {
@@ -65,7 +66,7 @@ static int parse_head(Slice text, BackupHead *ret, Error *error) {
                 .authority = copy_text(json, "authority"),
                 .authority_key = copy_text(json, "authorityKey"),
                 .files_keys = copy_text(json, "filesKeys"),
-                .without_users = json_is_true(json_object_get(json, "withoutUsers")),
+                .without_users = json_flag(json, "withoutUsers"),
         };
         *ret = head;
         return head.cluster && head.machine && head.authority && head.authority_key && head.files_keys ? 0 : -ENOMEM;

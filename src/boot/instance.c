@@ -4,6 +4,7 @@
 #include <jansson.h>
 
 #include "base/json-write.h"
+#include "base/json.h"
 
 enum { INSTANCE_VERSION = 1 };
 
@@ -31,7 +32,7 @@ int instance_parse(Slice text, Instance *instance, Error *error) {
         json_t *json = json_loadb(text.data, text.length, 0, NULL);
         const char *id = json_string_value(json_object_get(json, "instance"));
         const char *machine = json_string_value(json_object_get(json, "machine"));
-        long long version = json_integer_value(json_object_get(json, "version"));
+        long long version = json_int(json, "version");
         int r = json_is_object(json) ? 0
                                      : error_set(error, -EINVAL,
                                                  "%s is damaged: remove it to apply the user-data again from the start",

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "boot/config/metadata-json.h"
 
 /* Texts, or objects that have the key in `field`. */
@@ -15,7 +16,7 @@ static int take_keys(Metadata *metadata, const json_t *keys, const char *field, 
         int r = 0;
 
         json_array_foreach (keys, i, one) {
-                Slice key = slice_trim(json_is_object(one) ? member(one, field) : text_of(one));
+                Slice key = slice_trim(json_is_object(one) ? member(one, field) : json_as_slice(one));
 
                 if (r >= 0 && key.length > 0)
                         r = metadata_add_key(metadata, key, error);
@@ -95,8 +96,7 @@ static int take_upcloud(const json_t *json, Metadata *metadata, Buffer *user_dat
                 bool is_public = slice_equals(member(interface, "type"), slice_from("public"));
 
                 json_array_foreach (json_object_get(interface, "ip_addresses"), j, one) {
-                        if (r >= 0 &&
-                            !json_is_true(json_object_get(one, "floating"))) /* that may move to another machine */
+                        if (r >= 0 && !json_flag(one, "floating")) /* that may move to another machine */
                                 r = take_address(metadata, is_public, member(one, "address"));
                         if (r >= 0 && json_is_false(json_object_get(one, "dhcp")))
                                 r = metadata_warn_of_address(metadata, "network.interfaces", member(one, "address"));
@@ -124,7 +124,7 @@ int metadata_parse_oracle_cards(Slice text, Metadata *metadata, Error *error) {
         if (!json_is_array(cards))
                 return error_set(error, -EINVAL, "Oracle's vnics is not a JSON list");
         if (take_address(metadata, false, member(first, "privateIp")) < 0 ||
-            take_address(metadata, true, text_of(json_array_get(json_object_get(first, "ipv6Addresses"), 0))) < 0)
+            take_address(metadata, true, json_as_slice(json_array_get(json_object_get(first, "ipv6Addresses"), 0))) < 0)
                 return -ENOMEM;
         return metadata_warn_of_addresses(metadata, "vnics", cards, 1, "privateIp");
 }
@@ -134,7 +134,7 @@ static int take_tagged_keys(Metadata *metadata, const json_t *tags, Error *error
         static const char prefix[] = "AUTHORIZED_KEY=";
 
         for (size_t i = 0; i < json_array_size(tags); i++) {
-                _cleanup_free_ char *tag = slice_dup(text_of(json_array_get(tags, i)));
+                _cleanup_free_ char *tag = slice_dup(json_as_slice(json_array_get(tags, i)));
                 int r;
 
                 if (!tag)
@@ -188,12 +188,12 @@ static int take_akamai(const json_t *json, Metadata *metadata, Buffer *user_data
                 if (r >= 0)
                         r = take_keys(metadata, keys, "key", error);
         if (r >= 0)
-                r = take_address(metadata, true, text_of(json_array_get(json_object_get(ipv4, "public"), 0)));
+                r = take_address(metadata, true, json_as_slice(json_array_get(json_object_get(ipv4, "public"), 0)));
         if (r >= 0)
-                r = take_address(metadata, false, text_of(json_array_get(json_object_get(ipv4, "private"), 0)));
+                r = take_address(metadata, false, json_as_slice(json_array_get(json_object_get(ipv4, "private"), 0)));
         if (r >= 0)
                 r = metadata_warn_of_address(metadata, "ipv4.private",
-                                             text_of(json_array_get(json_object_get(ipv4, "private"), 0)));
+                                             json_as_slice(json_array_get(json_object_get(ipv4, "private"), 0)));
         if (r >= 0)
                 r = metadata_warn_of_addresses(metadata, "interfaces", json_object_get(json, "interfaces"), 0,
                                                "ipam_address");
@@ -212,7 +212,7 @@ static int take_azure_profile(const json_t *profile, const json_t *cards, Metada
                                                "privateIpAddress") < 0)
                         return -ENOMEM;
         }
-        if ((json_is_false(keys_only) || strcasecmp(text_of(keys_only).data, "false") == 0) &&
+        if ((json_is_false(keys_only) || strcasecmp(json_as_slice(keys_only).data, "false") == 0) &&
             metadata_warn(metadata, "the administrator's password that was given to Azure is not set, unless Azure's "
                                     "agent runs: use an SSH key, or the key \"password\" in the user data") < 0)
                 return -ENOMEM;

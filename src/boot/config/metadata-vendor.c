@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "boot/config/metadata-json.h"
 
 static int collect(Metadata *metadata, const char *what, json_t *value, json_t *texts) {
@@ -16,7 +17,7 @@ static int collect(Metadata *metadata, const char *what, json_t *value, json_t *
                 json_t *one = json_is_array(value) ? json_array_get(value, i) : value;
                 int r = 0;
 
-                if (text_of(one).length > 0)
+                if (json_as_slice(one).length > 0)
                         r = json_array_append(texts, one) < 0 ? -ENOMEM : 0;
                 else if (!json_is_string(one) && !json_is_null(one))
                         r = metadata_warn(metadata, "a part of %s is not applied: it is not a text", what);
@@ -28,7 +29,7 @@ static int collect(Metadata *metadata, const char *what, json_t *value, json_t *
 
 static int join(Metadata *metadata, const json_t *texts) {
         _cleanup_free_ char *list = NULL;
-        Slice only = text_of(json_array_get(texts, 0));
+        Slice only = json_as_slice(json_array_get(texts, 0));
 
         if (json_array_size(texts) <= 1)
                 return buffer_append(&metadata->vendor_data, only.data, only.length);

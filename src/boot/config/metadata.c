@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
+#include "base/json.h"
 #include "boot/config/metadata-json.h"
 
 void metadata_deinit(Metadata *metadata) {
@@ -128,7 +129,7 @@ int metadata_take_id(Metadata *metadata, const json_t *value) {
         _cleanup_free_ char *text = NULL;
 
         if (!json_is_integer(value))
-                return metadata_set_instance(metadata, text_of(value));
+                return metadata_set_instance(metadata, json_as_slice(value));
         text = str_printf("%lld", (long long)json_integer_value(value));
         return text ? metadata_set_instance(metadata, slice_from(text)) : -ENOMEM;
 }
@@ -166,12 +167,12 @@ static int add_keys(Metadata *metadata, json_t *keys, Error *error) {
         if (json_is_object(keys)) {
                 json_object_foreach (keys, name, key)
                         if (r >= 0)
-                                r = metadata_add_key_lines(metadata, text_of(key), error);
+                                r = metadata_add_key_lines(metadata, json_as_slice(key), error);
                 return r;
         }
         json_array_foreach (keys, i, key)
                 if (r >= 0)
-                        r = metadata_add_key_lines(metadata, text_of(key), error);
+                        r = metadata_add_key_lines(metadata, json_as_slice(key), error);
         return r;
 }
 
