@@ -8,6 +8,7 @@
 #include "app/diff.h"
 #include "app/placement.h"
 #include "base/array.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/upload.h"
 #include "cli/fleet/dry-run.h"
@@ -91,7 +92,7 @@ static void say(const Applying *run, const Step *step, const char *what, const c
 
 static int add_step(Applying *run, const char *service, unsigned number, bool is_timer) {
         const json_t *record = app_service(run->change->version, service);
-        const bool is_scheduled = str_equals(app_text(record, "kind"), "scheduled");
+        const bool is_scheduled = str_equals(json_text(record, "kind"), "scheduled");
         Step *step;
 
         if (array_reserve(&run->steps, &run->capacity, run->length + 1) < 0)
@@ -99,7 +100,7 @@ static int add_step(Applying *run, const char *service, unsigned number, bool is
         step = &run->steps[run->length++];
         *step = (Step){.unit = app_unit_name(run->app->name, service, number, is_timer ? "timer" : "service"),
                        .service = service,
-                       .kind = is_timer ? "timer" : app_text(record, "kind"),
+                       .kind = is_timer ? "timer" : json_text(record, "kind"),
                        .desired = is_scheduled && !is_timer ? "loaded" : "launched",
                        .record = record,
                        .number = number};
@@ -112,7 +113,7 @@ static int list_steps(Applying *run) {
         const json_t *version = run->change->version, *order = json_object_get(version, "order");
 
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const char *service = app_item(order, i);
+                const char *service = json_item(order, i);
                 const unsigned replicas = app_replicas(run->app, version, service);
                 const bool has_timer = json_object_get(app_service(version, service), "timer");
 
@@ -135,7 +136,7 @@ static bool wants_port(const App *app, const json_t *version, const char *but, c
         const char *service;
 
         json_object_foreach (json_object_get(version, "services"), service, record)
-                if (!str_equals(service, but) && app_list_has(json_object_get(record, "ports"), port) &&
+                if (!str_equals(service, but) && json_has_text(json_object_get(record, "ports"), port) &&
                     app_replicas(app, version, service) > 0)
                         return true;
         return false;
@@ -152,17 +153,17 @@ static bool blocks(const App *app, const json_t *version, const json_t *earlier,
         const AppName folder = app_folder_volume(app->name);
 
         for (size_t i = 0; i < json_array_size(ports); i++)
-                if (wants_port(app, version, service, app_item(ports, i)))
+                if (wants_port(app, version, service, json_item(ports, i)))
                         return true;
         for (size_t i = 0; i < json_array_size(networks); i++)
-                if (app_network_changes(earlier, version, app_item(networks, i)))
+                if (app_network_changes(earlier, version, json_item(networks, i)))
                         return true;
         if (!old || !new)
                 return false;
         return app_is_spread(old) != app_is_spread(new) ||
                (app_is_spread(new) && json_array_size(json_object_get(version, "uploads")) > 0 &&
-                app_list_has(json_object_get(new, "volumes"), folder.text) &&
-                !app_list_has(json_object_get(old, "volumes"), folder.text));
+                json_has_text(json_object_get(new, "volumes"), folder.text) &&
+                !json_has_text(json_object_get(old, "volumes"), folder.text));
 }
 
 bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service) {
@@ -186,10 +187,10 @@ static int remove_units(Applying *run, bool is_end) {
                 const AppName service = app_service_of(app, unit, NULL);
                 const bool is_wanted = json_object_get(wanted, unit);
 
-                if (!app_is_instance(app, unit) || (!is_end && cli_flag(entry, "done")) ||
+                if (!app_is_instance(app, unit) || (!is_end && json_flag(entry, "done")) ||
                     (run->change->only && !string_list_contains(run->change->only, service.text)))
                         continue;
-                if (is_wanted && (is_end || str_equals(app_text(wanted, unit), cli_text(entry, "hash")) ||
+                if (is_wanted && (is_end || str_equals(json_text(wanted, unit), json_text(entry, "hash")) ||
                                   !app_is_in_the_way(app, version, earlier, service.text)))
                         continue;
                 if (!is_wanted || str_equals(unit, app_unit_name(app->name, service.text, 1, "service").text))
@@ -219,7 +220,7 @@ static int submit_new(Applying *run) {
 static bool awaits_machine(const Applying *run, const Step *step) {
         const json_t *entry = entry_of(run, step);
 
-        return !*cli_text(entry, "machine") && !cli_flag(entry, "unplaceable") && !cli_flag(entry, "needsDecision");
+        return !*json_text(entry, "machine") && !json_flag(entry, "unplaceable") && !json_flag(entry, "needsDecision");
 }
 
 /* Places the new units one after the other, as the plan has assumed. Only those with data take a moment for that. */
@@ -230,7 +231,7 @@ static int place_new(Applying *run) {
                 const Step *step = &run->steps[i];
                 int code;
 
-                if (!app_is_spread(step->record) || !str_equals(cli_text(entry_of(run, step), "desired"), "inactive"))
+                if (!app_is_spread(step->record) || !str_equals(json_text(entry_of(run, step), "desired"), "inactive"))
                         continue;
                 code = app_put_unit(run->app, step->unit.text, NULL, "loaded");
                 while (code == 0 && app_stays_with_data(run->change->version, step->service) &&
@@ -244,7 +245,7 @@ static int place_new(Applying *run) {
 
 /* Only a person can say which data counts. */
 static int settle_volumes(Applying *run, const Step *step) {
-        if (!cli_flag(entry_of(run, step), "needsDecision"))
+        if (!json_flag(entry_of(run, step), "needsDecision"))
                 return 0;
         run->has_acted = true;
         return fleet_wait_volumes(run->app->group, step->unit.text, &(FleetWaiting){.yes = run->change->yes});
@@ -264,13 +265,13 @@ static int send_uploads(Applying *run) {
                 if (step->number > 1 || json_array_size(json_object_get(work, "uploads")) == 0 ||
                     str_equals(step->kind, "timer"))
                         continue;
-                if (str_equals(cli_text(entry_of(run, step), "hash"), step->hash) && state >= INSTANCE_STARTING &&
+                if (str_equals(json_text(entry_of(run, step), "hash"), step->hash) && state >= INSTANCE_STARTING &&
                     state != INSTANCE_FAILED && state != INSTANCE_RESTARTING) /* it has got its files */
                         continue;
-                if (str_equals(cli_text(entry_of(run, step), "desired"), "inactive"))
+                if (str_equals(json_text(entry_of(run, step), "desired"), "inactive"))
                         code = app_put_unit(app, step->unit.text, NULL, "loaded") ?: app_look(app);
                 while (code == 0 && !*app_machine_of(app, step->service, 1) &&
-                       !cli_flag(entry_of(run, step), "unplaceable"))
+                       !json_flag(entry_of(run, step), "unplaceable"))
                         code = settle_volumes(run, step) ?: app_wait(app, 0);
                 if (code != 0)
                         return code;
@@ -287,7 +288,7 @@ static int send_uploads(Applying *run) {
 
 static int begin_trial(Applying *run, Step *step) {
         const json_int_t timeout =
-                str_equals(step->kind, "job") ? 0 : app_number(step->record, "healthMsec") + TRIAL_MARGIN_MSEC;
+                str_equals(step->kind, "job") ? 0 : json_int(step->record, "healthMsec") + TRIAL_MARGIN_MSEC;
         _cleanup_cli_answer_ CliAnswer answer = {0};
         json_auto_t *options = NULL, *body = NULL;
         int code = app_check_lock(run->app) ?: app_parse_unit(run->app, step->text, &options, NULL);
@@ -316,14 +317,14 @@ static int begin_restart(Applying *run, Step *step) {
 }
 
 static bool is_on_trial(const json_t *entry) {
-        return str_equals(cli_text(json_object_get(entry, "trial"), "state"), "running");
+        return str_equals(json_text(json_object_get(entry, "trial"), "state"), "running");
 }
 
 static bool must_restart(const Applying *run, const Step *step) {
         const json_t *entry = entry_of(run, step);
         const InstanceState state = instance_judge(entry, step->kind).state;
 
-        return str_equals(cli_text(entry, "hash"), step->hash) && str_equals(step->desired, "launched") &&
+        return str_equals(json_text(entry, "hash"), step->hash) && str_equals(step->desired, "launched") &&
                (state == INSTANCE_FAILED || (state != INSTANCE_STOPPED && run->change->restarts &&
                                              string_list_contains(run->change->restarts, step->service)));
 }
@@ -332,7 +333,7 @@ static bool must_restart(const Applying *run, const Step *step) {
 static int begin(Applying *run, Step *step, bool is_busy) {
         const json_t *entry = entry_of(run, step);
         const InstanceState state = instance_judge(entry, step->kind).state;
-        const bool is_same = str_equals(cli_text(entry, "hash"), step->hash),
+        const bool is_same = str_equals(json_text(entry, "hash"), step->hash),
                    is_launched = str_equals(step->desired, "launched");
         const bool restarts = must_restart(run, step);
 
@@ -348,7 +349,7 @@ static int begin(Applying *run, Step *step, bool is_busy) {
                 return 0;
         step->began = clock_monotonic();
         step->phase = is_on_trial(entry) && is_same ? PHASE_TRIAL : PHASE_WATCHED;
-        if (is_same && !restarts && str_equals(cli_text(entry, "desired"), step->desired)) {
+        if (is_same && !restarts && str_equals(json_text(entry, "desired"), step->desired)) {
                 step->is_alone = step->is_touched = step->phase == PHASE_TRIAL;
                 return 0;
         }
@@ -361,7 +362,8 @@ static int begin(Applying *run, Step *step, bool is_busy) {
         if (is_launched && !str_equals(step->kind, "timer"))
                 say(run, step, step->is_alone ? "replacing" : "starting", "");
         if (!is_same && !run->change->is_undo && is_launched && !str_equals(step->kind, "timer") &&
-            str_equals(cli_text(entry, "desired"), "launched") && (state == INSTANCE_RUNNING || state == INSTANCE_DONE))
+            str_equals(json_text(entry, "desired"), "launched") &&
+            (state == INSTANCE_RUNNING || state == INSTANCE_DONE))
                 return begin_trial(run, step);
         return app_put_unit(run->app, step->unit.text, is_same ? NULL : step->text, step->desired);
 }
@@ -385,12 +387,12 @@ static void succeed(Applying *run, Step *step) {
         if (!step->is_touched || str_equals(step->kind, "scheduled"))
                 return;
         if (str_equals(step->kind, "timer"))
-                say(run, step, "scheduled: ", app_text(step->record, "schedule"));
+                say(run, step, "scheduled: ", json_text(step->record, "schedule"));
         else if (is_done && str_equals(step->kind, "service"))
                 say(run, step, "done",
                     ". It runs again after each boot, unless you give it \"x-faering: {once: true}\"");
         else
-                say(run, step, is_done ? "done" : *cli_text(entry, "health") ? "healthy" : "running", "");
+                say(run, step, is_done ? "done" : *json_text(entry, "health") ? "healthy" : "running", "");
 }
 
 static void look_again_at(Applying *run, Usec time) {
@@ -416,37 +418,37 @@ static void tell_wait(Applying *run, Step *step, Instance instance) {
 
 static void follow_trial(Applying *run, Step *step) {
         const json_t *trial = json_object_get(entry_of(run, step), "trial");
-        const bool has_passed = str_equals(cli_text(trial, "state"), "passed");
+        const bool has_passed = str_equals(json_text(trial, "state"), "passed");
 
-        if (!str_equals(cli_text(trial, "to"), step->hash))
+        if (!str_equals(json_text(trial, "to"), step->hash))
                 fail(run, step, "somebody else has changed its unit meanwhile", "");
         else if (has_passed && step->was_running && str_equals(step->kind, "service") &&
                  instance_judge(entry_of(run, step), step->kind).state == INSTANCE_DONE)
                 fail(run, step,
                      "it has ended at once, with status 0. If it is meant to, give it \"x-faering: {once: true}\"",
-                     cli_text(trial, "machine"));
+                     json_text(trial, "machine"));
         else if (has_passed)
                 succeed(run, step);
-        else if (str_equals(cli_text(trial, "state"), "undone"))
-                fail(run, step, cli_text(trial, "why"), cli_text(trial, "machine"));
+        else if (str_equals(json_text(trial, "state"), "undone"))
+                fail(run, step, json_text(trial, "why"), json_text(trial, "machine"));
 }
 
 static void follow_start(Applying *run, Step *step, Instance instance) {
         const json_t *entry = entry_of(run, step);
         const Usec now = clock_monotonic();
         /* A service that was unhealthy before may recover through the change of another, but only at its next check. */
-        const Usec patience = step->began + (Usec)app_number(step->record, "healthMsec") * USEC_PER_MSEC / 2;
+        const Usec patience = step->began + (Usec)json_int(step->record, "healthMsec") * USEC_PER_MSEC / 2;
         Verdict verdict = instance_watch(&step->watch, entry, step->kind, now, clock_wall());
 
-        if (!str_equals(cli_text(entry, "hash"), step->hash) ||
-            !str_equals(cli_text(entry, "desired"), step->desired)) {
+        if (!str_equals(json_text(entry, "hash"), step->hash) ||
+            !str_equals(json_text(entry, "desired"), step->desired)) {
                 fail(run, step, "somebody else has changed its unit meanwhile", "");
                 return;
         }
-        if (str_equals(step->kind, "scheduled") && str_equals(cli_text(entry, "stateHash"), step->hash))
+        if (str_equals(step->kind, "scheduled") && str_equals(json_text(entry, "stateHash"), step->hash))
                 verdict = VERDICT_GOOD;
         if (instance.state == INSTANCE_RUNNING &&
-            (str_equals(step->kind, "timer") || (!step->is_touched && !*cli_text(entry, "ended"))))
+            (str_equals(step->kind, "timer") || (!step->is_touched && !*json_text(entry, "ended"))))
                 verdict = VERDICT_GOOD;
         if (instance.state == INSTANCE_UNHEALTHY && !step->is_touched && run->change->touched > 0 && now < patience) {
                 look_again_at(run, patience);
@@ -455,9 +457,9 @@ static void follow_start(Applying *run, Step *step, Instance instance) {
         look_again_at(run, verdict == VERDICT_OPEN ? step->watch.look_again : 0);
         if (verdict == VERDICT_GOOD)
                 succeed(run, step);
-        else if (verdict == VERDICT_BAD || (*cli_text(entry, "machine") && !cli_flag(entry, "present") &&
+        else if (verdict == VERDICT_BAD || (*json_text(entry, "machine") && !json_flag(entry, "present") &&
                                             *instance.why && app_stays_with_data(run->change->version, step->service)))
-                fail(run, step, instance.why, cli_flag(entry, "present") ? cli_text(entry, "machine") : "");
+                fail(run, step, instance.why, json_flag(entry, "present") ? json_text(entry, "machine") : "");
 }
 
 static int follow(Applying *run, Step *step) {
@@ -495,7 +497,7 @@ static bool may_begin(const Applying *run, const Step *step) {
         json_object_foreach (json_object_get(step->record, "needs"), other, condition) {
                 const char *reached = json_string_value(json_object_get(run->ready, other)) ?: "good";
 
-                if (!str_equals(reached, "good") && !str_equals(reached, json_string_value(condition) ?: ""))
+                if (!str_equals(reached, "good") && !str_equals(reached, json_as_text(condition)))
                         return false;
         }
         return !run->has_failed;
@@ -520,7 +522,7 @@ static int advance(Applying *run, Step *steps, size_t count) {
                 instance = instance_judge(entry_of(run, step), step->kind);
                 if (step->phase == PHASE_GOOD && step->is_touched && instance.state == INSTANCE_FAILED &&
                     str_equals(step->kind, "service")) /* it ran at first, and others have taken longer */
-                        fail(run, step, instance.why, cli_text(entry_of(run, step), "machine"));
+                        fail(run, step, instance.why, json_text(entry_of(run, step), "machine"));
                 is_busy |= step->phase < PHASE_GOOD;
                 is_good &= step->phase == PHASE_GOOD;
                 is_started &= step->phase == PHASE_GOOD ||
@@ -543,7 +545,7 @@ static bool goes_on(const Applying *run) {
 
                 if (is_under_way(step) &&
                     (!run->has_failed || step->phase != PHASE_WATCHED ||
-                     (str_equals(step->kind, "job") && !cli_flag(entry_of(run, step), "unplaceable") &&
+                     (str_equals(step->kind, "job") && !json_flag(entry_of(run, step), "unplaceable") &&
                       instance_judge(entry_of(run, step), "job").state == INSTANCE_STARTING)))
                         return true;
                 if (step->phase == PHASE_PENDING && !run->has_failed && is_on_trial(entry_of(run, step)))
@@ -597,8 +599,8 @@ int app_apply(App *app, AppChange *change) {
 
                 is_well &= step->phase == PHASE_GOOD;
                 change->has_failed |=
-                        step->phase == PHASE_PENDING && (!str_equals(cli_text(entry, "hash"), step->hash) ||
-                                                         !str_equals(cli_text(entry, "desired"), step->desired));
+                        step->phase == PHASE_PENDING && (!str_equals(json_text(entry, "hash"), step->hash) ||
+                                                         !str_equals(json_text(entry, "desired"), step->desired));
         }
         code = change->has_failed ? 0 : remove_units(&run, true);
         change->is_applied = code == 0 && !change->has_failed;
@@ -612,20 +614,20 @@ int app_apply(App *app, AppChange *change) {
 /* Says what begin() would do. */
 static void preview_step(const Applying *run, const Step *step, const json_t *rows, DryRun *dry) {
         const json_t *entry = entry_of(run, step), *row;
-        const bool is_done = cli_flag(entry, "done"), restarts = must_restart(run, step);
+        const bool is_done = json_flag(entry, "done"), restarts = must_restart(run, step);
         const bool runs = str_equals(step->desired, "launched") && (!is_done || restarts);
         size_t i;
 
         json_array_foreach (rows, i, row)
-                if (str_equals(cli_text(row, "unit"), step->unit.text)) {
+                if (str_equals(json_text(row, "unit"), step->unit.text)) {
                         dry_run_say_row(dry, row, runs);
                         return;
                 }
         if (restarts)
                 dry_run_say_in_place(dry, entry, is_done ? "run again" : "restart");
-        else if (!str_equals(cli_text(entry, "hash"), step->hash))
+        else if (!str_equals(json_text(entry, "hash"), step->hash))
                 dry_run_say_in_place(dry, entry, "be replaced");
-        else if (!is_done && (!str_equals(cli_text(entry, "desired"), step->desired) || *cli_text(entry, "waiting")))
+        else if (!is_done && (!str_equals(json_text(entry, "desired"), step->desired) || *json_text(entry, "waiting")))
                 dry_run_say_in_place(dry, entry, runs ? "start" : "be loaded");
 }
 
@@ -647,7 +649,7 @@ int app_preview(App *app, AppChange *change) {
         json_object_foreach (app->units, unit, entry) {
                 const AppName service = app_service_of(app, unit, NULL);
                 const json_t *volumes = json_object_get(app_service(change->version, service.text), "volumes");
-                const char *machine = cli_text(entry, "machine");
+                const char *machine = json_text(entry, "machine");
 
                 if (json_object_get(told, unit) || !app_is_instance(app, unit) ||
                     (change->only && !string_list_contains(change->only, service.text)))

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "base/json.h"
 #include "cli/app/project.h"
 #include "cli/app/upload.h"
 #include "cli/files/gather.h"
@@ -12,12 +13,12 @@
  */
 static int settle_rights(json_t *entry, const json_t *file, bool is_top) {
         static const char *const keys[] = {"mode", "uid", "gid"};
-        const json_int_t mode = app_number(entry, "mode");
-        const json_int_t open = cli_flag(entry, "directory") || (mode & S_IXUSR) ? 0755 : 0644;
+        const json_int_t mode = json_int(entry, "mode");
+        const json_int_t open = json_flag(entry, "directory") || (mode & S_IXUSR) ? 0755 : 0644;
 
         if (json_object_get(entry, "link"))
                 return 0;
-        if (!cli_flag(file, "keepsOwner") && (mode & open) == open &&
+        if (!json_flag(file, "keepsOwner") && (mode & open) == open &&
             json_object_update_new(entry, json_pack("{s:I, s:i, s:i}", "mode", open, "uid", 0, "gid", 0)) < 0)
                 return -ENOMEM;
         for (size_t i = 0; is_top && i < ARRAY_SIZE(keys); i++)
@@ -31,8 +32,8 @@ static int gather_one(FilesGathered *gathered, const json_t *file, Error *error)
         const json_t *text = json_object_get(file, "text");
         const size_t first = json_array_size(gathered->files);
         int r = text ? files_gather_text(gathered, (Slice){json_string_value(text), json_string_length(text)},
-                                         app_text(file, "path"), 0, 0, 0, error)
-                     : files_gather(gathered, app_text(file, "source"), app_text(file, "path"), error);
+                                         json_text(file, "path"), 0, 0, 0, error)
+                     : files_gather(gathered, json_text(file, "source"), json_text(file, "path"), error);
 
         for (size_t i = first; r == 0 && i < json_array_size(gathered->files); i++)
                 r = settle_rights(json_array_get(gathered->files, i), file, i == first);
@@ -52,12 +53,12 @@ static int gather(FilesGathered *gathered, json_t *work, Error *error) {
                         return r;
         }
         json_array_foreach (json_object_get(work, "uploads"), i, item) {
-                r = app_name_upload(app_text(container, "application"), item, error);
+                r = app_name_upload(json_text(container, "application"), item, error);
                 if (r < 0)
                         return r;
                 if (json_array_append_new(json_object_get(container, "seeds"),
-                                          json_pack("{s:s, s:s, s:b}", "incoming", app_text(item, "incoming"), "to",
-                                                    app_text(item, "to"), "mirror", cli_flag(item, "mirror"))) < 0)
+                                          json_pack("{s:s, s:s, s:b}", "incoming", json_text(item, "incoming"), "to",
+                                                    json_text(item, "to"), "mirror", json_flag(item, "mirror"))) < 0)
                         return -ENOMEM;
         }
         /* With this digest, a change of files alone gives a new container, too. */

@@ -5,6 +5,7 @@
 
 #include "app/diff.h"
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/app/neighbours.h"
 #include "cli/fleet/volumes.h"
@@ -28,9 +29,9 @@ static int yield_volumes(App *app, const json_t *version, const json_t *other) {
 
         json_object_foreach (json_object_get(version, "services"), service, record)
                 for (size_t i = 0; i < json_array_size(json_object_get(record, "ownVolumes")); i++) {
-                        const char *name = app_item(json_object_get(record, "ownVolumes"), i);
+                        const char *name = json_item(json_object_get(record, "ownVolumes"), i);
 
-                        if (app_list_has(json_object_get(other, "volumes"), name) && app_rename_volume(app, name) < 0)
+                        if (json_has_text(json_object_get(other, "volumes"), name) && app_rename_volume(app, name) < 0)
                                 return app_out_of_memory(app);
                 }
         return 0;
@@ -137,6 +138,6 @@ int app_settle_claims(App *app, Project *project) {
         code = code ?: number_networks(app, project->draft.version, shared);
         json_object_foreach (project->draft.work, name, value)
                 for (size_t i = 0; code == 0 && i < json_array_size(json_object_get(value, "external")); i++)
-                        code = check_external(app, app_item(json_object_get(value, "external"), i));
+                        code = check_external(app, json_item(json_object_get(value, "external"), i));
         return code;
 }

@@ -1,4 +1,5 @@
 /* Removes what no kept version needs: records and bundles from the store, and containers, networks and images from the machines. */
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
 
@@ -10,11 +11,11 @@ static int note_needs(App *app, const json_t *version, json_t *needed) {
         const char *name;
 
         json_object_foreach (json_object_get(version, "services"), name, record)
-                if (json_object_set_new(needed, app_text(record, "bundle"), json_true()) < 0 ||
-                    json_object_set_new(needed, app_text(json_object_get(record, "image"), "tag"), json_true()) < 0)
+                if (json_object_set_new(needed, json_text(record, "bundle"), json_true()) < 0 ||
+                    json_object_set_new(needed, json_text(json_object_get(record, "image"), "tag"), json_true()) < 0)
                         return app_out_of_memory(app);
         for (size_t i = 0; i < json_array_size(json_object_get(version, "uploads")); i++)
-                if (json_object_set_new(needed, app_item(json_object_get(version, "uploads"), i), json_true()) < 0)
+                if (json_object_set_new(needed, json_item(json_object_get(version, "uploads"), i), json_true()) < 0)
                         return app_out_of_memory(app);
         return 0;
 }
@@ -26,7 +27,7 @@ static int abandon_oldest(App *app) {
         for (size_t i = 0; json_array_size(versions) > VERSIONS_KEPT && i < json_array_size(versions);) {
                 const json_int_t number = json_integer_value(json_array_get(versions, i));
 
-                if (number == app_number(app->current, "number") || number == app_number(app->current, "previous"))
+                if (number == json_int(app->current, "number") || number == json_int(app->current, "previous"))
                         i++;
                 else if (json_array_append(json_object_get(app->head, "abandoned"), json_array_get(versions, i)) < 0 ||
                          json_array_remove(versions, i) < 0)
@@ -44,13 +45,13 @@ static int remove_version(App *app, long long number, const json_t *needed) {
                            ?: app_request(app->group, "GET", NULL, &found, "/faering/v1/application-versions/%s@%lld",
                                           app->name, number);
 
-        version = json_loads(cli_text(json_array_get(json_object_get(found.json, "records"), 0), "value"), 0, NULL);
+        version = json_loads(json_text(json_array_get(json_object_get(found.json, "records"), 0), "value"), 0, NULL);
         json_object_foreach (json_object_get(version, "services"), name, record) {
-                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", app_text(record, "bundle"));
+                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", json_text(record, "bundle"));
 
                 cli_answer_deinit(&answer);
                 if (code == 0 && target &&
-                    !json_object_get(needed, app_text(record, "bundle"))) /* 409: some unit still has it */
+                    !json_object_get(needed, json_text(record, "bundle"))) /* 409: some unit still has it */
                         code = fleet_request_any(app->group, "DELETE", target, NULL, &answer);
         }
         if (code != 0)
@@ -106,15 +107,15 @@ static void list_own(const App *app, ContainersGroup *engine, const char *path, 
 }
 
 static bool belongs_here(const App *app, const json_t *container, const char *machine) {
-        const char *name = app_item(json_object_get(container, "Names"), 0), *number = strrchr(name, '.');
+        const char *name = json_item(json_object_get(container, "Names"), 0), *number = strrchr(name, '.');
         const char *service = containers_label(container, "com.docker.compose.service");
 
         return number && strlen(service) <= APP_SERVICE_MAX &&
-               str_equals(cli_text(json_object_get(app->units,
-                                                   app_unit_name(app->name, service,
-                                                                 (unsigned)strtoul(number + 1, NULL, 10), "service")
-                                                           .text),
-                                   "machine"),
+               str_equals(json_text(json_object_get(app->units,
+                                                    app_unit_name(app->name, service,
+                                                                  (unsigned)strtoul(number + 1, NULL, 10), "service")
+                                                            .text),
+                                    "machine"),
                           machine);
 }
 
@@ -130,21 +131,21 @@ static void collect_containers(const App *app, ContainersGroup *engine, const ch
         list_own(app, engine, "/containers/json", &containers);
         json_array_foreach (containers.json, i, item)
                 if (!belongs_here(app, item, machine))
-                        remove_quietly(engine, "containers", cli_text(item, "Id"), "?v=1");
+                        remove_quietly(engine, "containers", json_text(item, "Id"), "?v=1");
         json_object_foreach (app->units, name, item)
-                if (str_equals(cli_text(item, "machine"), machine))
+                if (str_equals(json_text(item, "machine"), machine))
                         (void)json_array_extend(
                                 used, json_object_get(app_service(app->current, app_service_of(app, name, NULL).text),
                                                       "networks"));
         list_own(app, engine, "/networks", &networks);
         json_array_foreach (networks.json, i, item)
-                if (!app_list_has(used, cli_text(item, "Name")))
-                        remove_quietly(engine, "networks", cli_text(item, "Id"), "");
+                if (!json_has_text(used, json_text(item, "Name")))
+                        remove_quietly(engine, "networks", json_text(item, "Id"), "");
         list_own(app, engine, "/volumes", &volumes);
         json_array_foreach (json_object_get(volumes.json, "Volumes"), i, item)
-                if (incoming && str_starts_with(cli_text(item, "Name"), incoming) &&
-                    !json_object_get(needed, cli_text(item, "Name")))
-                        remove_quietly(engine, "volumes", cli_text(item, "Name"), "");
+                if (incoming && str_starts_with(json_text(item, "Name"), incoming) &&
+                    !json_object_get(needed, json_text(item, "Name")))
+                        remove_quietly(engine, "volumes", json_text(item, "Name"), "");
 }
 
 /* The image itself goes with its last tag. One that has another name, such as "postgres:16", stays. */
@@ -161,12 +162,13 @@ static void collect_images(const App *app, ContainersGroup *engine, const json_t
                 size_t removed = 0;
 
                 for (size_t k = 0; k < json_array_size(tags); k++)
-                        if (str_starts_with(app_item(tags, k), prefix) && !json_object_get(needed, app_item(tags, k))) {
-                                remove_quietly(engine, "images", app_item(tags, k), "");
+                        if (str_starts_with(json_item(tags, k), prefix) &&
+                            !json_object_get(needed, json_item(tags, k))) {
+                                remove_quietly(engine, "images", json_item(tags, k), "");
                                 removed++;
                         }
                 if (removed > 0 && removed == json_array_size(tags)) /* its digest may still hold it */
-                        remove_quietly(engine, "images", cli_text(image, "Id"), "");
+                        remove_quietly(engine, "images", json_text(image, "Id"), "");
         }
 }
 

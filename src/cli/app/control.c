@@ -1,4 +1,5 @@
 /* "faering app stop", "start", "restart" and "scale". They work on the version that runs, and need no Compose file. */
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/event.h"
 #include "cli/app/verbs.h"
@@ -36,7 +37,7 @@ static int control_open(Control *control, FleetGroup *group, const char *verb, i
         }
         order = json_object_get(app_latest(app), "order");
         for (size_t i = 0; arguments->length == 1 && i < json_array_size(order); i++)
-                if (string_list_add(&control->services, app_item(order, i)) < 0)
+                if (string_list_add(&control->services, json_item(order, i)) < 0)
                         return app_out_of_memory(app);
         for (size_t i = 1; code == 0 && i < arguments->length; i++) {
                 const char *word = arguments->items[i];
@@ -88,14 +89,14 @@ static int add_followers(Control *control, StringList *restarts) {
         const json_t *version = app_latest(&control->app), *order = json_object_get(version, "order");
 
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const char *service = app_item(order, i);
+                const char *service = json_item(order, i);
                 const json_t *record = app_service(version, service);
 
                 for (size_t k = 0; k < restarts->length && !string_list_contains(&control->services, service); k++) {
                         _cleanup_free_ char *line = str_printf("\nFollows=%s ", restarts->items[k]);
 
-                        if (!line || (str_equals(app_text(record, "kind"), "service") &&
-                                      strstr(app_text(record, "unit"), line) &&
+                        if (!line || (str_equals(json_text(record, "kind"), "service") &&
+                                      strstr(json_text(record, "unit"), line) &&
                                       (string_list_add(restarts, service) < 0 ||
                                        string_list_add(&control->services, service) < 0)))
                                 return app_out_of_memory(&control->app);
@@ -116,7 +117,7 @@ int app_verb_restart(void *group, int argc, char **argv) {
                 const char *service = control.services.items[i];
 
                 if ((control.arguments.length > 1 ||
-                     !str_equals(app_text(app_service(app_latest(&control.app), service), "kind"), "job")) &&
+                     !str_equals(json_text(app_service(app_latest(&control.app), service), "kind"), "job")) &&
                     string_list_add(&restarts, service) < 0)
                         return app_out_of_memory(&control.app);
         }
@@ -155,7 +156,7 @@ static int preview_stop(const App *app, const StringList *units) {
         for (size_t i = 0; i < units->length; i++) {
                 const json_t *entry = json_object_get(app->units, units->items[i]);
 
-                if (str_equals(cli_text(entry, "desired"), "launched"))
+                if (str_equals(json_text(entry, "desired"), "launched"))
                         dry_run_say_stop(&dry, entry);
                 else if (!instance_has_stopped(entry)) /* its timer has started it */
                         dry_run_say_in_place(&dry, entry, "stop");

@@ -2,6 +2,7 @@
 #include "app/copying.h"
 #include "app/placement.h"
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/transfers.h"
@@ -96,15 +97,15 @@ static int add_volumes(const App *app, const json_t *version, const char *servic
         const unsigned replicas = app_replicas(app, version, service);
 
         for (size_t i = 0; i < json_array_size(names); i++) {
-                const unsigned count = strstr(app_item(names, i), APP_INSTANCE) ? replicas : min_of(replicas, 1U);
+                const unsigned count = strstr(json_item(names, i), APP_INSTANCE) ? replicas : min_of(replicas, 1U);
 
                 for (unsigned number = 1; number <= count; number++) {
                         _cleanup_buffer_ Buffer name = BUFFER_INIT;
                         json_t *volume;
 
-                        app_put_instance(app_item(names, i), number, &name);
+                        app_put_instance(json_item(names, i), number, &name);
                         volume = fleet_find_volume(all, buffer_string(&name) ?: "");
-                        if (*cli_text(volume, "machine") && json_array_append(volumes, volume) < 0)
+                        if (*json_text(volume, "machine") && json_array_append(volumes, volume) < 0)
                                 return app_out_of_memory(app);
                 }
         }
@@ -113,9 +114,9 @@ static int add_volumes(const App *app, const json_t *version, const char *servic
 
 /* Notes the volumes that are copied with this one. Returns whether its group is new to the list. */
 static bool note_group(const json_t *volume, json_t *seen) {
-        if (app_list_has(seen, cli_text(volume, "name")))
+        if (json_has_text(seen, json_text(volume, "name")))
                 return false;
-        (void)app_list_add(seen, cli_text(volume, "name"));
+        (void)app_list_add(seen, json_text(volume, "name"));
         (void)json_array_extend(seen, json_object_get(volume, "group"));
         return true;
 }
@@ -123,7 +124,7 @@ static bool note_group(const json_t *volume, json_t *seen) {
 /* ---- before a change ---- */
 
 static bool is_replaced(const json_t *from, const json_t *to, const char *service) {
-        return !str_equals(app_text(app_service(from, service), "unit"), app_text(app_service(to, service), "unit"));
+        return !str_equals(json_text(app_service(from, service), "unit"), json_text(app_service(to, service), "unit"));
 }
 
 /* A job that runs endangers all data, because a migration reaches its database over the network. */
@@ -134,7 +135,7 @@ static bool is_endangered(const json_t *from, const json_t *to, const char *serv
         if (json_array_size(json_object_get(app_service(from, service), "volumes")) == 0)
                 return false;
         json_object_foreach (json_object_get(to, "services"), name, record)
-                if (str_equals(app_text(record, "kind"), "job") && is_replaced(from, to, name))
+                if (str_equals(json_text(record, "kind"), "job") && is_replaced(from, to, name))
                         return true;
         return is_replaced(from, to, service);
 }
@@ -156,10 +157,10 @@ static int copy_group(App *app, const char *name) {
         }
         copies_join(json_object_get(transfer, "volumes"), &volumes);
         printf("  The copy of %s is on %s. To return to it: faering volume rewind %s --to %s\n",
-               buffer_string(&volumes) ?: name, fleet_machine_label(cli_text(transfer, "to")).text,
-               buffer_string(&word), cli_text(transfer, "copy"));
-        if (*cli_text(transfer, "problem"))
-                fleet_complain(app->group, "warning: %s", cli_text(transfer, "problem"));
+               buffer_string(&volumes) ?: name, fleet_machine_label(json_text(transfer, "to")).text,
+               buffer_string(&word), json_text(transfer, "copy"));
+        if (*json_text(transfer, "problem"))
+                fleet_complain(app->group, "warning: %s", json_text(transfer, "problem"));
         return 0;
 }
 
@@ -183,8 +184,7 @@ static int list_endangered(App *app, const json_t *from, const json_t *to, json_
                 if (code != 0)
                         return code;
                 json_array_foreach (own, i, volume)
-                        if ((begins || app_number(volume, "copyEverySec") > 0) &&
-                            json_array_append(volumes, volume) < 0)
+                        if ((begins || json_int(volume, "copyEverySec") > 0) && json_array_append(volumes, volume) < 0)
                                 return app_out_of_memory(app);
         }
         return 0;
@@ -196,10 +196,10 @@ int app_preview_copy(App *app, const json_t *version) {
                                  ?: list_endangered(app, app->pending, version, &all, volumes);
 
         for (size_t i = 0; i < json_array_size(volumes); i++)
-                if (app_list_add(names, cli_text(json_array_get(volumes, i), "name")) < 0)
+                if (app_list_add(names, json_text(json_array_get(volumes, i), "name")) < 0)
                         return app_out_of_memory(app);
         for (size_t i = 0; i < json_array_size(names); i++)
-                printf("The volume %s would be copied first.\n", app_item(names, i));
+                printf("The volume %s would be copied first.\n", json_item(names, i));
         return code;
 }
 
@@ -214,7 +214,7 @@ int app_copy_before(App *app, const json_t *version) {
                 return code;
         printf("Copying the data first\n");
         json_array_foreach (volumes, i, volume) {
-                code = note_group(volume, seen) ? copy_group(app, cli_text(volume, "name")) : 0;
+                code = note_group(volume, seen) ? copy_group(app, json_text(volume, "name")) : 0;
                 if (code != 0)
                         return code;
         }
@@ -230,9 +230,9 @@ bool app_copies_begin(const App *app, const json_t *version) {
 /* Returns whether there was anything to say. A copy of an earlier time with copies does not count. */
 static bool tell_first_copy(const App *app, const json_t *volume, Usec began) {
         const json_t *copy = json_object_get(volume, "copy");
-        const char *state = cli_text(volume, "copyState"), *problem = cli_text(volume, "copyProblem");
-        const Usec age = (Usec)app_number(copy, "ageSec") * USEC_PER_SEC;
-        const MachineLabel holder = fleet_machine_label(cli_text(copy, "machine"));
+        const char *state = json_text(volume, "copyState"), *problem = json_text(volume, "copyProblem");
+        const Usec age = (Usec)json_int(copy, "ageSec") * USEC_PER_SEC;
+        const MachineLabel holder = fleet_machine_label(json_text(copy, "machine"));
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
 
         copies_join(json_object_get(volume, "group"), &names);
@@ -244,7 +244,7 @@ static bool tell_first_copy(const App *app, const json_t *volume, Usec began) {
                 return *problem;
         }
         printf("The first copy of %s is on %s%s.\n", buffer_string(&names) ?: "", holder.text,
-               str_equals(cli_text(copy, "machine"), cli_text(volume, "machine"))
+               str_equals(json_text(copy, "machine"), json_text(volume, "machine"))
                        ? ", beside the data. It undoes mistakes, but is lost with that machine"
                        : "");
         if (*problem)
@@ -267,9 +267,9 @@ static bool tell_first_copies(const App *app, Usec began, json_t *told) {
                     add_volumes(app, app->current, service, all, volumes) != 0)
                         return false;
         json_array_foreach (volumes, i, value) {
-                if (app_list_has(told, cli_text(value, "name")))
+                if (json_has_text(told, json_text(value, "name")))
                         continue;
-                if (app_number(value, "copyEverySec") > 0 && tell_first_copy(app, value, began))
+                if (json_int(value, "copyEverySec") > 0 && tell_first_copy(app, value, began))
                         (void)note_group(value, told);
                 else
                         is_left = true;

@@ -3,6 +3,7 @@
 
 #include "app/copying.h"
 #include "app/publish.h"
+#include "base/json.h"
 #include "cli/app/claims.h"
 #include "cli/app/engine.h"
 #include "cli/app/fitness.h"
@@ -51,12 +52,12 @@ static int finish_service(Deploy *deploy, const char *service, const char *versi
         App *app = &deploy->app;
         AppDraft *draft = &deploy->project.draft;
         const json_t *current = app_service(app->current, service), *pending = app_service(app->pending, service);
-        const unsigned number = (unsigned)app_number(app->head, "last") + 1;
+        const unsigned number = (unsigned)json_int(app->head, "last") + 1;
         _cleanup_free_ char *bundle = str_printf("%s@%s", app_container_name(app->name, service, 0).text, version);
         int r = bundle ? app_draft_finish(draft, service, bundle, current, number) : -ENOMEM;
 
         if (r == 0 && pending &&
-            !str_equals(app_text(current, "unit"), app_text(app_service(draft->version, service), "unit")))
+            !str_equals(json_text(current, "unit"), json_text(app_service(draft->version, service), "unit")))
                 r = app_draft_finish(draft, service, bundle, pending, number);
         return r < 0 ? app_out_of_memory(app) : 0;
 }
@@ -70,7 +71,7 @@ static int count_trusted(App *app, const StringList *ids, size_t *ret) {
 
         *ret = 0;
         json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
-                *ret += cli_flag(machine, "secrets") && (!ids || string_list_contains(ids, cli_text(machine, "id")));
+                *ret += json_flag(machine, "secrets") && (!ids || string_list_contains(ids, json_text(machine, "id")));
         return code;
 }
 
@@ -86,7 +87,7 @@ static int begin_sealing(App *app) {
         if (code != 0 || count > 0)
                 return code;
         code = app_request(app->group, "POST", body, &made, "/faering/v1/files/%s.", app->name)
-                       ?: app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name, cli_text(made.json, "version"))
+                       ?: app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name, json_text(made.json, "version"))
                        ?: app_list_image_servers(app->group, &voters);
         while (code == 0 && (code = app_look(app) ?: count_trusted(app, &voters, &count)) == 0 &&
                count < voters.length && clock_monotonic() < end)
@@ -106,7 +107,7 @@ static int seal(Deploy *deploy, const char *service, json_t *files, bool look) {
         if (code != 0)
                 return code;
         if (answer.status != 404)
-                return finish_service(deploy, service, cli_text(answer.json, "version"));
+                return finish_service(deploy, service, json_text(answer.json, "version"));
         if (!look)
                 return fleet_complain_answer(app->group, NULL, &answer);
         return json_object_set(deploy->bundles, service, files) < 0 ? app_out_of_memory(app)
@@ -119,17 +120,17 @@ static int gather_all(Deploy *deploy) {
         json_auto_t *uploads = json_array();
 
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const json_t *own = json_object_get(json_object_get(draft->work, app_item(order, i)), "uploads");
+                const json_t *own = json_object_get(json_object_get(draft->work, json_item(order, i)), "uploads");
                 json_auto_t *files = NULL;
-                int code = project_gather(deploy->app.group, &deploy->project, app_item(order, i), &files);
+                int code = project_gather(deploy->app.group, &deploy->project, json_item(order, i), &files);
 
                 if (code != 0)
                         return code;
-                code = seal(deploy, app_item(order, i), files, true);
+                code = seal(deploy, json_item(order, i), files, true);
                 if (code != 0)
                         return code;
                 for (size_t k = 0; k < json_array_size(own); k++)
-                        if (app_list_add(uploads, app_text(json_array_get(own, k), "incoming")) < 0)
+                        if (app_list_add(uploads, json_text(json_array_get(own, k), "incoming")) < 0)
                                 return app_out_of_memory(&deploy->app);
         }
         return json_object_set(draft->version, "uploads", uploads) < 0 ? app_out_of_memory(&deploy->app) : 0;
@@ -142,8 +143,8 @@ static int seal_all(Deploy *deploy) {
         int code = app_check_lock(&deploy->app);
 
         for (size_t i = 0; code == 0 && i < json_array_size(order); i++) {
-                const char *service = app_item(order, i),
-                           *at = strchr(app_text(app_service(draft->version, service), "bundle"), '@');
+                const char *service = json_item(order, i),
+                           *at = strchr(json_text(app_service(draft->version, service), "bundle"), '@');
                 json_t *files = json_object_get(deploy->bundles, service);
 
                 if (files)
@@ -160,7 +161,7 @@ static int keep_other_profiles(Deploy *deploy) {
         json_t *version = deploy->project.draft.version;
 
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const char *service = app_item(order, i), *other;
+                const char *service = json_item(order, i), *other;
                 json_t *record = app_service(current, service), *value;
                 bool is_whole = string_list_contains(&deploy->project.compose.disabled, service);
 
@@ -185,8 +186,8 @@ static json_t *choose_version(App *app, json_t *drafted) {
         if (is_same_version(drafted, app->pending))
                 return app->pending;
         return json_object_update_new(drafted,
-                                      json_pack("{s:I, s:I, s:I, s:s}", "number", app_number(app->head, "last") + 1,
-                                                "previous", app_number(app->head, "current"), "time",
+                                      json_pack("{s:I, s:I, s:I, s:s}", "number", json_int(app->head, "last") + 1,
+                                                "previous", json_int(app->head, "current"), "time",
                                                 (json_int_t)(clock_wall() / USEC_PER_SEC), "by", user)) < 0
                        ? NULL
                        : drafted;

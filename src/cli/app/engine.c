@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "net/splice.h"
 
 enum { BACKLOG = 16, HEAD_SEC = 20 };
@@ -53,7 +54,7 @@ static void on_refused(HttpCall *call, int r, const Error *error) {
         json_auto_t *answer = r < 0 ? NULL : json_loads(http_call_body(call).data ?: "", 0, NULL);
 
         (void)error_set(&link->gateway->refusal, r, "%s",
-                        r < 0 ? error->text : cli_text(json_object_get(answer, "error"), "message"));
+                        r < 0 ? error->text : json_text(json_object_get(answer, "error"), "message"));
         splice_close(&link->splice);
 }
 
@@ -199,7 +200,7 @@ int app_list_machines(FleetGroup *fleet, StringList *ids) {
         int code = fleet_list(fleet, "machines", "machines", &machines);
 
         for (size_t i = 0; code == 0 && i < json_array_size(machines); i++)
-                code = string_list_add(ids, cli_text(json_array_get(machines, i), "id")) < 0 ? CLI_FAILED : 0;
+                code = string_list_add(ids, json_text(json_array_get(machines, i), "id")) < 0 ? CLI_FAILED : 0;
         return code;
 }
 
@@ -211,10 +212,10 @@ int app_list_image_servers(FleetGroup *fleet, StringList *ids) {
         int code = fleet_request_own(fleet, "GET", "/faering/v1/image-servers", NULL, "records", &answer)
                            ?: app_list_machines(fleet, &present);
 
-        if (code != 0 || string_list_add(ids, cli_text(answer.json, "self")) < 0)
+        if (code != 0 || string_list_add(ids, json_text(answer.json, "self")) < 0)
                 return CLI_FAILED;
         json_array_foreach (json_object_get(answer.json, "records"), i, record) {
-                const char *id = cli_text(record, "name");
+                const char *id = json_text(record, "name");
 
                 if (string_list_contains(&present, id) && !string_list_contains(ids, id) &&
                     string_list_add(ids, id) < 0)

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/app/command.h"
 #include "cli/app/engine.h"
 #include "cli/app/verbs.h"
@@ -153,7 +154,7 @@ int app_verb_exec(void *group, int argc, char **argv) {
                 return CLI_FAILED;
         if (list_words(&command, (unsigned)number, &words) < 0)
                 return app_out_of_memory(&command.app);
-        code = app_engine_open(group, cli_text(entry, "machine"), &engine);
+        code = app_engine_open(group, json_text(entry, "machine"), &engine);
         if (code != 0)
                 return code;
         return containers_verb_exec(engine, (int)words.length, words.items);

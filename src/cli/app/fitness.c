@@ -1,6 +1,7 @@
 /* An engine's own warnings reach only the unit's log, so a deploy asks the machines beforehand. */
 #include "cli/app/fitness.h"
 
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
 #include "cli/fleet/ask-machines.h"
@@ -78,9 +79,9 @@ static void check_architecture(App *app, const char *service, const json_t *work
         const json_t *machine;
 
         inspect_image(app, image, machines, &found);
-        architecture = cli_text(found.json, "Architecture");
+        architecture = json_text(found.json, "Architecture");
         json_object_foreach (machines, id, machine)
-                if (is_foreign(architecture, cli_text(machine, "architecture")) &&
+                if (is_foreign(architecture, json_text(machine, "architecture")) &&
                     (is_free || is_planned_on(app, service, id)))
                         add_name(&names, id);
         if (buffer_length(&names) > 0)
@@ -97,14 +98,14 @@ void app_warn_of_unfit_machines(App *app, const AppDraft *draft) {
 
         json_object_foreach (draft->work, service, work) {
                 const json_t *create = json_object_get(json_object_get(work, "container"), "create");
-                const bool has_limit = app_number(json_object_get(create, "HostConfig"), "Memory") > 0;
-                const bool is_own_image = str_starts_with(app_text(create, "Image"), APP_REPOSITORY ":");
+                const bool has_limit = json_int(json_object_get(create, "HostConfig"), "Memory") > 0;
+                const bool is_own_image = str_starts_with(json_text(create, "Image"), APP_REPOSITORY ":");
 
                 if (!machines && (has_limit || is_own_image))
                         machines = ask_machines(app);
                 if (has_limit)
                         check_memory(app, service, machines);
                 if (is_own_image) /* a registry gives each machine the image that fits */
-                        check_architecture(app, service, work, app_text(create, "Image"), machines);
+                        check_architecture(app, service, work, json_text(create, "Image"), machines);
         }
 }

@@ -1,6 +1,7 @@
 /* Asks fleet where the units of a version would run, and explains it if one could run nowhere. */
 #include "app/placement.h"
 #include "app/publish.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/fleet/names.h"
 
@@ -40,7 +41,7 @@ static int add_units(Forecast *forecast, const char *service, bool is_timer) {
         for (unsigned number = 1; number <= app_replicas(app, forecast->version, service); number++) {
                 const AppName unit = app_unit_name(app->name, service, number, is_timer ? "timer" : "service");
                 const json_t *entry = json_object_get(app->units, unit.text);
-                const bool is_same = str_equals(cli_text(entry, "hash"), hash);
+                const bool is_same = str_equals(json_text(entry, "hash"), hash);
 
                 if (json_object_get(app->foreign, unit.text)) {
                         fleet_complain(app->group,
@@ -49,8 +50,8 @@ static int add_units(Forecast *forecast, const char *service, bool is_timer) {
                                        unit.text, app->name);
                         return CLI_FAILED;
                 }
-                forecast->differs |= !is_same || !str_equals(cli_text(entry, "desired"), desired);
-                if ((entry && leaves && !is_same && !cli_flag(entry, "done") &&
+                forecast->differs |= !is_same || !str_equals(json_text(entry, "desired"), desired);
+                if ((entry && leaves && !is_same && !json_flag(entry, "done") &&
                      app_list_add(forecast->destroy, unit.text) < 0) ||
                     json_object_set_new(forecast->units, unit.text,
                                         json_pack("{s:s, s:s, s:O}", "name", unit.text, "desiredState", desired,
@@ -65,9 +66,9 @@ static int list_units(Forecast *forecast) {
         const char *unit;
 
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const bool has_timer = json_object_get(app_service(forecast->version, app_item(order, i)), "timer");
-                const int code = add_units(forecast, app_item(order, i), false)
-                                         ?: has_timer ? add_units(forecast, app_item(order, i), true)
+                const bool has_timer = json_object_get(app_service(forecast->version, json_item(order, i)), "timer");
+                const int code = add_units(forecast, json_item(order, i), false)
+                                         ?: has_timer ? add_units(forecast, json_item(order, i), true)
                                                       : 0;
 
                 if (code != 0)
@@ -86,8 +87,9 @@ static int list_units(Forecast *forecast) {
 
 /* The ID of the machine on which the unit stays while others are placed, or "". */
 static const char *place_of(const Forecast *forecast, const char *unit) {
-        return app_list_has(forecast->destroy, unit) ? ""
-                                                     : cli_text(json_object_get(forecast->app->units, unit), "machine");
+        return json_has_text(forecast->destroy, unit)
+                       ? ""
+                       : json_text(json_object_get(forecast->app->units, unit), "machine");
 }
 
 /* With `last`, the units of later services that have no machine yet are only submitted. */
@@ -119,13 +121,13 @@ static int note_homes(Forecast *forecast, const char *service, const json_t *row
         json_array_foreach (rows, i, row) {
                 unsigned number;
 
-                if (!json_object_get(forecast->units, cli_text(row, "unit")) || !*cli_text(row, "to") ||
-                    !str_equals(app_service_of(forecast->app, cli_text(row, "unit"), &number).text, service))
+                if (!json_object_get(forecast->units, json_text(row, "unit")) || !*json_text(row, "to") ||
+                    !str_equals(app_service_of(forecast->app, json_text(row, "unit"), &number).text, service))
                         continue;
                 for (size_t k = 0; k < json_array_size(volumes); k++) {
                         _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                        app_put_instance(app_item(volumes, k), number, &name);
+                        app_put_instance(json_item(volumes, k), number, &name);
                         if (!buffer_string(&name) ||
                             (!json_object_get(forecast->homes, buffer_string(&name)) &&
                              json_object_set(forecast->homes, buffer_string(&name), json_object_get(row, "to")) < 0))
@@ -140,7 +142,7 @@ static int choose_homes(Forecast *forecast) {
         const json_t *order = json_object_get(forecast->version, "order");
 
         for (size_t i = 0; i + 1 < json_array_size(order); i++) {
-                const char *service = app_item(order, i);
+                const char *service = json_item(order, i);
                 const json_t *record = app_service(forecast->version, service);
                 const unsigned replicas = app_replicas(forecast->app, forecast->version, service);
                 _cleanup_cli_answer_ CliAnswer answer = {0};
@@ -160,12 +162,12 @@ static int choose_homes(Forecast *forecast) {
 
 static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         const App *app = forecast->app;
-        const AppName service = app_service_of(app, cli_text(row, "unit"), NULL);
+        const AppName service = app_service_of(app, json_text(row, "unit"), NULL);
         const json_t *record = app_service(forecast->version, service.text), *ports = json_object_get(record, "ports");
         const unsigned replicas = app_replicas(app, forecast->version, service.text);
 
         fleet_complain(app->group, "%s of %s could not run: %s. Nothing was changed", service.text, app->name,
-                       cli_text(row, "why"));
+                       json_text(row, "why"));
         if (app_port_of_entrance(record) && json_array_size(app->routes) > 0)
                 fleet_complain(app->group,
                                "%s wants the port %s, and the entrance has 80 and 443 on its machines. --publish "
@@ -176,7 +178,7 @@ static int refuse_homeless(const Forecast *forecast, const json_t *row) {
                         app->group,
                         "each of the %u instances of %s needs a machine of its own, because it publishes the port "
                         "%s. Run fewer, or use --publish instead of the port",
-                        replicas, service.text, app_item(ports, 0));
+                        replicas, service.text, json_item(ports, 0));
         return CLI_FAILED;
 }
 
@@ -187,17 +189,17 @@ static int read_rows(const Forecast *forecast, const json_t *rows) {
         size_t i;
 
         json_array_foreach (rows, i, row) {
-                const char *unit = cli_text(row, "unit");
+                const char *unit = json_text(row, "unit");
                 const bool is_own = json_object_get(forecast->units, unit);
 
-                if (is_own && cli_flag(row, "homeless"))
+                if (is_own && json_flag(row, "homeless"))
                         return refuse_homeless(forecast, row);
-                if (is_own && *cli_text(row, "to") &&
+                if (is_own && *json_text(row, "to") &&
                     json_object_set(app->planned, unit, json_object_get(row, "to")) < 0)
                         return app_out_of_memory(app);
-                if (!is_own && *cli_text(row, "from") && *cli_text(row, "to"))
+                if (!is_own && *json_text(row, "from") && *json_text(row, "to"))
                         fleet_complain(app->group, "warning: %s would move to %s", unit,
-                                       fleet_machine_label(cli_text(row, "to")).text);
+                                       fleet_machine_label(json_text(row, "to")).text);
         }
         return 0;
 }
@@ -259,7 +261,7 @@ const char *app_planned_home(const App *app, const json_t *version, const char *
                 for (size_t i = 0; i < json_array_size(volumes); i++) {
                         _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                        app_put_instance(app_item(volumes, i), number, &name);
+                        app_put_instance(json_item(volumes, i), number, &name);
                         if (str_equals(buffer_string(&name) ?: "", volume))
                                 return json_string_value(machine);
                 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/fleet/names.h"
 
@@ -18,7 +19,7 @@ static const char *project_of(const json_t *container) {
 }
 
 bool former_owns(const json_t *site, const json_t *container) {
-        return str_equals(project_of(container), cli_text(site, "project"));
+        return str_equals(project_of(container), json_text(site, "project"));
 }
 
 const json_t *former_volume(const json_t *site, const char *name) {
@@ -26,7 +27,7 @@ const json_t *former_volume(const json_t *site, const char *name) {
         size_t i;
 
         json_array_foreach (json_object_get(site, "volumes"), i, volume)
-                if (str_equals(cli_text(volume, "Name"), name))
+                if (str_equals(json_text(volume, "Name"), name))
                         return volume;
         return NULL;
 }
@@ -63,17 +64,17 @@ static int read_lists(App *app, ContainersGroup *engine, json_t *site) {
 int former_open(App *app, const json_t *site, ContainersGroup **ret) {
         Error error = {.text = "out of memory"};
 
-        if (!*cli_text(site, "machine") && !*cli_text(site, "host")) {
+        if (!*json_text(site, "machine") && !*json_text(site, "host")) {
                 fleet_complain(app->group,
                                "Docker has data of the Compose project %s in " DOCKER_FILES
                                ", but does not run. Nothing "
                                "was changed: start Docker, or add --takeover none to start without that data",
-                               cli_text(site, "project"));
+                               json_text(site, "project"));
                 return CLI_FAILED;
         }
-        if (!*cli_text(site, "host"))
-                return app_engine_open(app->group, cli_text(site, "machine"), ret);
-        *ret = app_engine_at(app->group, cli_text(site, "host"), &error);
+        if (!*json_text(site, "host"))
+                return app_engine_open(app->group, json_text(site, "machine"), ret);
+        *ret = app_engine_at(app->group, json_text(site, "host"), &error);
         if (!*ret)
                 fleet_complain(app->group, "%s", error.text);
         return *ret ? 0 : CLI_FAILED;
@@ -89,8 +90,8 @@ static json_t *read_container(const char *path) {
         json_object_foreach (json_object_get(config, "MountPoints"), target, mount)
                 if (json_array_append(mounts, mount) < 0)
                         return NULL;
-        return json_pack("{s:[s], s:s, s:O?, s:O}", "Names", cli_text(config, "Name"), "State",
-                         cli_flag(json_object_get(config, "State"), "Running") ? "running" : "exited", "Labels",
+        return json_pack("{s:[s], s:s, s:O?, s:O}", "Names", json_text(config, "Name"), "State",
+                         json_flag(json_object_get(config, "State"), "Running") ? "running" : "exited", "Labels",
                          json_object_get(json_object_get(config, "Config"), "Labels"), "Mounts", mounts);
 }
 
@@ -122,7 +123,7 @@ static int read_files(App *app, json_t *site) {
 int former_look_again(App *app, json_t *site) {
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
 
-        if (cli_flag(site, "isGone"))
+        if (json_flag(site, "isGone"))
                 return read_files(app, site);
         return former_open(app, site, &engine) ?: read_lists(app, engine, site);
 }
@@ -173,7 +174,7 @@ static int find_docker(App *app, const char *directory, const char *here, const 
         if (host && !engine)
                 fleet_complain(app->group, "warning: Docker at %s cannot be asked for volumes of docker compose: %s",
                                host, error.text);
-        if (code != 0 || !engine || app_list_has(known, cli_text(info.json, "ID")))
+        if (code != 0 || !engine || json_has_text(known, json_text(info.json, "ID")))
                 return code ?: find_docker_files(app, directory, here, sites);
         site = json_pack("{s:s, s:s, s:s, s:b}", "name", FORMER_DOCKER, "machine", is_here ? here : "", "host", host,
                          "isHere", is_here);
@@ -190,11 +191,11 @@ static int find_on(App *app, const char *directory, const char *machine, bool is
         if (!engine) {
                 fleet_complain(app->group,
                                "warning: the container engine of %s cannot be asked for volumes of docker compose",
-                               cli_text(site, "name"));
+                               json_text(site, "name"));
                 return 0;
         }
         code = containers_request(engine, "GET", "/info", NULL, &info) ?: read_lists(app, engine, site);
-        if (code == 0 && app_list_add(known, cli_text(info.json, "ID")) < 0)
+        if (code == 0 && app_list_add(known, json_text(info.json, "ID")) < 0)
                 return app_out_of_memory(app);
         return code ?: add_site(app, directory, site, sites);
 }

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/fleet/names.h"
 #include "os/file.h"
@@ -49,13 +50,13 @@ static int pull_image(ContainersGroup *engine, const char *name, const char *pla
 
 int app_provide_image(ContainersGroup *engine, const json_t *image) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        const char *use = app_text(image, "use");
+        const char *use = json_text(image, "use");
         int code;
 
         code = inspect(engine, use, &answer);
         if (code != 0)
                 return code;
-        return answer.status == 200 ? 0 : pull_image(engine, use, app_text(image, "platform"), true);
+        return answer.status == 200 ? 0 : pull_image(engine, use, json_text(image, "platform"), true);
 }
 
 /* The machine that built last has the cache, and only a build from the cache gives the same image again. */
@@ -68,10 +69,10 @@ static int connect_first(Resolver *resolver) {
 
         if (code != 0 || resolver->engine)
                 return code;
-        preferred[0] = app_text(app->head, "builder");
+        preferred[0] = json_text(app->head, "builder");
         if (app_machines(app, placed) < 0)
                 return app_out_of_memory(app);
-        preferred[1] = app_item(placed, 0);
+        preferred[1] = json_item(placed, 0);
         for (size_t i = 0; i < ARRAY_SIZE(preferred) + serving.length; i++) {
                 const char *id = i < ARRAY_SIZE(preferred) ? preferred[i] : serving.items[i - ARRAY_SIZE(preferred)];
 
@@ -104,9 +105,9 @@ static const char *find_digest(const json_t *found, const char *name) {
         const json_t *digests = json_object_get(found, "RepoDigests");
 
         for (size_t i = json_array_size(digests); i-- > 0;)
-                if (slice_equals(repository_of(app_item(digests, i)), repository_of(name)) &&
-                    (!strchr(name, '@') || str_ends_with(app_item(digests, i), strchr(name, '@'))))
-                        return app_item(digests, i);
+                if (slice_equals(repository_of(json_item(digests, i)), repository_of(name)) &&
+                    (!strchr(name, '@') || str_ends_with(json_item(digests, i), strchr(name, '@'))))
+                        return json_item(digests, i);
         return NULL;
 }
 
@@ -125,11 +126,11 @@ static int copy_to_second(Resolver *resolver, const char *holder, const json_t *
         if (servers->length < 2) {
                 fleet_complain(resolver->app->group,
                                "warning: the image %s exists only on %s, since no other machine serves images",
-                               app_text(image, "name"), holder);
+                               json_text(image, "name"), holder);
                 return 0;
         }
         fleet_complain(resolver->app->group, "no second machine has taken the image %s. Nothing was changed",
-                       app_text(image, "name"));
+                       json_text(image, "name"));
         return CLI_FAILED;
 }
 
@@ -137,15 +138,15 @@ static int copy_to_second(Resolver *resolver, const char *holder, const json_t *
 static int fix(Resolver *resolver, ContainersGroup *engine, const char *holder, const json_t *wanted,
                const json_t *found, json_t **ret) {
         const bool is_built = json_object_get(wanted, "arguments");
-        const char *name = app_text(wanted, "name"), *digest = is_built ? NULL : find_digest(found, name);
-        const char *id = cli_text(found, "Id"), *digits = strrchr(digest ?: id, ':'), *path;
+        const char *name = json_text(wanted, "name"), *digest = is_built ? NULL : find_digest(found, name);
+        const char *id = json_text(found, "Id"), *digits = strrchr(digest ?: id, ':'), *path;
         const json_t *config = json_object_get(found, "Config");
         _cleanup_free_ char *own =
                 str_printf(APP_REPOSITORY ":%s.%.*s", resolver->app->name, TAG_DIGITS, digits ? digits + 1 : id);
         _cleanup_string_list_ StringList paths = {0};
         json_auto_t *image = own ? json_pack("{s:s, s:s, s:s, s:s, s:b, s:[]}", "name", is_built ? "built here" : name,
-                                             "use", digest ?: own, "tag", own, "platform", app_text(wanted, "platform"),
-                                             "built", is_built, "volumes")
+                                             "use", digest ?: own, "tag", own, "platform",
+                                             json_text(wanted, "platform"), "built", is_built, "volumes")
                                  : NULL;
         const json_t *health = json_object_get(config, "Healthcheck");
         json_t *value;
@@ -160,8 +161,8 @@ static int fix(Resolver *resolver, ContainersGroup *engine, const char *holder, 
         /* The command of the check is left out, since a build argument may have put a secret into it. */
         if (json_is_object(health) && json_object_set_new(image, "health", json_copy((json_t *)health)) == 0)
                 (void)json_object_set_new(json_object_get(image, "health"), "Test",
-                                          json_pack("[s]", *app_item(json_object_get(health, "Test"), 0)
-                                                                   ? app_item(json_object_get(health, "Test"), 0)
+                                          json_pack("[s]", *json_item(json_object_get(health, "Test"), 0)
+                                                                   ? json_item(json_object_get(health, "Test"), 0)
                                                                    : "NONE"));
         if (!image || json_array_size(json_object_get(image, "volumes")) != paths.length)
                 return app_out_of_memory(resolver->app);
@@ -173,7 +174,7 @@ static int fix(Resolver *resolver, ContainersGroup *engine, const char *holder, 
 
 /* *ret stays NULL if no machine has the image. An image that was loaded on a worker does not count, as no other can fetch it. */
 static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loaded, json_t **ret) {
-        const char *name = app_text(wanted, "name"), *platform = app_text(wanted, "platform");
+        const char *name = json_text(wanted, "name"), *platform = json_text(wanted, "platform");
 
         for (size_t i = 0; i < resolver->servers.length; i++) {
                 _cleanup_app_engine_ ContainersGroup *other =
@@ -184,7 +185,7 @@ static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loade
 
                 if (code != 0 && i == 0)
                         return code;
-                if (answer.status != 200 || (*platform && !strstr(platform, cli_text(answer.json, "Architecture"))))
+                if (answer.status != 200 || (*platform && !strstr(platform, json_text(answer.json, "Architecture"))))
                         continue;
                 return only_loaded && find_digest(answer.json, name)
                                ? 0
@@ -194,8 +195,8 @@ static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loade
 }
 
 static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, json_t **ret) {
-        const char *name = app_text(wanted, "name");
-        const bool may_pull = !str_equals(app_text(wanted, "pull"), "never");
+        const char *name = json_text(wanted, "name");
+        const bool may_pull = !str_equals(json_text(wanted, "pull"), "never");
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int code = connect_first(resolver) ?: upgrades && may_pull ? 0 : fix_present(resolver, wanted, false, ret);
 
@@ -207,7 +208,7 @@ static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, js
         }
         printf("Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
         cli_flush();
-        if (pull_image(resolver->engine, name, app_text(wanted, "platform"), false) == 0) {
+        if (pull_image(resolver->engine, name, json_text(wanted, "platform"), false) == 0) {
                 code = inspect(resolver->engine, name, &answer);
                 return code ?: fix(resolver, resolver->engine, resolver->first, wanted, answer.json, ret);
         }
@@ -231,16 +232,16 @@ static int list_arguments(const Resolver *resolver, const json_t *wanted, const 
         const json_t *arguments = json_object_get(wanted, "arguments");
         int r = string_list_add(words, "build") ?: string_list_take(words, str_printf("--tag=%s", name));
 
-        if (r == 0 && *app_text(wanted, "name")) /* another Dockerfile may begin with it */
-                r = string_list_take(words, str_printf("--tag=%s", app_text(wanted, "name")));
-        if (r == 0 && *app_text(wanted, "platform"))
-                r = string_list_take(words, str_printf("--platform=%s", app_text(wanted, "platform")));
+        if (r == 0 && *json_text(wanted, "name")) /* another Dockerfile may begin with it */
+                r = string_list_take(words, str_printf("--tag=%s", json_text(wanted, "name")));
+        if (r == 0 && *json_text(wanted, "platform"))
+                r = string_list_take(words, str_printf("--platform=%s", json_text(wanted, "platform")));
         if (r == 0 && dockerfile)
                 r = string_list_take(words, str_printf("--file=%s", dockerfile));
         if (r == 0 && resolver->pull)
                 r = string_list_add(words, "--pull");
         for (size_t i = 0; r == 0 && i < json_array_size(arguments); i++)
-                r = string_list_add(words, app_item(arguments, i));
+                r = string_list_add(words, json_item(arguments, i));
         return r;
 }
 
@@ -254,7 +255,7 @@ static int run_build(Resolver *resolver, const json_t *wanted, const char *name)
 
         json_object_foreach (json_object_get(wanted, "variables"), variable,
                              value) /* .env may have the value of a secret */
-                (void)setenv(variable, json_string_value(value) ?: "", true);
+                (void)setenv(variable, json_as_text(value), true);
         r = r ?: list_arguments(resolver, wanted, name, text ? dockerfile : NULL, &words);
         if (r < 0)
                 fleet_complain(resolver->app->group, "cannot prepare the build: %s", strerror(-r));
@@ -290,8 +291,8 @@ static int build(Resolver *resolver, const char *service, const json_t *wanted, 
 /* ---- all services ---- */
 
 static bool is_same_wish(const json_t *image, const json_t *wanted) {
-        return !cli_flag(image, "built") && str_equals(app_text(image, "name"), app_text(wanted, "name")) &&
-               str_equals(app_text(image, "platform"), app_text(wanted, "platform"));
+        return !json_flag(image, "built") && str_equals(json_text(image, "name"), json_text(wanted, "name")) &&
+               str_equals(json_text(image, "platform"), json_text(wanted, "platform"));
 }
 
 /* The service's own image counts first, because pull_policy can have upgraded another service alone. */
@@ -308,8 +309,8 @@ static json_t *find_fixed(const App *app, const char *service, const json_t *wan
 }
 
 static int resolve(Resolver *resolver, AppDraft *draft, const char *service, const json_t *wanted) {
-        const bool upgrades = resolver->pull || str_equals(app_text(wanted, "pull"), "always");
-        _cleanup_free_ char *key = str_printf("%s %s", app_text(wanted, "name"), app_text(wanted, "platform"));
+        const bool upgrades = resolver->pull || str_equals(json_text(wanted, "pull"), "always");
+        _cleanup_free_ char *key = str_printf("%s %s", json_text(wanted, "name"), json_text(wanted, "platform"));
         const bool is_built = json_object_get(wanted, "arguments");
         json_auto_t *image = NULL;
         Error error = {.text = "out of memory"};
@@ -340,7 +341,7 @@ int app_resolve_images(App *app, AppDraft *draft, bool pull) {
         const size_t count = json_array_size(order);
 
         for (size_t i = 0; i < 2 * count; i++) {
-                const char *service = app_item(order, i % count);
+                const char *service = json_item(order, i % count);
                 const json_t *wanted = json_object_get(json_object_get(draft->work, service), "image");
                 const int code = (json_object_get(wanted, "arguments") != NULL) == (i < count)
                                          ? resolve(&resolver, draft, service, wanted)

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "app/publish.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/human.h"
@@ -38,7 +39,7 @@ int app_print_rows(const json_t *rows, bool as_json, const char *const *columns)
                 else if (json_is_array(value))
                         app_list_join(value, ", ", &cell);
                 else
-                        (void)buffer_append_string(&cell, json_string_value(value) ?: "");
+                        (void)buffer_append_string(&cell, json_as_text(value));
                 r = table_add(&table, buffer_length(&cell) > 0 ? buffer_string(&cell) ?: "" : "-");
         }
         if (r == 0)
@@ -55,7 +56,7 @@ static Instance judge(const App *app, const char *service, unsigned number, cons
         const json_t *timer = json_object_get(app->units, app_unit_name(app->name, service, number, "timer").text);
         const Instance instance = app_judge_instance(app, service, number, running);
 
-        return timer && instance.state == INSTANCE_WAITING && !str_equals(cli_text(timer, "desired"), "launched")
+        return timer && instance.state == INSTANCE_WAITING && !str_equals(json_text(timer, "desired"), "launched")
                        ? (Instance){INSTANCE_STOPPED, ""}
                        : instance;
 }
@@ -70,7 +71,7 @@ static void add_published(json_t *rows, const json_t *published) {
         json_array_foreach (rows, i, row) {
                 (void)json_object_set_new(row, "published", json_array());
                 json_array_foreach (published, k, name)
-                        if (str_equals(cli_text(name, "service"), cli_text(row, "service")))
+                        if (str_equals(json_text(name, "service"), json_text(row, "service")))
                                 (void)json_array_append(json_object_get(row, "published"), name);
         }
 }
@@ -82,16 +83,16 @@ static json_t *describe_instance(const App *app, const char *unit, const json_t 
         const json_t *record = record_of(app, service.text);
         const Instance instance = judge(app, service.text, number, running);
         _cleanup_free_ char *why = machine_names_apply(fleet_names(), instance.why);
-        const char *machine = cli_text(entry, "machine"), *health = cli_text(entry, "health");
+        const char *machine = json_text(entry, "machine"), *health = json_text(entry, "health");
         const char *note = instance.state == INSTANCE_UNHEALTHY    ? "unhealthy: "
                            : instance.state == INSTANCE_RESTARTING ? "restarting: "
                                                                    : "";
         const bool is_healthy = instance.state == INSTANCE_RUNNING && *health;
 
         return json_pack("{s:s, s:i, s:s, s:s, s:s, s:s, s:s, s:s, s:s+, s:I, s:s, s:O}", "service", service.text, "instance", number, "unit", unit,
-                         "machine", *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address", cli_text(entry, "address"),
+                         "machine", *machine ? fleet_machine_label(machine).text : "", "machineID", machine, "address", json_text(entry, "address"),
                          "state", instance_state_name(instance.state), "health", health, "why", is_healthy ? "healthy" : note, why ?: "",
-                         "since", app_number(entry, "since"), "image", app_text(json_object_get(record, "image"), "name"), "ports",
+                         "since", json_int(entry, "since"), "image", json_text(json_object_get(record, "image"), "name"), "ports",
                          app_running_ports(app, service.text, number, running) ?: json_object_get(record, "ports") ?: json_null());
 }
 
@@ -102,9 +103,9 @@ static void note_unasked(const App *app, const json_t *rows, const json_t *runni
         size_t i;
 
         json_array_foreach (rows, i, row)
-                if (str_equals(cli_text(row, "state"), "running") &&
-                    json_is_null(json_object_get(running, cli_text(row, "machineID"))))
-                        (void)app_list_add(machines, cli_text(row, "machineID"));
+                if (str_equals(json_text(row, "state"), "running") &&
+                    json_is_null(json_object_get(running, json_text(row, "machineID"))))
+                        (void)app_list_add(machines, json_text(row, "machineID"));
         app_name_machines(machines, &names);
         if (json_array_size(machines) > 0)
                 fleet_complain(app->group,
@@ -166,11 +167,11 @@ static json_t *describe_app(const App *app) {
                         continue;
                 one = judge(app, service.text, number, NULL).state;
                 counts[one == INSTANCE_WAITING && json_object_get(record_of(app, service.text), "timer") &&
-                                       cli_flag(value, "present")
+                                       json_flag(value, "present")
                                ? INSTANCE_RUNNING
                                : one]++;
                 why = *why                                                ? why
-                      : *cli_text(value, "waiting")                       ? cli_text(value, "waiting")
+                      : *json_text(value, "waiting")                      ? json_text(value, "waiting")
                       : one >= INSTANCE_UNHEALTHY && one != INSTANCE_DONE ? judge(app, service.text, number, NULL).why
                                                                           : "";
                 total++;
@@ -191,9 +192,9 @@ static json_t *describe_app(const App *app) {
         named = machine_names_apply(fleet_names(), why);
         ready = str_printf("%zu/%zu", well, total);
         return json_pack("{s:s, s:I, s:s, s:s, s:s, s:I, s:O, s:s}", "name", app->name, "version",
-                         app_number(version, "number"), "state", state, "ready", ready, "machine",
+                         json_int(version, "number"), "state", state, "ready", ready, "machine",
                          buffer_string(&places) ?: "", "since",
-                         app_number(version, "time"), "ports", ports, "why",
+                         json_int(version, "time"), "ports", ports, "why",
                          app->pending ? "a deploy is under way, or has not ended well" : named ?: "");
 }
 
@@ -214,7 +215,7 @@ int app_verb_list(void *group, int argc, char **argv) {
         json_object_foreach (heads, name, head) {
                 _cleanup_app_ App app = {0};
 
-                if (cli_flag(head, "removed"))
+                if (json_flag(head, "removed"))
                         continue;
                 if (app_open(&app, group, name, false) != 0)
                         code = CLI_FAILED;

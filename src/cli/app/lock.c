@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/random.h"
 #include "cli/app/app.h"
 
@@ -82,7 +83,7 @@ static int start_keeper(App *app) {
 static int tell_holder(App *app) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int code = app_request(app->group, "GET", NULL, &answer, LOCKS "%s", app->name);
-        const char *holder = cli_text(json_array_get(json_object_get(answer.json, "records"), 0), "value");
+        const char *holder = json_text(json_array_get(json_object_get(answer.json, "records"), 0), "value");
 
         if (code == 0 && *holder)
                 fleet_complain(app->group,

@@ -1,4 +1,5 @@
 /* "faering app logs": the journal of an application's units, from whichever machines have run them. */
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/verbs.h"
 #include "cli/fleet/journal.h"
@@ -40,7 +41,7 @@ static int list_units(Selection *selection, StringList *units) {
                         return CLI_FAILED;
         json_object_foreach (app->units, unit, entry)
                 if (is_selected(selection, unit) &&
-                    (*cli_text(entry, "machine") || !str_equals(cli_text(entry, "desired"), "inactive")) &&
+                    (*json_text(entry, "machine") || !str_equals(json_text(entry, "desired"), "inactive")) &&
                     string_list_add(units, unit) < 0)
                         return app_out_of_memory(app);
         return 0;

@@ -5,6 +5,7 @@
 
 #include "app/placement.h"
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/fleet/names.h"
 
@@ -20,10 +21,10 @@ static int note_service(App *app, const json_t *record, const char *kind, const 
         const char *network;
 
         for (size_t i = 0; !app_is_spread(record) && i < json_array_size(bridges); i++)
-                if (note(app->on_bridge, app_item(bridges, i), kind, name) < 0)
+                if (note(app->on_bridge, json_item(bridges, i), kind, name) < 0)
                         return -ENOMEM;
         json_object_foreach (json_object_get(record, "cluster"), network, value)
-                if (!app_list_has(bridges, network) && note(app->off_bridge, network, kind, name) < 0)
+                if (!json_has_text(bridges, network) && note(app->off_bridge, network, kind, name) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -49,7 +50,7 @@ int neighbours_read(App *app, const json_t *heads) {
         app->off_bridge = json_object();
         json_object_foreach ((json_t *)heads, name, head) {
                 const int code = str_equals(name, app->name) ? 0
-                                 : note_version(app, name, app_number(head, "current")) ?: note_version(app, name, app_number(head, "pending"));
+                                 : note_version(app, name, json_int(head, "current")) ?: note_version(app, name, json_int(head, "pending"));
 
                 if (code != 0)
                         return code;
@@ -67,11 +68,11 @@ static int note_foreign_bridges(App *app, const json_t *names) {
 
                 for (size_t k = 0; engine && k < json_array_size(names); k++) {
                         _cleanup_cli_answer_ CliAnswer answer = {0};
-                        const char *name = app_item(names, k);
+                        const char *name = json_item(names, k);
 
                         if (containers_ask_about(engine, "GET", "networks", name, "", NULL, &answer) == 0 &&
-                            str_equals(cli_text(answer.json, "Name"), name) &&
-                            str_equals(cli_text(answer.json, "Driver"), "bridge") &&
+                            str_equals(json_text(answer.json, "Name"), name) &&
+                            str_equals(json_text(answer.json, "Driver"), "bridge") &&
                             !*containers_label(answer.json, APPLICATION_LABEL) &&
                             note(app->on_bridge, name, "the containers of",
                                  fleet_machine_label(machines.items[i]).text) < 0)
@@ -91,18 +92,18 @@ int neighbours_add_project(App *app, const ComposeProject *project) {
                                  project->disabled.items[i]) < 0)
                         return app_out_of_memory(app);
         json_object_foreach (json_object_get(project->model, "networks"), key, declared)
-                if (cli_flag(declared, "external") && !json_object_get(app->on_bridge, app_text(declared, "name")) &&
-                    app_list_add(external, app_text(declared, "name")) < 0)
+                if (json_flag(declared, "external") && !json_object_get(app->on_bridge, json_text(declared, "name")) &&
+                    app_list_add(external, json_text(declared, "name")) < 0)
                         return app_out_of_memory(app);
         return note_foreign_bridges(app, external);
 }
 
 static void describe_network(const App *app, const json_t *record, const char *network, json_t *told) {
-        const bool has_bridge = app_list_has(json_object_get(record, "networks"), network);
+        const bool has_bridge = json_has_text(json_object_get(record, "networks"), network);
         const bool has_cluster = json_object_get(json_object_get(record, "cluster"), network);
-        const char *on = app_text(app->on_bridge, network), *off = app_text(app->off_bridge, network);
+        const char *on = json_text(app->on_bridge, network), *off = json_text(app->off_bridge, network);
 
-        if (app_list_has(told, network) || app_list_add(told, network) < 0)
+        if (json_has_text(told, network) || app_list_add(told, network) < 0)
                 return;
         if ((!has_bridge && *on) || (!has_cluster && *off))
                 fleet_complain(app->group,
@@ -120,12 +121,12 @@ void neighbours_describe(const App *app, const json_t *version) {
         const json_t *record, *value;
         const char *service, *network;
 
-        if (*app_text(version, "bound"))
+        if (*json_text(version, "bound"))
                 printf("All services run on one machine, in bridge networks, because %s.\n",
-                       app_text(version, "bound"));
+                       json_text(version, "bound"));
         json_object_foreach (json_object_get(version, "services"), service, record) {
                 for (size_t i = 0; i < json_array_size(json_object_get(record, "networks")); i++)
-                        describe_network(app, record, app_item(json_object_get(record, "networks"), i), told);
+                        describe_network(app, record, json_item(json_object_get(record, "networks"), i), told);
                 json_object_foreach (json_object_get(record, "cluster"), network, value)
                         describe_network(app, record, network, told);
         }

@@ -2,14 +2,15 @@
 #include "app/copying.h"
 #include "app/diff.h"
 #include "app/placement.h"
+#include "base/json.h"
 #include "cli/app/neighbours.h"
 
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
 
 int app_compare(App *app, const json_t *from, const json_t *to, const json_t *files, json_t *phrases) {
-        const bool is_same = str_equals(app_text(from, "bundle"), app_text(to, "bundle"));
+        const bool is_same = str_equals(json_text(from, "bundle"), json_text(to, "bundle"));
         json_auto_t *old = NULL, *new = json_incref((json_t *)files);
-        int code = is_same ? 0 : app_read_bundle(app, app_text(from, "bundle"), &old) ?: new ? 0 : app_read_bundle(app, app_text(to, "bundle"), &new);
+        int code = is_same ? 0 : app_read_bundle(app, json_text(from, "bundle"), &old) ?: new ? 0 : app_read_bundle(app, json_text(to, "bundle"), &new);
 
         if (code != 0)
                 return code;
@@ -23,7 +24,7 @@ int app_compare(App *app, const json_t *from, const json_t *to, const json_t *fi
                                "of %s cannot be read. That needs full access on a voter",
                                app->name);
         app->lacks_bundles = true;
-        if (!app_list_has(phrases, "settings or files") && app_list_add(phrases, "perhaps settings or files") < 0)
+        if (!json_has_text(phrases, "settings or files") && app_list_add(phrases, "perhaps settings or files") < 0)
                 return app_out_of_memory(app);
         return 0;
 }
@@ -50,7 +51,7 @@ static void describe_data(const App *app, const char *target, const char *source
 
 static void describe_service(const App *app, const json_t *record, unsigned replicas, const char *machine,
                              Buffer *notes) {
-        const char *kind = app_text(record, "kind"), *key, *separator;
+        const char *kind = json_text(record, "kind"), *key, *separator;
         const json_t *value;
 
         if (replicas != 1) {
@@ -63,10 +64,10 @@ static void describe_service(const App *app, const json_t *record, unsigned repl
                             str_equals(kind, "job")         ? "once"
                             : str_equals(kind, "scheduled") ? "scheduled: "
                                                             : "",
-                            app_text(record, "schedule"));
+                            json_text(record, "schedule"));
         separator = str_equals(kind, "service") ? "after " : ", after ";
         json_object_foreach (json_object_get(record, "needs"), key, value) {
-                const bool is_plain = str_equals(json_string_value(value) ?: "", "started");
+                const bool is_plain = str_equals(json_as_text(value), "started");
 
                 (void)buffer_printf(notes, "%s%s%s%s", separator, key, is_plain ? "" : " is ",
                                     is_plain ? "" : json_string_value(value));
@@ -80,7 +81,7 @@ static void describe_service(const App *app, const json_t *record, unsigned repl
         separator = buffer_length(notes) > 0 ? "; data: " : "data: ";
         json_object_foreach (json_object_get(record, "data"), key, value) {
                 (void)buffer_append_string(notes, separator);
-                describe_data(app, key, json_string_value(value) ?: "", notes);
+                describe_data(app, key, json_as_text(value), notes);
                 separator = ", ";
         }
         if (json_array_size(json_object_get(record, "volumes")) > 0)
@@ -92,9 +93,9 @@ static void warn_of_other_data(const App *app, const char *service, const json_t
         const char *target;
 
         json_object_foreach (json_object_get(from, "data"), target, old) {
-                const char *new = app_text(json_object_get(to, "data"), target);
+                const char *new = json_text(json_object_get(to, "data"), target);
 
-                if (!str_equals(json_string_value(old) ?: "", new))
+                if (!str_equals(json_as_text(old), new))
                         fleet_complain(app->group,
                                        "warning: %s no longer gets the data of %s at %s%s%s. That data is kept",
                                        service, json_string_value(old), target, *new ? ", but " : "", new);
@@ -113,7 +114,8 @@ static bool name_places(const App *app, const char *service, unsigned replicas, 
 
         for (unsigned number = 1; number <= replicas; number++) {
                 const char *now = app_machine_of(app, service, number);
-                const char *planned = app_text(app->planned, app_unit_name(app->name, service, number, "service").text);
+                const char *planned =
+                        json_text(app->planned, app_unit_name(app->name, service, number, "service").text);
 
                 moves |= *now && *planned && !str_equals(now, planned);
                 if (*planned || *now)
@@ -126,7 +128,7 @@ static bool name_places(const App *app, const char *service, unsigned replicas, 
 }
 
 static int add_row(App *app, Rows *rows, const char *service, const json_t *record, Buffer *places, Buffer *notes) {
-        const char *cells[COLUMNS] = {"", service, app_text(json_object_get(record, "image"), "name"),
+        const char *cells[COLUMNS] = {"", service, json_text(json_object_get(record, "image"), "name"),
                                       buffer_string(places), buffer_string(notes)};
 
         for (size_t i = 0; i < COLUMNS; i++)
@@ -181,7 +183,7 @@ static int add_service(App *app, Rows *rows, const json_t *version, const char *
                 return add_row(app, rows, service, record, &places, &notes);
         }
         for (size_t i = 0; i < min_of(count, (size_t)PHRASES_MAX); i++)
-                (void)buffer_printf(&notes, "%s%s", i == 0 ? "changed: " : ", ", app_item(phrases, i));
+                (void)buffer_printf(&notes, "%s%s", i == 0 ? "changed: " : ", ", json_item(phrases, i));
         if (count > PHRASES_MAX)
                 (void)buffer_printf(&notes, " and %zu more", count - PHRASES_MAX);
         if (replicas != before) {
@@ -205,7 +207,7 @@ static bool may_find_data(const App *app, const json_t *version) {
 
         json_object_foreach (json_object_get(version, "services"), name, record)
                 for (size_t i = 0; i < json_array_size(json_object_get(record, "volumes")); i++)
-                        if (!str_starts_with(app_item(json_object_get(record, "volumes"), i), app->name) &&
+                        if (!str_starts_with(json_item(json_object_get(record, "volumes"), i), app->name) &&
                             !*app_machine_of(app, name, 1))
                                 return true;
         return false;
@@ -217,7 +219,7 @@ static bool has_data(const json_t *version) {
 
         json_object_foreach (json_object_get(version, "services"), name, record)
                 if (json_array_size(json_object_get(record, "volumes")) > 0 ||
-                    str_equals(app_text(record, "kind"), "job"))
+                    str_equals(json_text(record, "kind"), "job"))
                         return true;
         return false;
 }
@@ -228,8 +230,8 @@ static int add_rows(App *app, Rows *rows, const json_t *version, const json_t *b
         int code = 0;
 
         for (size_t i = 0; code == 0 && i < json_array_size(order); i++)
-                code = add_service(app, rows, version, app_item(order, i),
-                                   json_object_get(bundles, app_item(order, i)));
+                code = add_service(app, rows, version, json_item(order, i),
+                                   json_object_get(bundles, json_item(order, i)));
         json_object_foreach (json_object_get(app->current, "services"), service, record) {
                 _cleanup_buffer_ Buffer notes = BUFFER_INIT, places = BUFFER_INIT;
 
@@ -256,8 +258,8 @@ static int check_needs(App *app, const json_t *version) {
                                                "%s would wait for %s, which would have no instance. Nothing was "
                                                "changed: scale both to 0, or take it out of depends_on",
                                                service, other);
-                        else if (str_equals(json_string_value(condition) ?: "", "healthy") &&
-                                 app_number(app_service(version, other), "healthMsec") == 0)
+                        else if (str_equals(json_as_text(condition), "healthy") &&
+                                 json_int(app_service(version, other), "healthMsec") == 0)
                                 fleet_complain(app->group,
                                                "%s waits for %s to be healthy, but that has no health check. Nothing "
                                                "was changed: give it a healthcheck, or wait for service_started",
@@ -336,6 +338,6 @@ int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *
         if (app->current && rows.changed > 0 && has_data(version))
                 printf("If a service fails, version %lld comes back. Going back undoes no migration: data stays as it "
                        "is.\n",
-                       (long long)app_number(app->current, "number"));
+                       (long long)json_int(app->current, "number"));
         return 0;
 }

@@ -9,6 +9,7 @@
 
 #include "app/copying.h"
 #include "app/publish.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 
 /* The file may be a pipe, as with "-f -" or "--env-file <(…)", so this waits for its writer. */
@@ -138,7 +139,7 @@ int project_settle_copies(FleetGroup *group, Project *project, const json_t *opt
 }
 
 static int set_placeholder_image(Project *project, const char *service, Error *error) {
-        const char *name = app_text(json_object_get(json_object_get(project->draft.work, service), "image"), "name");
+        const char *name = json_text(json_object_get(json_object_get(project->draft.work, service), "image"), "name");
         json_auto_t *image = json_pack("{s:s, s:s}", "name", name, "use", "");
 
         return image ? app_draft_set_image(&project->draft, service, image, error) : -ENOMEM;
@@ -147,7 +148,7 @@ static int set_placeholder_image(Project *project, const char *service, Error *e
 static int print_service(const App *app, Project *project, const char *service) {
         const json_t *version = project->draft.version;
         const json_t *image = json_object_get(json_object_get(project->draft.work, service), "image");
-        const char *name = json_object_get(image, "arguments") ? "BUILT" : app_text(image, "name");
+        const char *name = json_object_get(image, "arguments") ? "BUILT" : json_text(image, "name");
         _cleanup_free_ char *bundle = str_printf("%s@VERSION", app_container_name(app->name, service, 0).text);
         _cleanup_free_ char *unit = NULL, *timer = NULL;
         int code;
@@ -188,13 +189,13 @@ int project_print(FleetGroup *group, Project *project, const StringList *scale, 
                         return code;
         }
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const int r = set_placeholder_image(project, app_item(order, i), &error);
+                const int r = set_placeholder_image(project, json_item(order, i), &error);
 
                 if (r < 0)
                         return complain(group, r, &error);
         }
         code = project_settle_copies(group, project, copies, app.head);
         for (size_t i = 0; code == 0 && i < json_array_size(order); i++)
-                code = print_service(&app, project, app_item(order, i));
+                code = print_service(&app, project, json_item(order, i));
         return code;
 }

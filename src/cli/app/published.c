@@ -1,12 +1,13 @@
 /* What the commands check and say about an application's published names. */
 #include "app/publish.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/entrance/entrance.h"
 
 /* "shop.example.org" or "shop.example.org/api", as a version has it. The caller frees it. */
 static char *name_of(const json_t *route) {
-        return str_printf("%s%s", cli_text(route, "host"),
-                          str_equals(cli_text(route, "path"), "/") ? "" : cli_text(route, "path"));
+        return str_printf("%s%s", json_text(route, "host"),
+                          str_equals(json_text(route, "path"), "/") ? "" : json_text(route, "path"));
 }
 
 static bool uses_network(const json_t *version) {
@@ -47,13 +48,13 @@ int app_check_published(App *app, const json_t *version) {
 
                 if (!name)
                         return app_out_of_memory(app);
-                if (!json_object_get(names, name) || str_equals(cli_text(route, "owner"), app->name))
+                if (!json_object_get(names, name) || str_equals(json_text(route, "owner"), app->name))
                         continue;
                 fleet_complain(
                         app->group,
                         "%s is published by %s. Nothing was changed: choose another name or a path below it, or take "
                         "it back there",
-                        name, cli_text(route, "owner"));
+                        name, json_text(route, "owner"));
                 return CLI_FAILED;
         }
         return 0;
@@ -104,7 +105,7 @@ void app_suggest_published(const AppDraft *draft) {
                        "middleware, such "
                        "as a log-in:\n");
         for (size_t i = 0; i < json_array_size(arguments); i++)
-                printf("  --publish %s\n", app_item(arguments, i));
+                printf("  --publish %s\n", json_item(arguments, i));
 }
 
 int app_ask_terms(App *app, const json_t *version, bool yes) {
@@ -136,9 +137,9 @@ json_t *app_list_published(const App *app, const json_t *version) {
 
                 entrance_describe_certificate(certificate, &state);
                 (void)json_array_append_new(rows, json_pack("{s:s+, s:O, s:I, s:s, s:s}", "url", "https://", name,
-                                                            "service", service, "port", app_number(ports, name),
+                                                            "service", service, "port", json_int(ports, name),
                                                             "certificate", buffer_string(&state) ?: "", "problem",
-                                                            cli_text(certificate, "problem")));
+                                                            json_text(certificate, "problem")));
         }
         return rows;
 }

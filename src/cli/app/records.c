@@ -1,6 +1,7 @@
 /* Reads and writes an application's head and versions through fleet's API, and records its events. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/suggest.h"
 #include "cli/app/app.h"
 #include "cli/app/event.h"
@@ -54,19 +55,19 @@ static int read_records(FleetGroup *group, const char *resource, const char *nam
         if (code != 0)
                 return code;
         json_array_foreach (json_object_get(answer.json, "records"), i, record) {
-                json_t *value = json_loads(cli_text(record, "value"), 0, NULL);
+                json_t *value = json_loads(json_text(record, "value"), 0, NULL);
 
                 if (json_object_set(value, "index", json_object_get(record, "index")) < 0 ||
-                    json_object_set_new(all, cli_text(record, "name"), value) < 0) {
-                        fleet_complain(group, "the store's record of %s cannot be read", cli_text(record, "name"));
+                    json_object_set_new(all, json_text(record, "name"), value) < 0) {
+                        fleet_complain(group, "the store's record of %s cannot be read", json_text(record, "name"));
                         return CLI_FAILED;
                 }
-                if (*name && app_number(value, "format") != APP_FORMAT) {
+                if (*name && json_int(value, "format") != APP_FORMAT) {
                         fleet_complain(
                                 group,
                                 "the record of %s has format %lld, and this release knows only format %d. Nothing was "
                                 "changed: use the release that wrote it, or a later one",
-                                name, (long long)app_number(value, "format"), APP_FORMAT);
+                                name, (long long)json_int(value, "format"), APP_FORMAT);
                         return CLI_FAILED;
                 }
         }
@@ -108,7 +109,7 @@ static int complain_unknown(App *app) {
 
         (void)app_read_heads(app->group, &heads);
         json_object_foreach (heads, name, head)
-                if (!cli_flag(head, "removed"))
+                if (!json_flag(head, "removed"))
                         (void)string_list_add(&names, name);
         near = suggest_nearest(app->name, (const char *const *)names.items, names.length);
         fleet_complain(app->group, "there is no application \"%s\"; %s%s%s", app->name,
@@ -124,9 +125,9 @@ int app_read(App *app, bool must_exist) {
         if (code != 0)
                 return code;
         app->head = json_incref(json_object_get(found, app->name));
-        if (must_exist && (!app->head || cli_flag(app->head, "removed")))
+        if (must_exist && (!app->head || json_flag(app->head, "removed")))
                 return complain_unknown(app);
-        app->index = app_number(app->head, "index");
+        app->index = json_int(app->head, "index");
         (void)json_object_del(app->head, "index");
         if (!app->head)
                 app->head = json_pack("{s:i, s:[], s:[], s:{}, s:{}, s:[], s:{}}", "format", APP_FORMAT, "versions",
@@ -137,10 +138,10 @@ int app_read(App *app, bool must_exist) {
         if (!app->scale_before || (json_object_get(app->head, "copies") && !app->copies_before) ||
             (json_object_get(app->head, "publish") && !app->publish_before))
                 return app_out_of_memory(app);
-        if (app_number(app->head, "current") > 0)
-                code = app_read_version(app, app_number(app->head, "current"), &app->current);
-        if (code == 0 && app_number(app->head, "pending") > 0)
-                code = app_read_version(app, app_number(app->head, "pending"), &app->pending);
+        if (json_int(app->head, "current") > 0)
+                code = app_read_version(app, json_int(app->head, "current"), &app->current);
+        if (code == 0 && json_int(app->head, "pending") > 0)
+                code = app_read_version(app, json_int(app->head, "pending"), &app->pending);
         return code ?: app_look(app);
 }
 
@@ -157,7 +158,7 @@ int app_write_version(App *app, const json_t *version) {
         if (code != 0)
                 return code;
         return app_request(app->group, "PUT", version, &answer, "/faering/v1/application-versions/%s@%lld", app->name,
-                           (long long)app_number(version, "number"));
+                           (long long)json_int(version, "number"));
 }
 
 int app_write_head(App *app) {
@@ -167,7 +168,7 @@ int app_write_head(App *app) {
                                           "/faering/v1/applications/%s?index=%lld", app->name, (long long)app->index);
 
         if (code == 0)
-                app->index = app_number(json_array_get(json_object_get(answer.json, "records"), 0), "index");
+                app->index = json_int(json_array_get(json_object_get(answer.json, "records"), 0), "index");
         return code;
 }
 
@@ -179,11 +180,11 @@ const json_t *app_latest(const App *app) {
 unsigned app_replicas(const App *app, const json_t *version, const char *service) {
         const json_t *set = json_object_get(json_object_get(app->head, "scale"), service),
                      *record = app_service(version, service);
-        const json_int_t written = app_number(record, "replicas");
-        const bool holds = set && app_number(set, "instead") == written &&
-                           app_check_replicas(service, record, (uint64_t)app_number(set, "replicas"), NULL) == 0;
+        const json_int_t written = json_int(record, "replicas");
+        const bool holds = set && json_int(set, "instead") == written &&
+                           app_check_replicas(service, record, (uint64_t)json_int(set, "replicas"), NULL) == 0;
 
-        return record ? (unsigned)(holds ? app_number(set, "replicas") : written) : 0;
+        return record ? (unsigned)(holds ? json_int(set, "replicas") : written) : 0;
 }
 
 int app_check_service(const App *app, const json_t *version, const char *service) {
@@ -217,7 +218,7 @@ int app_set_scale(App *app, const json_t *version, const char *argument) {
         }
         return json_object_set_new(json_object_get(app->head, "scale"), service,
                                    json_pack("{s:I, s:I}", "replicas", (json_int_t)replicas, "instead",
-                                             app_number(app_service(version, service), "replicas"))) < 0
+                                             json_int(app_service(version, service), "replicas"))) < 0
                        ? app_out_of_memory(app)
                        : 0;
 }
@@ -259,9 +260,9 @@ static bool has_failed_trial(const App *app, const json_t *version, const char *
         _cleanup_free_ char *text = NULL;
         char hash[UNIT_HASH_HEX_SIZE];
 
-        return str_equals(cli_text(trial, "state"), "undone") &&
+        return str_equals(json_text(trial, "state"), "undone") &&
                app_text_of(app, version, service, false, &text) == 0 && app_parse_unit(app, text, NULL, hash) == 0 &&
-               str_equals(hash, cli_text(trial, "to"));
+               str_equals(hash, json_text(trial, "to"));
 }
 
 Error app_explain_failure(const App *app, const json_t *version) {
@@ -272,16 +273,16 @@ Error app_explain_failure(const App *app, const json_t *version) {
         json_object_foreach (app->units, unit, entry) {
                 const AppName service = app_service_of(app, unit, NULL);
                 const json_t *record = app_service(version, service.text), *trial = json_object_get(entry, "trial");
-                const Instance instance = instance_judge(entry, app_text(record, "kind"));
+                const Instance instance = instance_judge(entry, json_text(record, "kind"));
 
                 if (!record || !app_is_instance(app, unit))
                         continue;
                 if (has_failed_trial(app, version, service.text, trial)) {
-                        (void)error_set(&why, -EIO, "service %s: %s", service.text, cli_text(trial, "why"));
+                        (void)error_set(&why, -EIO, "service %s: %s", service.text, json_text(trial, "why"));
                         break;
                 }
                 if (instance.state == INSTANCE_FAILED || instance.state == INSTANCE_UNHEALTHY ||
-                    instance.state == INSTANCE_RESTARTING || cli_flag(entry, "unplaceable"))
+                    instance.state == INSTANCE_RESTARTING || json_flag(entry, "unplaceable"))
                         (void)error_set(&why, -EIO, "service %s: %s", service.text,
                                         *instance.why ? instance.why : "it does not work");
         }

@@ -1,4 +1,5 @@
 /* "faering app remove": takes away the units, versions and images of an application, and names the data that stays. */
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/event.h"
 #include "cli/app/verbs.h"
@@ -11,7 +12,7 @@ static bool is_used(const json_t *version, const char *volume) {
         const char *service;
 
         json_object_foreach (json_object_get(version, "services"), service, record)
-                if (app_list_has(json_object_get(record, "volumes"), volume))
+                if (json_has_text(json_object_get(record, "volumes"), volume))
                         return true;
         return false;
 }
@@ -24,14 +25,14 @@ static int describe_volumes(App *app, Buffer *to) {
         int code = fleet_get_volumes(app->group, &all);
 
         json_array_foreach (json_object_get(all, "volumes"), i, volume) {
-                const char *name = cli_text(volume, "name");
+                const char *name = json_text(volume, "name");
 
                 if ((str_starts_with(name, app->name) && name[strlen(app->name)] == '.') ||
-                    app_list_has(json_object_get(app->head, "volumes"), name) || is_used(app->current, name) ||
+                    json_has_text(json_object_get(app->head, "volumes"), name) || is_used(app->current, name) ||
                     is_used(app->pending, name))
-                        (void)buffer_printf(to, "  %s%s%s\n", name, *cli_text(volume, "machine") ? " on " : "",
-                                            *cli_text(volume, "machine")
-                                                    ? fleet_machine_label(cli_text(volume, "machine")).text
+                        (void)buffer_printf(to, "  %s%s%s\n", name, *json_text(volume, "machine") ? " on " : "",
+                                            *json_text(volume, "machine")
+                                                    ? fleet_machine_label(json_text(volume, "machine")).text
                                                     : "");
         }
         return code;

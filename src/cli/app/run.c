@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/random.h"
 #include "cli/app/command.h"
 #include "cli/app/engine.h"
@@ -45,7 +46,7 @@ static size_t kept_of(Slice line) {
 
 /* It keeps the service's group, files and shared data, but takes no port and waits for nobody. */
 static char *write_unit(const OneOff *run) {
-        Slice rest = slice_from(app_text(run->record, "unit")), line;
+        Slice rest = slice_from(json_text(run->record, "unit")), line;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         (void)buffer_printf(
@@ -76,8 +77,8 @@ static int remove_one_off(App *app, ContainersGroup *engine, const char *unit) {
         for (size_t i = 0; engine && i < json_array_size(volumes); i++) {
                 _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                app_put_instance(app_item(volumes, i), number, &name);
-                if (strstr(app_item(volumes, i), APP_INSTANCE) && buffer_string(&name))
+                app_put_instance(json_item(volumes, i), number, &name);
+                if (strstr(json_item(volumes, i), APP_INSTANCE) && buffer_string(&name))
                         (void)containers_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL,
                                                    &answer);
         }
@@ -96,14 +97,14 @@ int app_sweep_one_offs(App *app) {
                 int code;
 
                 if (app_is_instance(app, unit) ||
-                    (json_int_t)(clock_wall() / USEC_PER_SEC) - app_number(entry, "since") < LEFT_SEC)
+                    (json_int_t)(clock_wall() / USEC_PER_SEC) - json_int(entry, "since") < LEFT_SEC)
                         continue;
-                engine = app_engine_try(app->group, *cli_text(entry, "machine") ? cli_text(entry, "machine") : NULL);
+                engine = app_engine_try(app->group, *json_text(entry, "machine") ? json_text(entry, "machine") : NULL);
                 if (!engine ||
                     containers_ask_about(engine, "GET", "containers",
                                          app_container_name(app->name, service.text, number).text, "/json", NULL,
                                          &answer) != 0 ||
-                    cli_flag(json_object_get(answer.json, "State"), "Running"))
+                    json_flag(json_object_get(answer.json, "State"), "Running"))
                         continue;
                 code = remove_one_off(app, engine, unit);
                 if (code != 0)
@@ -144,12 +145,12 @@ static int await_container(OneOff *run, const char **ret_machine) {
                 const json_t *entry = json_object_get(app->units, run->unit.text);
                 const Instance instance = instance_judge(entry, "job");
 
-                *ret_machine = cli_text(entry, "machine");
-                if (str_equals(cli_text(entry, "sub"), "exited"))
+                *ret_machine = json_text(entry, "machine");
+                if (str_equals(json_text(entry, "sub"), "exited"))
                         return 0;
                 if (instance.state != INSTANCE_FAILED && instance.state != INSTANCE_STOPPED &&
-                    !cli_flag(entry, "unplaceable") && !cli_flag(entry, "needsDecision") &&
-                    (!**ret_machine || cli_flag(entry, "present")))
+                    !json_flag(entry, "unplaceable") && !json_flag(entry, "needsDecision") &&
+                    (!**ret_machine || json_flag(entry, "present")))
                         continue;
                 fleet_complain(app->group, "the container cannot be made: %s", instance.why);
                 if (instance.state == INSTANCE_FAILED)
@@ -179,15 +180,15 @@ static int change_body(const OneOff *run, const json_t *found, json_t *body, Err
                 return r;
         json_object_foreach (json_object_get(json_object_get(found, "NetworkSettings"), "Networks"), name, value)
                 r |= json_object_set_new(endpoints, name, json_object());
-        if (str_starts_with(cli_text(found, "Id"), cli_text(body, "Hostname")) ||
-            str_starts_with(cli_text(host, "NetworkMode"), "container:"))
+        if (str_starts_with(json_text(found, "Id"), json_text(body, "Hostname")) ||
+            str_starts_with(json_text(host, "NetworkMode"), "container:"))
                 (void)json_object_del(body, "Hostname");
         if (!json_is_array(json_object_get(body, "Env")))
                 r |= json_object_set_new(body, "Env", json_array());
         for (size_t i = 0; i < json_array_size(variables); i++)
                 for (size_t k = json_array_size(json_object_get(body, "Env")); k-- > 0;)
-                        if (strncmp(app_item(json_object_get(body, "Env"), k), app_item(variables, i),
-                                    strcspn(app_item(variables, i), "=") + 1) == 0)
+                        if (strncmp(json_item(json_object_get(body, "Env"), k), json_item(variables, i),
+                                    strcspn(json_item(variables, i), "=") + 1) == 0)
                                 r |= json_array_remove(json_object_get(body, "Env"), k);
         r |= variables ? json_array_extend(json_object_get(body, "Env"), variables) : 0;
         if (run->entrypoint)

@@ -1,5 +1,6 @@
 /* Asks the engines which containers of an application run at this moment, and which ports they have got. */
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/engine.h"
 
@@ -20,17 +21,17 @@ static json_t *ask_engine(const App *app, const char *machine) {
                 json_t *ports = json_array();
 
                 json_array_foreach (json_object_get(container, "Ports"), k, port) {
-                        const char *address = cli_text(port, "IP");
+                        const char *address = json_text(port, "IP");
                         const bool is_any = str_equals(address, "0.0.0.0") || str_equals(address, "::");
                         _cleanup_free_ char *text =
                                 str_printf("%s%s%lld->%lld/%s", is_any ? "" : address, is_any ? "" : ":",
-                                           (long long)app_number(port, "PublicPort"),
-                                           (long long)app_number(port, "PrivatePort"), cli_text(port, "Type"));
+                                           (long long)json_int(port, "PublicPort"),
+                                           (long long)json_int(port, "PrivatePort"), json_text(port, "Type"));
 
-                        if (text && app_number(port, "PublicPort") > 0)
+                        if (text && json_int(port, "PublicPort") > 0)
                                 (void)app_list_add(ports, text);
                 }
-                (void)json_object_set_new(all, app_item(json_object_get(container, "Names"), 0) + 1, ports);
+                (void)json_object_set_new(all, json_item(json_object_get(container, "Names"), 0) + 1, ports);
         }
         return all;
 }
@@ -41,9 +42,9 @@ json_t *app_running_containers(const App *app) {
         const char *unit;
 
         json_object_foreach (app->units, unit, entry) {
-                const char *machine = cli_text(entry, "machine");
+                const char *machine = json_text(entry, "machine");
 
-                if (cli_flag(entry, "present") && !json_object_get(all, machine))
+                if (json_flag(entry, "present") && !json_object_get(all, machine))
                         (void)json_object_set_new(all, machine, ask_engine(app, machine));
         }
         return all;
@@ -53,12 +54,12 @@ json_t *app_running_containers(const App *app) {
 json_t *app_running_ports(const App *app, const char *service, unsigned number, const json_t *running) {
         const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, number, "service").text);
 
-        return json_object_get(json_object_get(running, cli_text(entry, "machine")),
+        return json_object_get(json_object_get(running, json_text(entry, "machine")),
                                app_container_name(app->name, service, number).text);
 }
 
 Instance app_judge_instance(const App *app, const char *service, unsigned number, const json_t *running) {
-        const char *kind = app_text(app_service(app->pending, service) ?: app_service(app->current, service), "kind");
+        const char *kind = json_text(app_service(app->pending, service) ?: app_service(app->current, service), "kind");
         const json_t *entry = json_object_get(app->units, app_unit_name(app->name, service, number, "service").text);
 
         if (app_running_ports(app, service, number, running))

@@ -1,5 +1,6 @@
 /* Moves an application from its current version to another. The head says at each moment which two versions may have units. */
 #include "app/publish.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/engine.h"
 #include "cli/app/event.h"
@@ -19,7 +20,7 @@ bool app_keeps_version(const App *app, json_int_t number) {
 
 /* A pending version that never became current is abandoned, and app_collect() removes it. */
 static int set_pending(App *app, json_t *version) {
-        const json_int_t old = app_number(app->head, "pending"), new = app_number(version, "number");
+        const json_int_t old = json_int(app->head, "pending"), new = json_int(version, "number");
 
         if (old > 0 && old != new && !app_keeps_version(app, old) &&
             json_array_append_new(json_object_get(app->head, "abandoned"), json_integer(old)) < 0)
@@ -38,7 +39,7 @@ static int claim_names(App *app, const json_t *version) {
         json_object_foreach (json_object_get(version, "services"), name, record)
                 for (size_t i = 0; i < json_array_size(json_object_get(record, "ownVolumes")); i++)
                         if (app_list_add(json_object_get(app->head, "volumes"),
-                                         app_item(json_object_get(record, "ownVolumes"), i)) < 0)
+                                         json_item(json_object_get(record, "ownVolumes"), i)) < 0)
                                 return app_out_of_memory(app);
         (void)json_object_del(app->head, "removed");
         return json_object_set(app->head, "networks", json_object_get(version, "networks")) < 0 ? app_out_of_memory(app)
@@ -46,11 +47,11 @@ static int claim_names(App *app, const json_t *version) {
 }
 
 static int begin(App *app, json_t *version) {
-        const json_int_t number = app_number(version, "number");
-        int code = number > app_number(app->head, "last") ? app_write_version(app, version) : 0;
+        const json_int_t number = json_int(version, "number");
+        int code = number > json_int(app->head, "last") ? app_write_version(app, version) : 0;
 
         if (code == 0 &&
-            json_object_set_new(app->head, "last", json_integer(max_of(number, app_number(app->head, "last")))) < 0)
+            json_object_set_new(app->head, "last", json_integer(max_of(number, json_int(app->head, "last")))) < 0)
                 return app_out_of_memory(app);
         if (code != 0)
                 return code;
@@ -64,7 +65,7 @@ static int begin(App *app, json_t *version) {
 }
 
 static int make_current(App *app, json_t *version) {
-        const json_int_t number = app_number(version, "number");
+        const json_int_t number = json_int(version, "number");
         int code;
 
         if ((!app_keeps_version(app, number) &&
@@ -94,8 +95,9 @@ static void name_conflicts(App *app, const json_t *version, const json_t *before
                 const char *machine = app_machine_of(app, service, 1);
                 Slice rest, path;
 
-                if (!*machine || !app_list_has(json_object_get(record, "volumes"), app_folder_volume(app->name).text) ||
-                    str_equals(app_text(record, "bundle"), app_text(app_service(before, service), "bundle")))
+                if (!*machine ||
+                    !json_has_text(json_object_get(record, "volumes"), app_folder_volume(app->name).text) ||
+                    str_equals(json_text(record, "bundle"), json_text(app_service(before, service), "bundle")))
                         continue;
                 engine = engine ?: app_engine_try(app->group, machine);
                 if (!engine ||
@@ -127,15 +129,15 @@ static void print_running(const App *app, const json_t *version) {
                 printf("%shttps://%s", count++ > 0 ? ", " : ": ", name);
         for (size_t i = json_array_size(order); i-- > 0 && count < LINKS_MAX;) {
                 const json_t *link =
-                        json_array_get(json_object_get(app_service(version, app_item(order, i)), "links"), 0);
-                const char *address = cli_text(
-                        json_object_get(app->units, app_unit_name(app->name, app_item(order, i), 1, "service").text),
+                        json_array_get(json_object_get(app_service(version, json_item(order, i)), "links"), 0);
+                const char *address = json_text(
+                        json_object_get(app->units, app_unit_name(app->name, json_item(order, i), 1, "service").text),
                         "address");
                 const bool is_ipv6 = strchr(address, ':');
 
                 if (link && *address)
-                        printf("%s%s://%s%s%s:%lld", count++ > 0 ? ", " : ": ", app_text(link, "scheme"),
-                               is_ipv6 ? "[" : "", address, is_ipv6 ? "]" : "", (long long)app_number(link, "port"));
+                        printf("%s%s://%s%s%s:%lld", count++ > 0 ? ", " : ": ", json_text(link, "scheme"),
+                               is_ipv6 ? "[" : "", address, is_ipv6 ? "]" : "", (long long)json_int(link, "port"));
         }
         (void)app_machines(app, machines);
         app_name_machines(machines, &places);
@@ -146,7 +148,7 @@ static void print_running(const App *app, const json_t *version) {
 
 static int go_back(App *app, json_t *scale) {
         AppChange undo = {.version = app->current, .earlier = app->pending, .is_undo = true};
-        const long long number = app_number(app->current, "number");
+        const long long number = json_int(app->current, "number");
         int code;
 
         printf("Going back to version %lld\n", number);
@@ -172,7 +174,7 @@ static int go_back(App *app, json_t *scale) {
 }
 
 static void record_success(App *app, const AppChange *change, const json_t *before, bool has_options) {
-        const long long number = app_number(change->version, "number"), earlier = app_number(before, "number");
+        const long long number = json_int(change->version, "number"), earlier = json_int(before, "number");
         _cleanup_buffer_ Buffer scaled = BUFFER_INIT;
         const json_t *record;
         const char *service;
@@ -213,11 +215,11 @@ int app_switch(App *app, json_t *version, AppChange *change) {
         change->version = version;
         change->earlier = interrupted ?: before;
         change->is_undo =
-                version == before && interrupted && app_number(interrupted, "number") != app_number(version, "number");
+                version == before && interrupted && json_int(interrupted, "number") != json_int(version, "number");
         code = (is_new || has_options ? begin(app, version) : 0) ?: app_apply(app, change);
         if (change->has_failed)
                 app_record_event(app, "failed", app_explain_failure(app, version).text, "failed with version %lld",
-                                 (long long)app_number(version, "number"));
+                                 (long long)json_int(version, "number"));
         if (change->has_failed && before && (version != before || has_options))
                 return go_back(app, scale);
         if (change->has_failed && !before)
@@ -237,7 +239,7 @@ int app_switch(App *app, json_t *version, AppChange *change) {
                 return CLI_FAILED;
         record_success(app, change, before, has_options);
         name_conflicts(app, version, before);
-        if ((before ? change->touched > 0 : app_number(version, "number") > 1) && app_collect(app) != 0)
+        if ((before ? change->touched > 0 : json_int(version, "number") > 1) && app_collect(app) != 0)
                 return CLI_FAILED;
         if (code == 0)
                 print_running(app, version);
