@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "cli/app/claims.h"
 #include "cli/app/engine.h"
 #include "cli/app/transfer.h"
@@ -28,7 +29,7 @@ static json_t *services_of(const Takeover *takeover) {
 }
 
 static const char *place_of(const json_t *site) {
-        return str_equals(cli_text(site, "name"), FORMER_DOCKER) ? "Docker" : cli_text(site, "name");
+        return str_equals(json_text(site, "name"), FORMER_DOCKER) ? "Docker" : json_text(site, "name");
 }
 
 /* The ID of the machine that gets the volume. */
@@ -37,7 +38,7 @@ static const char *home_of(const Takeover *takeover, const char *name) {
 }
 
 static bool is_filling(const Takeover *takeover, const char *name) {
-        return str_equals(cli_text(fleet_find_volume(takeover->volumes, name), "state"), "filling");
+        return str_equals(json_text(fleet_find_volume(takeover->volumes, name), "state"), "filling");
 }
 
 static bool is_lacking(const Takeover *takeover, const char *name) {
@@ -54,10 +55,10 @@ static int list_volumes(const Takeover *takeover, json_t *names) {
                 const unsigned replicas = app_replicas(takeover->app, takeover->project->draft.version, service);
 
                 for (size_t i = 0; i < json_array_size(volumes); i++)
-                        for (unsigned k = 1; k <= (strstr(app_item(volumes, i), APP_INSTANCE) ? replicas : 1); k++) {
+                        for (unsigned k = 1; k <= (strstr(json_item(volumes, i), APP_INSTANCE) ? replicas : 1); k++) {
                                 _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
-                                app_put_instance(app_item(volumes, i), k, &name);
+                                app_put_instance(json_item(volumes, i), k, &name);
                                 if (json_object_set_new(names, buffer_string(&name), json_true()) < 0)
                                         return app_out_of_memory(takeover->app);
                         }
@@ -78,14 +79,14 @@ static int survey(Takeover *takeover, json_t *names) {
                 return code;
         code = takeover->volumes ? 0 : fleet_get_volumes(app->group, &takeover->volumes);
         json_object_foreach (names, name, value)
-                is_needed |= is_lacking(takeover, *app_text(json_object_get(app->head, "renamed"), name)
-                                                          ? app_text(json_object_get(app->head, "renamed"), name)
+                is_needed |= is_lacking(takeover, *json_text(json_object_get(app->head, "renamed"), name)
+                                                          ? json_text(json_object_get(app->head, "renamed"), name)
                                                           : name);
         if (code != 0 || !is_needed)
                 return code;
         json_array_foreach (json_object_get(takeover->volumes, "away"), i, value)
                 fleet_complain(app->group, "warning: %s is away, and cannot be asked for volumes of docker compose",
-                               fleet_machine_label(cli_text(value, "id")).text);
+                               fleet_machine_label(json_text(value, "id")).text);
         takeover->sites = json_array();
         return former_find(app, takeover->project->compose.directory, takeover->sites);
 }
@@ -97,7 +98,7 @@ static const json_t *find_mount(const json_t *container, const char *key, const 
         size_t i;
 
         json_array_foreach (json_object_get(container, "Mounts"), i, mount)
-                if (str_equals(cli_text(mount, key), value))
+                if (str_equals(json_text(mount, key), value))
                         return mount;
         return NULL;
 }
@@ -107,7 +108,7 @@ static const json_t *find_composed(const json_t *site, const char *name) {
         const json_t *volume = former_volume(site, name), *container;
         size_t i;
 
-        if (str_equals(cli_text(site, "name"), FORMER_DOCKER) || *containers_label(volume, FORMER_LABEL "version"))
+        if (str_equals(json_text(site, "name"), FORMER_DOCKER) || *containers_label(volume, FORMER_LABEL "version"))
                 return volume;
         json_array_foreach (json_object_get(site, "containers"), i, container)
                 if (former_owns(site, container) && find_mount(container, "Name", name))
@@ -118,10 +119,10 @@ static const json_t *find_composed(const json_t *site, const char *name) {
 /* The files of an external volume, and of one with driver options, stay where they are. */
 static const json_t *find_named(const Takeover *takeover, const json_t *site, const char *key, const json_t *declared) {
         _cleanup_free_ char *usual = str_printf("%s_%s", takeover->app->name, key),
-                            *old = str_printf("%s_%s", cli_text(site, "project"), key);
-        const char *name = app_text(declared, "name");
+                            *old = str_printf("%s_%s", json_text(site, "project"), key);
+        const char *name = json_text(declared, "name");
 
-        if (cli_flag(declared, "external") || json_object_size(json_object_get(declared, "driver_opts")) > 0)
+        if (json_flag(declared, "external") || json_object_size(json_object_get(declared, "driver_opts")) > 0)
                 return NULL;
         return (usual && old && str_equals(name, usual) ? find_composed(site, old) : NULL) ?: find_composed(site, name);
 }
@@ -134,7 +135,7 @@ int takeover_rename(Takeover *takeover) {
         const int code = survey(takeover, names);
 
         json_object_foreach (json_object_get(takeover->project->compose.model, "volumes"), key, declared) {
-                const char *name = app_text(declared, "name");
+                const char *name = json_text(declared, "name");
 
                 if (code != 0 || !json_object_get(names, name) || !is_lacking(takeover, name))
                         continue;
@@ -155,7 +156,7 @@ static json_t *make_body(const Takeover *takeover, const char *name) {
 
         json_object_foreach (takeover->project->draft.work, service, work)
                 json_array_foreach (json_object_get(json_object_get(work, "container"), "volumes"), i, body)
-                        if (str_equals(app_text(body, "Name"), name))
+                        if (str_equals(json_text(body, "Name"), name))
                                 return json_deep_copy(body);
         return json_pack("{s:s, s:{s:s}}", "Name", name, "Labels", APPLICATION_LABEL, takeover->app->name);
 }
@@ -174,16 +175,16 @@ static int add_copy(const Takeover *takeover, const char *name, const char *what
                 return app_out_of_memory(takeover->app);
         mounts = json_object_get(json_object_get(copies, name), "mounts");
         json_array_foreach (mounts, i, other)
-                if (str_equals(cli_text(other, "Target"), cli_text(taken, "Target")))
+                if (str_equals(json_text(other, "Target"), json_text(taken, "Target")))
                         return 0;
         return json_array_append(mounts, taken) < 0 ? app_out_of_memory(takeover->app) : 0;
 }
 
 static json_t *mount_volume(const json_t *site, const json_t *volume) {
-        if (cli_flag(site, "isGone"))
-                return json_pack("{s:s, s:s, s:s, s:b}", "Type", "bind", "Source", cli_text(volume, "Mountpoint"),
+        if (json_flag(site, "isGone"))
+                return json_pack("{s:s, s:s, s:s, s:b}", "Type", "bind", "Source", json_text(volume, "Mountpoint"),
                                  "Target", TRANSFER_PLACE, "ReadOnly", true);
-        return json_pack("{s:s, s:s, s:s, s:b, s:{s:b}}", "Type", "volume", "Source", cli_text(volume, "Name"),
+        return json_pack("{s:s, s:s, s:s, s:b, s:{s:b}}", "Type", "volume", "Source", json_text(volume, "Name"),
                          "Target", TRANSFER_PLACE, "ReadOnly", true, "VolumeOptions", "NoCopy", true);
 }
 
@@ -192,7 +193,7 @@ static const char *data_at(const Takeover *takeover, const json_t *container, co
         const json_t *record =
                 json_object_get(services_of(takeover), containers_label(container, FORMER_LABEL "service"));
 
-        return app_text(json_object_get(record, "data"), cli_text(mount, "Destination"));
+        return json_text(json_object_get(record, "data"), json_text(mount, "Destination"));
 }
 
 /* The place in the folder volume, beginning with a slash, of a relative bind that the old container writes to; or NULL. */
@@ -200,7 +201,7 @@ static const char *folder_place(const Takeover *takeover, const json_t *containe
         const AppName folder = app_folder_volume(takeover->app->name);
         const char *data = data_at(takeover, container, mount);
 
-        return str_equals(cli_text(mount, "Type"), "bind") && cli_flag(mount, "RW") &&
+        return str_equals(json_text(mount, "Type"), "bind") && json_flag(mount, "RW") &&
                                str_starts_with(data, folder.text) && data[strlen(folder.text)] == '/'
                        ? data + strlen(folder.text)
                        : NULL;
@@ -208,8 +209,8 @@ static const char *folder_place(const Takeover *takeover, const json_t *containe
 
 /* Then the deploy itself reads the container's relative binds, if the user may. */
 static bool is_from_this_folder(const Takeover *takeover, const json_t *site, const json_t *container) {
-        return cli_flag(site, "isHere") && str_equals(containers_label(container, FORMER_LABEL "project.working_dir"),
-                                                      takeover->project->compose.directory);
+        return json_flag(site, "isHere") && str_equals(containers_label(container, FORMER_LABEL "project.working_dir"),
+                                                       takeover->project->compose.directory);
 }
 
 static bool is_closed(const Takeover *takeover, const char *service, const char *path) {
@@ -224,14 +225,14 @@ static int add_mounted(const Takeover *takeover, const json_t *site, const json_
                    *data = data_at(takeover, container, mount), *place = folder_place(takeover, container, mount);
         const unsigned number =
                 (unsigned)strtoul(containers_label(container, FORMER_LABEL "container-number"), NULL, 10);
-        const json_t *volume = former_volume(site, cli_text(mount, "Name"));
-        _cleanup_free_ char *what = str_printf("%s of %s %u", cli_text(mount, "Destination"), service, number);
+        const json_t *volume = former_volume(site, json_text(mount, "Name"));
+        _cleanup_free_ char *what = str_printf("%s of %s %u", json_text(mount, "Destination"), service, number);
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
         if (place && (!is_from_this_folder(takeover, site, container) ||
-                      is_closed(takeover, service, cli_text(mount, "Source"))))
+                      is_closed(takeover, service, json_text(mount, "Source"))))
                 return add_copy(takeover, app_folder_volume(takeover->app->name).text, "the relative binds",
-                                json_pack("{s:s, s:s, s:s+, s:b}", "Type", "bind", "Source", cli_text(mount, "Source"),
+                                json_pack("{s:s, s:s, s:s+, s:b}", "Type", "bind", "Source", json_text(mount, "Source"),
                                           "Target", TRANSFER_PLACE, place, "ReadOnly", true),
                                 copies);
         if (!volume || !strstr(data, APP_INSTANCE) || number == 0)
@@ -254,11 +255,11 @@ static int list_copies(const Takeover *takeover, const json_t *site, const json_
 
         json_object_foreach (json_object_get(takeover->project->compose.model, "volumes"), key, declared) {
                 const char *name =
-                        app_text(json_object_get(takeover->app->head, "renamed"), app_text(declared, "name"));
+                        json_text(json_object_get(takeover->app->head, "renamed"), json_text(declared, "name"));
                 const json_t *old = json_object_get(names, name) ? find_named(takeover, site, key, declared) : NULL;
 
                 if (code == 0 && old)
-                        code = add_copy(takeover, name, cli_text(old, "Name"), mount_volume(site, old), copies);
+                        code = add_copy(takeover, name, json_text(old, "Name"), mount_volume(site, old), copies);
         }
         json_array_foreach (json_object_get(site, "containers"), i, container) {
                 if (!former_owns(site, container) ||
@@ -277,10 +278,10 @@ static void leave_removed(const Takeover *takeover, const json_t *site, json_t *
         void *next;
 
         json_object_foreach_safe(copies, next, name, copy) {
-                if (!app_list_has(json_object_get(takeover->volumes, "removed"), name))
+                if (!json_has_text(json_object_get(takeover->volumes, "removed"), name))
                         continue;
                 printf("Volume %s was removed, so it starts empty. With --takeover %s, it is a copy of %s.\n", name,
-                       cli_text(site, "name"), cli_text(copy, "what"));
+                       json_text(site, "name"), json_text(copy, "what"));
                 (void)json_object_del(copies, name);
         }
 }
@@ -291,7 +292,7 @@ static int choose_site(Takeover *takeover, const json_t *names) {
 
         json_array_foreach (takeover->sites, i, site) {
                 json_auto_t *copies = json_object();
-                const bool counts = !takeover->from || str_equals(takeover->from, cli_text(site, "name"));
+                const bool counts = !takeover->from || str_equals(takeover->from, json_text(site, "name"));
                 const int code = counts ? list_copies(takeover, site, names, copies) : 0;
 
                 if (code != 0)
@@ -304,8 +305,8 @@ static int choose_site(Takeover *takeover, const json_t *names) {
                         fleet_complain(takeover->app->group,
                                        "docker compose has left data of this project on both %s and %s. Nothing was "
                                        "changed: choose with --takeover %s or --takeover %s, or add --takeover none",
-                                       place_of(takeover->site), place_of(site), cli_text(takeover->site, "name"),
-                                       cli_text(site, "name"));
+                                       place_of(takeover->site), place_of(site), json_text(takeover->site, "name"),
+                                       json_text(site, "name"));
                         return CLI_FAILED;
                 }
                 takeover->site = site;
@@ -321,21 +322,21 @@ static bool is_copied(const Takeover *takeover, const json_t *mount) {
         const char *name;
 
         json_object_foreach (takeover->copies, name, copy)
-                if (str_equals(cli_text(json_array_get(json_object_get(copy, "mounts"), 0), "Source"),
-                               cli_text(mount, "Name")))
+                if (str_equals(json_text(json_array_get(json_object_get(copy, "mounts"), 0), "Source"),
+                               json_text(mount, "Name")))
                         return true;
         return false;
 }
 
 /* The volume or absolute path of the application that is the very data of this mount, or NULL. */
 static const char *find_in_place(const json_t *site, const json_t *mount, const json_t *names) {
-        const char *source = cli_text(mount, "Source"), *name;
+        const char *source = json_text(mount, "Source"), *name;
         const json_t *value;
 
         json_object_foreach ((json_t *)names, name, value)
-                if (volume_is_path(name) ? str_equals(cli_text(mount, "Type"), "bind") &&
+                if (volume_is_path(name) ? str_equals(json_text(mount, "Type"), "bind") &&
                                                    (volume_contains(name, source) || volume_contains(source, name))
-                                         : !*cli_text(site, "host") && str_equals(name, cli_text(mount, "Name")))
+                                         : !*json_text(site, "host") && str_equals(name, json_text(mount, "Name")))
                         return name;
         return NULL;
 }
@@ -346,11 +347,11 @@ static bool is_in_the_way(const Takeover *takeover, const json_t *site, const js
         size_t i;
 
         json_array_foreach (json_object_get(container, "Mounts"), i, mount) {
-                if (!cli_flag(mount, "RW"))
+                if (!json_flag(mount, "RW"))
                         continue;
                 if (site == takeover->site && is_copied(takeover, mount))
                         return true;
-                if (is_own && *cli_text(site, "machine") && find_in_place(site, mount, names))
+                if (is_own && *json_text(site, "machine") && find_in_place(site, mount, names))
                         return true;
                 if (is_own && folder_place(takeover, container, mount) &&
                     is_from_this_folder(takeover, site, container) &&
@@ -367,8 +368,8 @@ static int refuse_running(const Takeover *takeover, const json_t *site, const js
         size_t i;
 
         json_array_foreach (json_object_get(site, "containers"), i, container) {
-                const char *state = cli_text(container, "State"),
-                           *name = app_item(json_object_get(container, "Names"), 0);
+                const char *state = json_text(container, "State"),
+                           *name = json_item(json_object_get(container, "Names"), 0);
 
                 if (!str_equals(state, "running") && !str_equals(state, "paused") && !str_equals(state, "restarting"))
                         continue;
@@ -382,15 +383,15 @@ static int refuse_running(const Takeover *takeover, const json_t *site, const js
                 fleet_complain(takeover->app->group,
                                "these containers still run on %s, and use the data of the Compose project %s: %s. %s"
                                "them with \"docker compose -p %s stop\", and deploy again",
-                               place_of(site), cli_text(site, "project"), buffer_string(&running) ?: "",
-                               cli_flag(site, "isGone") ? "Start Docker, stop " : "Stop ", cli_text(site, "project"));
+                               place_of(site), json_text(site, "project"), buffer_string(&running) ?: "",
+                               json_flag(site, "isGone") ? "Start Docker, stop " : "Stop ", json_text(site, "project"));
                 return CLI_FAILED;
         }
         if (has_others)
                 fleet_complain(takeover->app->group,
                                "warning: the Compose project %s still runs on %s. What it writes does not reach the "
                                "application",
-                               cli_text(site, "project"), place_of(site));
+                               json_text(site, "project"), place_of(site));
         return 0;
 }
 
@@ -404,11 +405,11 @@ static int find_homes(Takeover *takeover, const json_t *names) {
         size_t i;
 
         json_object_foreach ((json_t *)names, name, value) {
-                const char *machine = volume_is_path(name) ? cli_text(takeover->site, "machine") : "";
+                const char *machine = volume_is_path(name) ? json_text(takeover->site, "machine") : "";
 
                 json_array_foreach (takeover->sites, i, site)
-                        if (!str_equals(cli_text(site, "name"), FORMER_DOCKER) && former_volume(site, name))
-                                machine = cli_text(site, "machine");
+                        if (!str_equals(json_text(site, "name"), FORMER_DOCKER) && former_volume(site, name))
+                                machine = json_text(site, "machine");
                 if (*machine && json_object_set_new(homes, name, json_string(machine)) < 0)
                         return app_out_of_memory(takeover->app);
                 if (!*machine && volume_is_path(name) && is_lacking(takeover, name))
@@ -438,7 +439,7 @@ static int check_targets(const Takeover *takeover, const json_t *names) {
                 }
                 json_array_foreach (takeover->sites, i, site) {
                         if (!is_wanted || is_filling(takeover, name) || !former_volume(site, name) ||
-                            str_equals(cli_text(site, "name"), FORMER_DOCKER))
+                            str_equals(json_text(site, "name"), FORMER_DOCKER))
                                 continue;
                         fleet_complain(takeover->app->group,
                                        "%s has files of a volume %s already. Nothing was changed: remove those with "
@@ -458,7 +459,7 @@ static int check_choice(const Takeover *takeover, const json_t *names) {
         if (!takeover->from || takeover->site || str_equals(takeover->from, "none"))
                 return 0;
         json_object_foreach (json_object_get(takeover->app->head, "renamed"), name, value)
-                if (!is_lacking(takeover, json_string_value(value) ?: ""))
+                if (!is_lacking(takeover, json_as_text(value)))
                         return 0;
         json_object_foreach ((json_t *)names, name, value)
                 if (!is_lacking(takeover, name))
@@ -475,14 +476,14 @@ static int check_closed(const Takeover *takeover, const json_t *work) {
         const AppName folder = app_folder_volume(takeover->app->name);
         const json_t *mounts = json_object_get(json_object_get(takeover->copies, folder.text), "mounts"), *value;
         const bool is_new = is_lacking(takeover, folder.text) && !str_equals(takeover->from ?: "", "none") &&
-                            !app_list_has(json_object_get(takeover->volumes, "removed"), folder.text);
+                            !json_has_text(json_object_get(takeover->volumes, "removed"), folder.text);
         const char *path;
 
         json_object_foreach (json_object_get(work, "closed"), path, value) {
                 bool is_covered = false;
 
                 for (size_t i = 0; i < json_array_size(mounts); i++)
-                        is_covered |= volume_contains(cli_text(json_array_get(mounts, i), "Target") +
+                        is_covered |= volume_contains(json_text(json_array_get(mounts, i), "Target") +
                                                               strlen(TRANSFER_PLACE "/"),
                                                       json_string_value(value));
                 if (is_covered)
@@ -518,18 +519,18 @@ int takeover_plan(Takeover *takeover) {
 static void print_copy(const char *name, const char *machine, const json_t *copy, const json_t *measured) {
         const json_t *mounts = json_object_get(copy, "mounts"), *mount;
         const json_t *usage =
-                json_object_get(former_volume(measured, cli_text(json_array_get(mounts, 0), "Source")), "UsageData");
+                json_object_get(former_volume(measured, json_text(json_array_get(mounts, 0), "Source")), "UsageData");
         _cleanup_buffer_ Buffer note = BUFFER_INIT;
         size_t i;
 
-        if (usage && app_number(usage, "Size") >= 0)
-                human_size((uint64_t)app_number(usage, "Size"), &note);
+        if (usage && json_int(usage, "Size") >= 0)
+                human_size((uint64_t)json_int(usage, "Size"), &note);
         json_array_foreach (mounts, i, mount) {
-                if (!str_equals(cli_text(mount, "Type"), "bind"))
+                if (!str_equals(json_text(mount, "Type"), "bind"))
                         continue;
-                (void)buffer_printf(&note, "%s%s", i > 0 ? ", " : "", cli_text(mount, "Source"));
+                (void)buffer_printf(&note, "%s%s", i > 0 ? ", " : "", json_text(mount, "Source"));
         }
-        printf("  %s (%s) becomes %s on %s\n", cli_text(copy, "what"),
+        printf("  %s (%s) becomes %s on %s\n", json_text(copy, "what"),
                buffer_length(&note) > 0 ? buffer_string(&note) : "size unknown", name,
                fleet_machine_label(machine).text);
 }
@@ -545,7 +546,7 @@ static int print_offer(const Takeover *takeover) {
         if (code != 0)
                 return code;
         printf("The Compose project %s has data on %s. It is copied, and the original stays as it is:\n",
-               cli_text(takeover->site, "project"), place_of(takeover->site));
+               json_text(takeover->site, "project"), place_of(takeover->site));
         cli_flush();
         (void)containers_request(engine, "GET", "/system/df?type=volume", NULL,
                                  &usage); /* the offer holds without sizes */
@@ -616,7 +617,8 @@ int takeover_copy(Takeover *takeover) {
         json_object_foreach (takeover->copies, name, copy) {
                 if (code != 0)
                         break;
-                printf("Copying %s to %s\n", cli_text(copy, "what"), fleet_machine_label(home_of(takeover, name)).text);
+                printf("Copying %s to %s\n", json_text(copy, "what"),
+                       fleet_machine_label(home_of(takeover, name)).text);
                 code = app_check_lock(app) ?: transfer_volume(app, takeover->site, copy, home_of(takeover, name));
         }
         code = code ?: former_look_again(app, takeover->site) ?: refuse_running(takeover, takeover->site, names);

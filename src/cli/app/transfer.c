@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/containers/human.h"
 #include "os/file.h"
@@ -80,7 +81,7 @@ static void tell(Flow *flow) {
                 return;
         flow->told = clock_monotonic();
         human_size(flow->bytes, &size);
-        printf("  %s: %s %s\n", cli_text(flow->copy, "what"), buffer_string(&size) ?: "",
+        printf("  %s: %s %s\n", json_text(flow->copy, "what"), buffer_string(&size) ?: "",
                flow->has_ended   ? "sent; writing the files"
                : flow->bytes > 0 ? "sent"
                                  : "sent; reading the files");
@@ -124,7 +125,7 @@ static int download(App *app, const json_t *site, const Holder *holder, Flow *fl
         while (!flow->has_ended)
                 (void)uv_run(&engine->loop, UV_RUN_ONCE);
         if (flow->error.text[0])
-                fleet_complain(app->group, "cannot read %s: %s", cli_text(flow->copy, "what"), flow->error.text);
+                fleet_complain(app->group, "cannot read %s: %s", json_text(flow->copy, "what"), flow->error.text);
         return flow->error.text[0] ? CLI_FAILED : 0;
 }
 
@@ -184,10 +185,10 @@ static int prepare(App *app, ContainersGroup *from, ContainersGroup *to, const j
                    const Holder holders[static 2]) {
         json_t *body = json_object_get(copy, "body");
         json_auto_t *mounts =
-                json_pack("[{s:s, s:s, s:s, s:{s:b}}]", "Type", "volume", "Source", cli_text(body, "Name"), "Target",
+                json_pack("[{s:s, s:s, s:s, s:{s:b}}]", "Type", "volume", "Source", json_text(body, "Name"), "Target",
                           TRANSFER_PLACE, "VolumeOptions", "NoCopy", true);
         _cleanup_cli_answer_ CliAnswer removed = {0}, created = {0};
-        const int code = containers_ask_about(to, "DELETE", "volumes", cli_text(body, "Name"), "", NULL, &removed);
+        const int code = containers_ask_about(to, "DELETE", "volumes", json_text(body, "Name"), "", NULL, &removed);
 
         if (code != 0 || removed.status == 409)
                 return code ?: containers_complain(to, &removed);

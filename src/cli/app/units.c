@@ -4,6 +4,7 @@
 
 #include "app/copying.h"
 #include "app/placement.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/fleet/names.h"
 
@@ -27,8 +28,8 @@ static int read_units(App *app, bool with_texts, bool *ret_has_new) {
                 app->foreign = json_object();
         }
         json_array_foreach (json_object_get(answer.json, "units"), i, entry) {
-                const char *name = cli_text(entry, "name");
-                const bool is_own = with_texts ? app_owns_unit(app->name, cli_text(entry, "text"))
+                const char *name = json_text(entry, "name");
+                const bool is_own = with_texts ? app_owns_unit(app->name, json_text(entry, "text"))
                                                : json_object_get(app->units, name) != NULL;
 
                 if (!is_own && !with_texts && !json_object_get(app->foreign, name)) {
@@ -40,7 +41,7 @@ static int read_units(App *app, bool with_texts, bool *ret_has_new) {
         }
         json_decref(app->units);
         app->units = take_ptr(units);
-        app->changes = app_number(answer.json, "changes");
+        app->changes = json_int(answer.json, "changes");
         return 0;
 }
 
@@ -96,11 +97,11 @@ void app_warn_if_away(const App *app) {
         const char *name;
 
         json_object_foreach (app->units, name, entry)
-                if (*cli_text(entry, "machine") && !cli_flag(entry, "present")) {
+                if (*json_text(entry, "machine") && !json_flag(entry, "present")) {
                         fleet_complain(
                                 app->group,
                                 "warning: %s is away. If it is only cut off, the services run there until it is back",
-                                cli_text(entry, "machine"));
+                                json_text(entry, "machine"));
                         return;
                 }
 }
@@ -122,9 +123,9 @@ int app_check_present(const App *app, const json_t *version, const StringList *o
         json_object_foreach (app->units, name, entry) {
                 const AppName service = app_service_of(app, name, NULL);
 
-                if (*cli_text(entry, "machine") && !cli_flag(entry, "present") && *cli_text(entry, "waiting") &&
+                if (*json_text(entry, "machine") && !json_flag(entry, "present") && *json_text(entry, "waiting") &&
                     (!only || string_list_contains(only, service.text)) && app_stays_with_data(version, service.text)) {
-                        fleet_complain(app->group, "nothing was changed: %s", cli_text(entry, "waiting"));
+                        fleet_complain(app->group, "nothing was changed: %s", json_text(entry, "waiting"));
                         return CLI_FAILED;
                 }
         }
@@ -132,8 +133,8 @@ int app_check_present(const App *app, const json_t *version, const StringList *o
 }
 
 const char *app_machine_of(const App *app, const char *service, unsigned number) {
-        return cli_text(json_object_get(app->units, app_unit_name(app->name, service, number, "service").text),
-                        "machine");
+        return json_text(json_object_get(app->units, app_unit_name(app->name, service, number, "service").text),
+                         "machine");
 }
 
 /* A job that has finished keeps its place, but nothing of it is there. */
@@ -143,8 +144,8 @@ int app_machines(const App *app, json_t *ids) {
 
         for (int with_jobs = 0; with_jobs <= 1 && json_array_size(ids) == 0; with_jobs++)
                 json_object_foreach (app->units, name, entry)
-                        if (*cli_text(entry, "machine") && (with_jobs || !cli_flag(entry, "done")) &&
-                            app_is_instance(app, name) && app_list_add(ids, cli_text(entry, "machine")) < 0)
+                        if (*json_text(entry, "machine") && (with_jobs || !json_flag(entry, "done")) &&
+                            app_is_instance(app, name) && app_list_add(ids, json_text(entry, "machine")) < 0)
                                 return -ENOMEM;
         return 0;
 }
@@ -154,7 +155,7 @@ void app_name_machines(const json_t *ids, Buffer *to) {
         _cleanup_string_list_ StringList names = {0};
 
         for (size_t i = 0; i < json_array_size(ids); i++)
-                (void)string_list_add(&names, fleet_machine_label(app_item(ids, i)).text);
+                (void)string_list_add(&names, fleet_machine_label(json_item(ids, i)).text);
         string_list_sort(&names);
         if (names.length > NAMED_MAX)
                 (void)buffer_printf(to, "%zu machines", names.length);
@@ -237,7 +238,7 @@ static int stop_some(App *app, json_t *left) {
                     (!is_stuck && json_object_get(needed, app_service_of(app, unit, NULL).text)))
                         continue;
                 /* The service of a timer is only loaded, so fleet would leave a run of it alone. */
-                if (str_equals(cli_text(json_object_get(app->units, unit), "desired"), "launched"))
+                if (str_equals(json_text(json_object_get(app->units, unit), "desired"), "launched"))
                         code = app_put_unit(app, unit, NULL, "loaded");
                 else if (!instance_has_stopped(json_object_get(app->units, unit)))
                         code = app_put_unit(app, unit, NULL, "inactive");

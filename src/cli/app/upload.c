@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
 #include "cli/fleet/names.h"
@@ -62,11 +63,11 @@ static int hash_tree(EVP_MD_CTX *hash, const char *path, Error *error) {
 
 int app_name_upload(const char *app, json_t *upload, Error *error) {
         EVP_MD_CTX *hash = EVP_MD_CTX_new();
-        const char *to = app_text(upload, "to");
+        const char *to = json_text(upload, "to");
         unsigned char bytes[EVP_MAX_MD_SIZE] = {0};
         char digest[APP_DIGEST_TEXT];
         int r = hash && EVP_DigestInit(hash, EVP_sha256()) == 1 && EVP_DigestUpdate(hash, to, strlen(to) + 1) == 1
-                        ? hash_tree(hash, app_text(upload, "source"), error)
+                        ? hash_tree(hash, json_text(upload, "source"), error)
                         : -ENOMEM;
 
         if (r == 0)
@@ -104,7 +105,7 @@ int app_copy_to_volume(App *app, ContainersGroup *engine, const json_t *image, c
                        const char *name) {
         json_auto_t *body =
                 json_pack("{s:s, s:[s], s:{s:s}, s:{s:s, s:[{s:s, s:s, s:s, s:{s:b, s:{s:s}}}]}}", "Image",
-                          app_text(image, "use"), "Cmd", "true", "Labels", APPLICATION_LABEL, app->name, "HostConfig",
+                          json_text(image, "use"), "Cmd", "true", "Labels", APPLICATION_LABEL, app->name, "HostConfig",
                           "NetworkMode", "none", "Mounts", "Type", "volume", "Source", volume, "Target", "/.upload",
                           "VolumeOptions", "NoCopy", true, "Labels", APPLICATION_LABEL, app->name);
         _cleanup_cli_answer_ CliAnswer created = {0}, answer = {0};
@@ -114,9 +115,10 @@ int app_copy_to_volume(App *app, ContainersGroup *engine, const json_t *image, c
         code = code ?: containers_request(engine, "POST", "/containers/create", body, &created);
         if (code != 0)
                 return code;
-        target = containers_target("containers", cli_text(created.json, "Id"), "/archive?path=/.upload");
+        target = containers_target("containers", json_text(created.json, "Id"), "/archive?path=/.upload");
         code = target ? send_packed(engine, target, source, name) : app_out_of_memory(app);
-        return containers_ask_about(engine, "DELETE", "containers", cli_text(created.json, "Id"), "?v=1", NULL, &answer)
+        return containers_ask_about(engine, "DELETE", "containers", json_text(created.json, "Id"), "?v=1", NULL,
+                                    &answer)
                        ?: code;
 }
 
@@ -124,11 +126,11 @@ int app_copy_to_volume(App *app, ContainersGroup *engine, const json_t *image, c
 static int send_one(App *app, ContainersGroup *engine, const json_t *image, const json_t *upload) {
         _cleanup_close_ int empty = memfd_create("complete", MFD_CLOEXEC);
         _cleanup_free_ char *mark = str_printf("/proc/self/fd/%d", empty);
-        const char *volume = app_text(upload, "incoming");
+        const char *volume = json_text(upload, "incoming");
 
         if (empty < 0 || !mark)
                 return app_out_of_memory(app);
-        return app_copy_to_volume(app, engine, image, volume, app_text(upload, "source"), "files")
+        return app_copy_to_volume(app, engine, image, volume, json_text(upload, "source"), "files")
                        ?: app_copy_to_volume(app, engine, image, volume, mark, "complete");
 }
 
@@ -140,14 +142,14 @@ int app_upload(App *app, const char *machine, const json_t *record, const json_t
         json_array_foreach (json_object_get(work, "uploads"), i, upload) {
                 int code;
 
-                if (app_list_has(sent, app_text(upload, "incoming")))
+                if (json_has_text(sent, json_text(upload, "incoming")))
                         continue;
                 code = engine ? 0 : app_engine_open(app->group, machine, &engine);
                 if (code != 0)
                         return code;
-                printf("  sending %s to %s\n", app_text(upload, "source"), fleet_machine_label(machine).text);
+                printf("  sending %s to %s\n", json_text(upload, "source"), fleet_machine_label(machine).text);
                 code = send_one(app, engine, json_object_get(record, "image"), upload);
-                if (code != 0 || app_list_add(sent, app_text(upload, "incoming")) < 0)
+                if (code != 0 || app_list_add(sent, json_text(upload, "incoming")) < 0)
                         return code ?: app_out_of_memory(app);
         }
         return 0;

@@ -1,4 +1,5 @@
 /* "faering app versions", "diff" and "rollback". */
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
@@ -29,8 +30,8 @@ static int compare_versions(App *app, const json_t *from, const json_t *to, bool
 }
 
 static int read_previous(App *app, const json_t *version, json_t **ret) {
-        return app_keeps_version(app, app_number(version, "previous"))
-                       ? app_read_version(app, app_number(version, "previous"), ret)
+        return app_keeps_version(app, json_int(version, "previous"))
+                       ? app_read_version(app, json_int(version, "previous"), ret)
                        : 0;
 }
 
@@ -48,11 +49,11 @@ static int add_version(App *app, json_int_t number, json_t *rows) {
         json_object_foreach (changes, service, value)
                 (void)app_list_add(names, service);
         return json_array_append_new(rows, json_pack("{s:I, s:s, s:I, s:s, s:I, s:O}", "version", number, "state",
-                                                     number == app_number(app->head, "current")   ? "current"
-                                                     : number == app_number(app->head, "pending") ? "pending"
-                                                                                                  : "",
-                                                     "time", app_number(version, "time"), "by", app_text(version, "by"),
-                                                     "previous", app_number(version, "previous"), "changed", names)) < 0
+                                                     number == json_int(app->head, "current")   ? "current"
+                                                     : number == json_int(app->head, "pending") ? "pending"
+                                                                                                : "",
+                                                     "time", json_int(version, "time"), "by", json_text(version, "by"),
+                                                     "previous", json_int(version, "previous"), "changed", names)) < 0
                        ? app_out_of_memory(app)
                        : 0;
 }
@@ -70,8 +71,8 @@ int app_verb_versions(void *group, int argc, char **argv) {
 
         for (size_t i = 0; code == 0 && i < json_array_size(numbers); i++)
                 code = add_version(&app, json_integer_value(json_array_get(numbers, i)), rows);
-        if (code == 0 && app.pending && !app_keeps_version(&app, app_number(app.pending, "number")))
-                code = add_version(&app, app_number(app.pending, "number"), rows);
+        if (code == 0 && app.pending && !app_keeps_version(&app, json_int(app.pending, "number")))
+                code = add_version(&app, json_int(app.pending, "number"), rows);
         return code != 0 ? max_of(code, 0) : app_print_rows(rows, as_json, columns);
 }
 
@@ -108,14 +109,14 @@ int app_verb_diff(void *group, int argc, char **argv) {
         if (code != 0 || as_json)
                 return code ?: app_print_rows(changes, true, NULL);
         if (from)
-                printf("From version %lld to %lld%s\n", (long long)app_number(from, "number"),
-                       (long long)app_number(to, "number"),
+                printf("From version %lld to %lld%s\n", (long long)json_int(from, "number"),
+                       (long long)json_int(to, "number"),
                        json_object_size(changes) > 0 ? ":" : ", nothing has changed.");
         else
-                printf("Version %lld has no earlier one that is kept:\n", (long long)app_number(to, "number"));
+                printf("Version %lld has no earlier one that is kept:\n", (long long)json_int(to, "number"));
         json_object_foreach (changes, service, phrases)
                 for (size_t i = 0; i < json_array_size(phrases); i++)
-                        printf("  %s: %s\n", service, app_item(phrases, i));
+                        printf("  %s: %s\n", service, json_item(phrases, i));
         return CLI_OK;
 }
 
@@ -126,17 +127,17 @@ static int choose_target(App *app, const char *named, json_t **ret) {
         if (named)
                 code = read_named(app, named, ret);
         else if (app->pending && app->current)
-                *ret = json_incref(app_keeps_version(app, app_number(app->pending, "number")) ? app->pending
-                                                                                              : app->current);
+                *ret = json_incref(app_keeps_version(app, json_int(app->pending, "number")) ? app->pending
+                                                                                            : app->current);
         else if (app->current)
                 code = read_previous(app, app->current, ret);
         if (code != 0)
                 return code;
-        if (*ret && app_number(*ret, "number") == app_number(app->current, "number")) {
+        if (*ret && json_int(*ret, "number") == json_int(app->current, "number")) {
                 json_decref(*ret);
                 *ret = json_incref(app->current);
         }
-        if (*ret && app_keeps_version(app, app_number(*ret, "number")))
+        if (*ret && app_keeps_version(app, json_int(*ret, "number")))
                 return 0;
         fleet_complain(app->group,
                        "%s has no %s version that has run; \"faering app versions %s\" lists those that are kept",
@@ -173,11 +174,11 @@ int app_verb_rollback(void *group, int argc, char **argv) {
 
                 if (changes || version != app.current || app.pending)
                         dry_run_say(&run, "%s would run version %lld", app.name,
-                                    (long long)app_number(version, "number"));
+                                    (long long)json_int(version, "number"));
                 dry_run_end(&run);
                 return no_copy ? 0 : app_preview_copy(&app, version);
         }
-        question = str_printf("Go back to version %lld?", (long long)app_number(version, "number"));
+        question = str_printf("Go back to version %lld?", (long long)json_int(version, "number"));
         if (!question || (changes && cli_ask(question, change.yes, &error) < 0)) {
                 fleet_complain(group, "%s", error.text);
                 return CLI_FAILED;

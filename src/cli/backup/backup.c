@@ -4,6 +4,7 @@
 
 #include "backup/contents.h"
 #include "backup/sealed.h"
+#include "base/json.h"
 #include "cli/backup/backup.h"
 #include "cli/backup/record.h"
 #include "cli/backup/target.h"
@@ -104,7 +105,7 @@ static int describe_voter(Backup *backup, Error *error) {
         head->authority = strdup(json_text(answer, "authority"));
         head->authority_key = strdup(json_text(answer, "authorityKey"));
         head->files_keys = strdup(json_text(answer, "filesKeys"));
-        backup->is_renewing = json_is_true(json_object_get(answer, "renewing"));
+        backup->is_renewing = json_flag(answer, "renewing");
         backup->without_key = !*json_text(answer, "authorityKey");
         return head->cluster && head->machine && head->authority && head->authority_key ? 0 : -ENOMEM;
 }

@@ -3,14 +3,14 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/rules/keys.h"
-#include "cluster/rules/text.h"
 
 enum { RECORD_VERSION = 1 };
 
 int backup_record_parse(const char *text, json_t **ret, Error *error) {
         json_auto_t *record = json_loads(text, 0, NULL);
-        const json_int_t time = json_integer_value(json_object_get(record, "time"));
+        const json_int_t time = json_int(record, "time");
 
         if (json_count(record, "version") > RECORD_VERSION)
                 return error_set(error, -ENOTSUP,

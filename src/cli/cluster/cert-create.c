@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "base/json.h"
 #include "cli/cluster/cluster.h"
 #include "cluster/clients.h"
 #include "os/file.h"

@@ -1,6 +1,7 @@
 /* leave and remove: a machine stops belonging to its cluster. */
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cli/cluster/assemble.h"
 #include "cli/cluster/cluster.h"
 #include "cli/cluster/files-key.h"
@@ -21,7 +22,7 @@ static void end_network(ClusterGroup *group) {
         if (url_parse(ENGINE_SOCKET, 0, &engine, NULL) == 0 &&
             cli_request(&group->loop, group->http, &spec, &answer, NULL) == 0 && answer.status >= 500)
                 cli_complain(group->program, "the cluster network stays on this machine: %s",
-                             cli_text(answer.json, "message"));
+                             json_text(answer.json, "message"));
 }
 
 int cluster_verb_leave(void *userdata, int argc, char **argv) {

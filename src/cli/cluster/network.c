@@ -1,6 +1,7 @@
 /* network: shows and changes the settings of the cluster network. Unlike the other verbs of this group, it talks to fleet. */
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cli/cluster/cluster.h"
 #include "cli/confirm.h"
 #include "cli/fleet/fleet.h"
@@ -25,7 +26,7 @@ static int ask(FleetGroup *group, const json_t *change, CliAnswer *answer) {
                 return code;
         fleet_complain(group, "%s",
                        answer->status == 404 ? "this machine's fleet has no cluster network: upgrade it"
-                                             : cli_text(json_object_get(answer->json, "error"), "message"));
+                                             : json_text(json_object_get(answer->json, "error"), "message"));
         return CLI_FAILED;
 }
 
@@ -36,19 +37,19 @@ static void add_machine(Table *table, const json_t *machine) {
         if (json_array_size(blocks) == 0)
                 return;
         for (size_t i = 0; i < json_array_size(blocks); i++)
-                (void)buffer_printf(&text, "%s%s", i ? "," : "", json_string_value(json_array_get(blocks, i)) ?: "");
-        (void)table_add(table, cli_text(machine, *cli_text(machine, "hostname") ? "hostname" : "id"));
+                (void)buffer_printf(&text, "%s%s", i ? "," : "", json_item(blocks, i));
+        (void)table_add(table, json_text(machine, *json_text(machine, "hostname") ? "hostname" : "id"));
         (void)table_add(table, buffer_string(&text) ?: "");
-        (void)table_add(table, !cli_flag(machine, "present")    ? "away"
-                               : !cli_flag(machine, "able")     ? "runs an older release"
-                               : *cli_text(machine, "problem")  ? cli_text(machine, "problem")
-                               : !*cli_text(machine, "address") ? "starting"
-                                                                : "ready");
+        (void)table_add(table, !json_flag(machine, "present")    ? "away"
+                               : !json_flag(machine, "able")     ? "runs an older release"
+                               : *json_text(machine, "problem")  ? json_text(machine, "problem")
+                               : !*json_text(machine, "address") ? "starting"
+                                                                 : "ready");
 }
 
 static int compare_names(const void *a, const void *b) {
-        return strverscmp(cli_text(*(const json_t *const *)a, "hostname"),
-                          cli_text(*(const json_t *const *)b, "hostname"));
+        return strverscmp(json_text(*(const json_t *const *)a, "hostname"),
+                          json_text(*(const json_t *const *)b, "hostname"));
 }
 
 static void add_machines(Table *table, const json_t *machines) {
@@ -68,13 +69,13 @@ static void print_network(const json_t *network) {
         static const char *const headings[] = {"MACHINE", "ADDRESSES", "STATE"};
         _cleanup_table_ Table table = {0};
 
-        if (*cli_text(network, "problem")) {
-                printf("The settings are not known: %s.\n", cli_text(network, "problem"));
+        if (*json_text(network, "problem")) {
+                printf("The settings are not known: %s.\n", json_text(network, "problem"));
                 return;
         }
-        printf("Range %s, UDP port %lld, MTU %lld\n", cli_text(network, "range"), cli_number(network, "port"),
-               cli_number(network, "mtu"));
-        if (cli_number(network, "blocks") == 0) {
+        printf("Range %s, UDP port %lld, MTU %lld\n", json_text(network, "range"), json_int(network, "port"),
+               json_int(network, "mtu"));
+        if (json_int(network, "blocks") == 0) {
                 printf("No unit uses the cluster network yet.\n");
                 return;
         }
@@ -98,13 +99,13 @@ static json_t *to_value(const char *text) {
 static int confirm_change(const json_t *network, const NetworkOptions *options, Error *error) {
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
 
-        if (options->range && !str_equals(options->range, cli_text(network, "range")) &&
-            cli_number(network, "units") > 0)
+        if (options->range && !str_equals(options->range, json_text(network, "range")) &&
+            json_int(network, "units") > 0)
                 (void)buffer_printf(&facts,
                                     "All containers of the cluster network get new addresses, so fleet starts "
                                     "their units again, all at once. There are %lld such units. ",
-                                    cli_number(network, "units"));
-        if (options->port && cli_number(network, "units") > 0)
+                                    json_int(network, "units"));
+        if (options->port && json_int(network, "units") > 0)
                 (void)buffer_printf(&facts, "UDP port %.20s must be open between all machines. ", options->port);
         if (buffer_length(&facts) == 0)
                 return 0;

@@ -1,6 +1,7 @@
 /* secure: lists the clients without a certificate, and closes the cluster to them. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/cluster/cluster.h"
 #include "cli/table.h"
 #include "cluster/rules/conversion.h"
@@ -35,8 +36,8 @@ static int ask(ClusterGroup *group, const Url *url, const char *method, const ch
                               "this member runs an earlier version, which guards nothing: update it first");
         else
                 r = error_set(error, -EACCES, "%s",
-                              *cli_text(ret->json, "message") ? cli_text(ret->json, "message")
-                                                              : "the answer is invalid");
+                              *json_text(ret->json, "message") ? json_text(ret->json, "message")
+                                                               : "the answer is invalid");
         cli_answer_deinit(ret);
         return r;
 }
@@ -66,12 +67,11 @@ static void add_visitors(Table *table, const char *member, const json_t *guard) 
         json_array_foreach (visitors, i, visitor) {
                 char count[24];
 
-                (void)snprintf(count, sizeof(count), "%" JSON_INTEGER_FORMAT,
-                               json_integer_value(json_object_get(visitor, "count")));
-                (void)table_add(table, cli_text(visitor, "address"));
-                (void)table_add(table, cli_text(visitor, "key"));
+                (void)snprintf(count, sizeof(count), "%" JSON_INTEGER_FORMAT, json_int(visitor, "count"));
+                (void)table_add(table, json_text(visitor, "address"));
+                (void)table_add(table, json_text(visitor, "key"));
                 (void)table_add(table, count);
-                (void)table_add(table, cli_text(visitor, "last"));
+                (void)table_add(table, json_text(visitor, "last"));
                 (void)table_add(table, member);
         }
 }
@@ -89,17 +89,17 @@ static int collect(ClusterGroup *group, const Url *store, Table *table) {
                 return 1;
         }
         json_array_foreach (json_object_get(members.json, "members"), i, member) {
-                const char *text = json_string_value(json_array_get(json_object_get(member, "clientURLs"), 0)) ?: "";
+                const char *text = json_item(json_object_get(member, "clientURLs"), 0);
                 _cleanup_cli_answer_ CliAnswer guard = {0};
                 Url url;
 
                 if (url_parse(text, 2379, &url, &error) >= 0 &&
                     ask(group, &url, "GET", "/faering/v1/guard", NULL, &guard, &error) >= 0) {
-                        add_visitors(table, cli_text(member, "name"), guard.json);
+                        add_visitors(table, json_text(member, "name"), guard.json);
                         continue;
                 }
                 cli_complain(group->program, "secure: member %s (%s) does not list its clients: %s",
-                             cli_text(member, "name"), text, error.text);
+                             json_text(member, "name"), text, error.text);
                 silent++;
         }
         return silent;
@@ -170,7 +170,7 @@ static int look_and_close(ClusterGroup *group, bool convert, bool finish, Error 
         r = find_store(group, &store, &guard, error);
         if (r < 0)
                 return r;
-        mode = cli_text(guard.json, "mode");
+        mode = json_text(guard.json, "mode");
         printf("The cluster is %s.\n", describe(mode));
         cli_flush();
         /* --finish may have been cut short after its last change but one */

@@ -1,5 +1,6 @@
 /* docker build */
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/containers/build-context.h"
 #include "cli/containers/credentials.h"
 #include "cli/containers/docker-config.h"
@@ -133,8 +134,8 @@ static void format_target(BuildFlags *flags, const char *dockerfile, const char 
 
 /* Without a source, the ID names a variable or else a file. */
 static int read_secret(json_t *secret, Buffer *contents, Error *error) {
-        const char *id = cli_text(secret, "id"), *type = cli_text(secret, "type"), *source = cli_text(secret, "src");
-        const char *variable = cli_text(secret, "env"), *name = source[0] ? source : id;
+        const char *id = json_text(secret, "id"), *type = json_text(secret, "type"), *source = json_text(secret, "src");
+        const char *variable = json_text(secret, "env"), *name = source[0] ? source : id;
 
         if (!id[0] || (type[0] && !str_equals(type, "file") && !str_equals(type, "env")))
                 return error_set(error, -EINVAL, "expected id=ID[,src=FILE|,env=VARIABLE]");
@@ -160,7 +161,7 @@ static int add_secrets(const StringList *secrets, Buffer *headers, Error *error)
                 if (total > SECRETS_MAX)
                         return error_set(error, -EFBIG, "the secrets exceed %d KiB in total", SECRETS_MAX / 1024);
                 (void)buffer_append_string(headers, i == 0 ? "X-Faering-Secrets: " : "&");
-                (void)url_encode(headers, URL_SEGMENT, slice_from(cli_text(secret, "id")));
+                (void)url_encode(headers, URL_SEGMENT, slice_from(json_text(secret, "id")));
                 (void)buffer_append_byte(headers, '=');
                 (void)encode_base64(headers, BASE64_URL, buffer_data(&contents), buffer_length(&contents));
         }

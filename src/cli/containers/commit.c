@@ -1,6 +1,7 @@
 /* commit, update: an image of a container's changes; other limits for one that is there. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/containers/containers.h"
 
 /* ---- commit ---- */
@@ -63,7 +64,7 @@ int containers_verb_commit(void *userdata, int argc, char **argv) {
                                       : CLI_FAILED;
         json_decref(body);
         if (code == CLI_OK)
-                printf("%s\n", cli_text(answer.json, "Id"));
+                printf("%s\n", json_text(answer.json, "Id"));
         return code;
 }
 

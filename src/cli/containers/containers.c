@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/unit-clients.h"
 #include "base/version.h"
 
@@ -151,7 +152,7 @@ int containers_ask(ContainersGroup *group, const char *method, const char *targe
 }
 
 int containers_complain(const ContainersGroup *group, const CliAnswer *answer) {
-        const char *message = cli_text(answer->json, "message");
+        const char *message = json_text(answer->json, "message");
 
         cli_complain(group->program, "Error response from daemon: %s", *message ? message : answer->body ?: "");
         return CLI_FAILED;

@@ -1,5 +1,6 @@
 #pragma once
 /* What the verbs of `faering containers` (and docker) share: the engine's address, requests, how things are shown. */
+#include "base/json.h"
 #include "cli/request.h"
 #include "cli/table.h"
 #include "cli/verb.h"
@@ -109,7 +110,7 @@ int containers_pull(ContainersGroup *group, const char *name, const char *platfo
 
 /* A label of a container, network or volume, as listed or as inspected; "" when it has none of that name. Borrowed. */
 static inline const char *containers_label(const json_t *thing, const char *label) {
-        return cli_text(json_object_get(json_object_get(thing, "Config") ?: thing, "Labels"), label);
+        return json_text(json_object_get(json_object_get(thing, "Config") ?: thing, "Labels"), label);
 }
 
 int containers_verb_attach(void *group, int argc, char **argv);

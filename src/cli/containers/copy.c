@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/containers/containers.h"
 
 enum { BLOCK = 65536 };
@@ -101,8 +102,8 @@ static void on_status_head(HttpCall *call) {
                 return;
         found = json_loads(buffer_string(&text) ?: "", 0, NULL);
         status->exists = true;
-        status->is_folder = json_integer_value(json_object_get(found, "mode")) & GO_MODE_DIRECTORY;
-        (void)snprintf(status->link, sizeof(status->link), "%s", cli_text(found, "linkTarget"));
+        status->is_folder = json_int(found, "mode") & GO_MODE_DIRECTORY;
+        (void)snprintf(status->link, sizeof(status->link), "%s", json_text(found, "linkTarget"));
 }
 
 static void on_status_done(HttpCall *call, int r, const Error *error) {

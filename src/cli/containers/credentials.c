@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/containers/credential-helper.h"
 #include "cli/containers/docker-config.h"
 #include "cli/request.h"
@@ -16,7 +17,7 @@
 static int get_from_helper(const char *helper, const char *registry, json_t **ret, Error *error) {
         json_auto_t *found = NULL;
         int r = credential_helper_ask(helper, "get", registry, &found, error);
-        const char *user = cli_text(found, "Username"), *secret = cli_text(found, "Secret");
+        const char *user = json_text(found, "Username"), *secret = json_text(found, "Secret");
 
         if (r < 0)
                 return r;

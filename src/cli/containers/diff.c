@@ -1,6 +1,7 @@
 /* diff, export, top, history: what a container has changed, its files, its processes; the steps of an image. */
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/human.h"
 #include "cli/containers/show.h"
@@ -36,10 +37,10 @@ int containers_verb_diff(void *userdata, int argc, char **argv) {
                 return code;
         code = get(userdata, "containers", names.items[0], "/changes", &answer);
         json_array_foreach (answer.json, i, change) {
-                json_int_t kind = json_integer_value(json_object_get(change, "Kind"));
+                json_int_t kind = json_int(change, "Kind");
 
                 printf("%c %s\n", kind >= 0 && kind < (json_int_t)strlen(kinds) ? kinds[kind] : '?',
-                       cli_text(change, "Path"));
+                       json_text(change, "Path"));
         }
         return code;
 }
@@ -97,10 +98,10 @@ int containers_verb_top(void *userdata, int argc, char **argv) {
         table_init(&table, json_array_size(titles));
         table.least = TOP_WIDTH;
         json_array_foreach (titles, i, cell)
-                (void)table_add(&table, json_string_value(cell) ?: "");
+                (void)table_add(&table, json_as_text(cell));
         json_array_foreach (json_object_get(answer.json, "Processes"), i, row)
                 for (k = 0; k < json_array_size(titles); k++)
-                        (void)table_add(&table, json_string_value(json_array_get(row, k)) ?: "");
+                        (void)table_add(&table, json_item(row, k));
         table_print(&table, TABLE_WIDE, true);
         return CLI_OK;
 }
@@ -110,12 +111,10 @@ int containers_verb_top(void *userdata, int argc, char **argv) {
 enum { CREATED_BY_SHOWN = 45, ID_SHOWN = 12 };
 
 static json_t *step_fields(const json_t *step, bool whole, bool human) {
-        const WallUsec created =
-                               (WallUsec)json_integer_value(json_object_get(step, "Created")) * (WallUsec)USEC_PER_SEC,
-                       now = clock_wall();
-        const char *id = cli_text(step, "Id"), *by = cli_text(step, "CreatedBy");
+        const WallUsec created = (WallUsec)json_int(step, "Created") * (WallUsec)USEC_PER_SEC, now = clock_wall();
+        const char *id = json_text(step, "Id"), *by = json_text(step, "CreatedBy");
         _cleanup_buffer_ Buffer since = BUFFER_INIT, size = BUFFER_INIT, command = BUFFER_INIT;
-        const json_int_t bytes = json_integer_value(json_object_get(step, "Size"));
+        const json_int_t bytes = json_int(step, "Size");
 
         if (!whole && str_starts_with(id, "sha256:"))
                 id += strlen("sha256:");
@@ -129,7 +128,7 @@ static json_t *step_fields(const json_t *step, bool whole, bool human) {
         return json_pack("{s:s#, s:s, s:s, s:s, s:s}", "ID", id,
                          whole ? (int)strlen(id) : (int)min_of(strlen(id), (size_t)ID_SHOWN), "CreatedSince",
                          buffer_string(&since) ?: "", "CreatedBy", buffer_string(&command) ?: "", "Size",
-                         buffer_string(&size) ?: "", "Comment", cli_text(step, "Comment"));
+                         buffer_string(&size) ?: "", "Comment", json_text(step, "Comment"));
 }
 
 int containers_verb_history(void *userdata, int argc, char **argv) {

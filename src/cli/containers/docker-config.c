@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "os/file.h"
 
 /* ---- the file ---- */
@@ -92,7 +93,7 @@ static json_t *find_field(const json_t *object, const char *name) {
 }
 
 static const char *find_text(const json_t *object, const char *name) {
-        return json_string_value(find_field(object, name)) ?: "";
+        return json_as_text(find_field(object, name));
 }
 
 static Slice key_of(const char *address) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/show.h"
 
@@ -23,7 +24,7 @@ typedef struct Events {
 /* "container die 0123… (exitCode=0, image=busybox, name=web)" after the time */
 static void print_event(const json_t *event) {
         const json_t *actor = json_object_get(event, "Actor");
-        const int64_t at = json_integer_value(json_object_get(event, "timeNano"));
+        const int64_t at = json_int(event, "timeNano");
         const time_t seconds = (time_t)(at / 1000000000);
         json_auto_t *attributes = containers_sort(json_object_get(actor, "Attributes"));
         const char *key, *separator = " (";
@@ -39,10 +40,10 @@ static void print_event(const json_t *event) {
                 (void)snprintf(zone, sizeof(zone), "Z");
         else if (strlen(zone) == 5) /* "+0100" */
                 (void)snprintf(zone + 3, sizeof(zone) - 3, ":%02ld", labs(tm.tm_gmtoff) / 60 % 60);
-        printf("%s.%09lld%s %s %s %s", text, (long long)(at % 1000000000), zone, cli_text(event, "Type"),
-               cli_text(event, "Action"), cli_text(actor, "ID"));
+        printf("%s.%09lld%s %s %s %s", text, (long long)(at % 1000000000), zone, json_text(event, "Type"),
+               json_text(event, "Action"), json_text(actor, "ID"));
         json_object_foreach (attributes, key, value) {
-                printf("%s%s=%s", separator, key, json_string_value(value) ?: "");
+                printf("%s%s=%s", separator, key, json_as_text(value));
                 separator = ", ";
         }
         printf("%s\n", separator[0] == ',' ? ")" : "");

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "base/version.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/human.h"
@@ -16,7 +17,7 @@ static const Column columns[] = {{"Repository", "REPOSITORY", false}, {"Tag", "T
 
 static json_t *fields(const json_t *image, const char *name, bool whole) {
         _cleanup_buffer_ Buffer created = BUFFER_INIT, size = BUFFER_INIT;
-        const char *id = cli_text(image, "Id"), *colon = strrchr(name, ':'),
+        const char *id = json_text(image, "Id"), *colon = strrchr(name, ':'),
                    *digest = json_string_value(json_array_get(json_object_get(image, "RepoDigests"), 0)) ?: "";
         const WallUsec at = (WallUsec)json_integer_value(json_object_get(image, "Created")) * (WallUsec)USEC_PER_SEC, now = clock_wall();
         const time_t seconds = (time_t)(at / (WallUsec)USEC_PER_SEC);
@@ -99,7 +100,7 @@ int containers_verb_images(void *userdata, int argc, char **argv) {
                 printf("%s\n", answer.body);
         } else if (quiet) {
                 json_array_foreach(answer.json, i, image)
-                        printf(whole ? "%s\n" : "%.12s\n", cli_text(image, "Id") + (whole ? 0 : strlen("sha256:")));
+                        printf(whole ? "%s\n" : "%.12s\n", json_text(image, "Id") + (whole ? 0 : strlen("sha256:")));
         } else {
                 return print_images(group, answer.json, format, whole, !no_header, digests);
         }
@@ -130,11 +131,11 @@ int containers_verb_tag(void *userdata, int argc, char **argv) {
         target = text ? containers_target("images", arguments.items[0], text) : NULL;
         if (!target || containers_ask(group, "POST", target, NULL, &answer, &error) < 0)
                 return containers_complain_unreachable(group, &error);
-        if (!str_starts_with(cli_text(answer.json, "message"), "invalid reference format"))
+        if (!str_starts_with(json_text(answer.json, "message"), "invalid reference format"))
                 return answer.status < 400 ? CLI_OK : containers_complain(group, &answer);
         cli_complain(group->program, "Error parsing reference: \"%s\" is not a valid repository/tag: %s",
-                     arguments.items[strstr(cli_text(answer.json, "message"), arguments.items[0]) ? 0 : 1],
-                     cli_text(answer.json, "message"));
+                     arguments.items[strstr(json_text(answer.json, "message"), arguments.items[0]) ? 0 : 1],
+                     json_text(answer.json, "message"));
         return CLI_FAILED;
 }
 
@@ -209,12 +210,12 @@ int containers_verb_version(void *userdata, int argc, char **argv) {
         if (code == 0)
                 printf("\nServer:\n Version:      %s\n API version:  %s (minimum %s)\n OS/Arch:      %s/%s\n Kernel:   "
                        "    %s\n",
-                       cli_text(answer.json, "Version"), cli_text(answer.json, "ApiVersion"),
-                       cli_text(answer.json, "MinAPIVersion"), cli_text(answer.json, "Os"),
-                       cli_text(answer.json, "Arch"), cli_text(answer.json, "KernelVersion"));
+                       json_text(answer.json, "Version"), json_text(answer.json, "ApiVersion"),
+                       json_text(answer.json, "MinAPIVersion"), json_text(answer.json, "Os"),
+                       json_text(answer.json, "Arch"), json_text(answer.json, "KernelVersion"));
         json_array_foreach (json_object_get(answer.json, "Components"), at, component)
-                if (str_equals(cli_text(component, "Name"), "Faering"))
-                        printf(" Faering:      %s\n", cli_text(component, "Version"));
+                if (str_equals(json_text(component, "Name"), "Faering"))
+                        printf(" Faering:      %s\n", json_text(component, "Version"));
         return code;
 }
 
@@ -253,7 +254,7 @@ int containers_verb_info(void *userdata, int argc, char **argv) {
                 printf("%-18s %lld\n", numbers[i],
                        (long long)json_integer_value(json_object_get(answer.json, numbers[i])));
         for (size_t i = 0; i < ARRAY_SIZE(texts); i++)
-                printf("%-18s %s\n", texts[i], cli_text(answer.json, texts[i]));
+                printf("%-18s %s\n", texts[i], json_text(answer.json, texts[i]));
         cli_flush();
         for (size_t i = 0; i < json_array_size(json_object_get(answer.json, "Warnings")); i++)
                 (void)fprintf(stderr, "%s\n", json_string_value(json_array_get(json_object_get(answer.json, "Warnings"), i)) ?: "");

@@ -6,6 +6,7 @@
 
 #include "app/names.h"
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "cli/containers/seed.h"
 
 typedef struct Making {
@@ -35,14 +36,14 @@ static int out_of_memory(const Making *making) {
 /* The tag keeps the image from being pruned, and lets a later deploy collect it. */
 static int provide_image(Making *making) {
         const json_t *image = json_object_get(making->plan, "image");
-        const char *use = app_text(making->body, "Image"), *tag = app_text(image, "tag");
-        const char *platform = *app_text(image, "platform") ? app_text(image, "platform") : NULL;
+        const char *use = json_text(making->body, "Image"), *tag = json_text(image, "tag");
+        const char *platform = *json_text(image, "platform") ? json_text(image, "platform") : NULL;
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int code = action ? containers_ask_about(making->group, "GET", "images", use, "/json", NULL, &answer)
                           : out_of_memory(making);
 
-        if (code != 0 || app_list_has(json_object_get(answer.json, "RepoTags"), tag))
+        if (code != 0 || json_has_text(json_object_get(answer.json, "RepoTags"), tag))
                 return code;
         if (answer.status == 404) {
                 (void)fprintf(stderr, "Unable to find image '%s' locally\n", use);
@@ -86,7 +87,7 @@ static bool has_options(const json_t *volume, const json_t *wanted) {
 }
 
 static int provide_volumes(Making *making) {
-        const char *folder = app_text(making->plan, "folder");
+        const char *folder = json_text(making->plan, "folder");
         json_auto_t *own = json_pack("{s:s, s:{s:s}}", "Name", folder, "Labels", APPLICATION_LABEL, making->app);
         _cleanup_cli_answer_ CliAnswer answer = {0};
         json_t *volume;
@@ -103,7 +104,7 @@ static int provide_volumes(Making *making) {
                         cli_complain(making->group->program,
                                      "the volume %s exists with other driver_opts, which cannot be changed. Give it "
                                      "another name in the Compose file",
-                                     app_text(volume, "Name"));
+                                     json_text(volume, "Name"));
                         return CLI_FAILED;
                 }
         }
@@ -112,14 +113,14 @@ static int provide_volumes(Making *making) {
         code = containers_ask_about(making->group, "POST", "volumes", "create", "", own, &answer);
         if (code != 0)
                 return code;
-        making->folder = strdup(cli_text(answer.json, "Mountpoint"));
+        making->folder = strdup(json_text(answer.json, "Mountpoint"));
         return making->folder && making->folder[0] == '/' ? 0 : containers_complain(making->group, &answer);
 }
 
 /* An upload lies in a volume of its own, which ends with the file "complete". */
 static int merge_seed(Making *making, const json_t *entry) {
-        const char *incoming = app_text(entry, "incoming");
-        Seed seed = {.volume = making->folder, .to = app_text(entry, "to"), .mirror = cli_flag(entry, "mirror")};
+        const char *incoming = json_text(entry, "incoming");
+        Seed seed = {.volume = making->folder, .to = json_text(entry, "to"), .mirror = json_flag(entry, "mirror")};
         _cleanup_cli_answer_ CliAnswer answer = {0};
         _cleanup_free_ char *from = NULL, *mark = NULL, *key = NULL;
         Error error = {.text = "out of memory"};
@@ -127,12 +128,12 @@ static int merge_seed(Making *making, const json_t *entry) {
 
         if (r != 0)
                 return r;
-        from = *incoming ? str_printf("%s/files", cli_text(answer.json, "Mountpoint"))
-                         : str_printf("%s/%s", making->bundle, app_text(entry, "from"));
-        mark = str_printf("%s/complete", cli_text(answer.json, "Mountpoint"));
+        from = *incoming ? str_printf("%s/files", json_text(answer.json, "Mountpoint"))
+                         : str_printf("%s/%s", making->bundle, json_text(entry, "from"));
+        mark = str_printf("%s/complete", json_text(answer.json, "Mountpoint"));
         /* Each service merges a bundle once. Otherwise a restart of one with older files would bring those back. */
-        seed.key = key = str_printf("%s:%s", *incoming ? "" : app_text(making->plan, "service"), seed.to);
-        seed.version = *incoming ? incoming : app_text(making->plan, "files");
+        seed.key = key = str_printf("%s:%s", *incoming ? "" : json_text(making->plan, "service"), seed.to);
+        seed.version = *incoming ? incoming : json_text(making->plan, "files");
         seed.is_upload = *incoming;
         seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
         r = from && key && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
@@ -171,13 +172,13 @@ static int provide_files(Making *making) {
 /* A network that somebody else has made is used as it is. So is an external one, whatever its settings are. */
 static int provide_network(Making *making, const json_t *entry) {
         json_t *body = json_object_get(entry, "create");
-        const char *name = app_text(body, "Name"), *settings;
+        const char *name = json_text(body, "Name"), *settings;
         _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
         int code = containers_ask_about(making->group, "GET", "networks", name, "", NULL, &found);
-        bool is_there = found.status == 200 && str_equals(cli_text(found.json, "Name"), name);
+        bool is_there = found.status == 200 && str_equals(json_text(found.json, "Name"), name);
 
         settings = containers_label(found.json, APP_SETTINGS_LABEL);
-        if (code == 0 && is_there && *settings && !cli_flag(entry, "external") &&
+        if (code == 0 && is_there && *settings && !json_flag(entry, "external") &&
             !str_equals(settings, containers_label(body, APP_SETTINGS_LABEL))) {
                 if (json_object_size(json_object_get(found.json, "Containers")) > 0) {
                         cli_complain(
@@ -187,7 +188,7 @@ static int provide_network(Making *making, const json_t *entry) {
                                 name);
                         return CLI_FAILED;
                 }
-                code = containers_ask_about(making->group, "DELETE", "networks", cli_text(found.json, "Id"), "", NULL,
+                code = containers_ask_about(making->group, "DELETE", "networks", json_text(found.json, "Id"), "", NULL,
                                             &answer);
                 is_there = false;
         }
@@ -198,14 +199,14 @@ static int provide_network(Making *making, const json_t *entry) {
                 return containers_complain(making->group, answer.status >= 400 ? &answer : &found);
         if (code != 0)
                 return code;
-        return app_list_add(making->networks, cli_text(found.json, "Id")) < 0 ? out_of_memory(making) : 0;
+        return app_list_add(making->networks, json_text(found.json, "Id")) < 0 ? out_of_memory(making) : 0;
 }
 
 /* ---- the container ---- */
 
 /* The name of the cluster network has the instance's number in it. */
 static int take_place(const Making *making, json_t *host, json_t *endpoints) {
-        const AppName unit = app_unit_pattern(making->app, app_text(making->plan, "service"));
+        const AppName unit = app_unit_pattern(making->app, json_text(making->plan, "service"));
         _cleanup_free_ char *pattern = str_printf(APP_CLUSTER_NETWORK "%s", unit.text);
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
@@ -216,7 +217,7 @@ static int take_place(const Making *making, json_t *host, json_t *endpoints) {
         app_put_instance(pattern, making->number, &name);
         if (json_object_set_new(endpoints, buffer_string(&name), json_object()) < 0)
                 return -ENOMEM;
-        if (str_equals(app_text(host, "NetworkMode"), pattern))
+        if (str_equals(json_text(host, "NetworkMode"), pattern))
                 return json_object_set_new(host, "NetworkMode", json_string(buffer_string(&name))) < 0 ? -ENOMEM : 0;
         return 0;
 }
@@ -225,7 +226,7 @@ static int take_place(const Making *making, json_t *host, json_t *endpoints) {
 static int complete_body(Making *making) {
         json_t *host = json_object_get(making->body, "HostConfig"), *value;
         json_t *endpoints = json_object_get(json_object_get(making->body, "NetworkingConfig"), "EndpointsConfig");
-        json_auto_t *alias = json_sprintf("%s-%s-%u", making->app, app_text(making->plan, "service"), making->number);
+        json_auto_t *alias = json_sprintf("%s-%s-%u", making->app, json_text(making->plan, "service"), making->number);
         const char *key;
         size_t i;
 
@@ -251,7 +252,7 @@ static bool joins_another(const json_t *body) {
         const json_t *host = json_object_get(body, "HostConfig");
 
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
-                if (str_starts_with(app_text(host, keys[i]), "container:"))
+                if (str_starts_with(json_text(host, keys[i]), "container:"))
                         return true;
         return json_array_size(json_object_get(host, "VolumesFrom")) > 0;
 }
@@ -260,30 +261,29 @@ static void print_warnings(const CliAnswer *answer) {
         const json_t *warnings = json_object_get(answer->json, "Warnings");
 
         for (size_t i = 0; i < json_array_size(warnings); i++)
-                (void)fprintf(stderr, "WARNING: %s\n", app_item(warnings, i));
+                (void)fprintf(stderr, "WARNING: %s\n", json_item(warnings, i));
 }
 
 /* An engine drops memory limits that its kernel cannot apply. After a reboot it may take them; otherwise it warns again. */
 static int restore_memory_limits(Making *making, const json_t *container) {
         const json_t *wanted = json_object_get(making->body, "HostConfig"),
                      *kept = json_object_get(container, "HostConfig");
-        const json_int_t limit = app_number(wanted, "Memory"), reservation = app_number(wanted, "MemoryReservation");
+        const json_int_t limit = json_int(wanted, "Memory"), reservation = json_int(wanted, "MemoryReservation");
         _cleanup_cli_answer_ CliAnswer answer = {0};
         json_auto_t *body = NULL;
         int code;
 
-        if ((limit <= 0 && reservation <= 0) || app_number(kept, "Memory") > 0 ||
-            app_number(kept, "MemoryReservation") > 0)
+        if ((limit <= 0 && reservation <= 0) || json_int(kept, "Memory") > 0 || json_int(kept, "MemoryReservation") > 0)
                 return 0;
         body = json_pack("{s:I, s:I, s:I}", "Memory", limit, "MemoryReservation", reservation, "MemorySwap",
-                         app_number(wanted, "MemorySwap"));
+                         json_int(wanted, "MemorySwap"));
         if (!body)
                 return out_of_memory(making);
-        code = containers_ask_about(making->group, "POST", "containers", cli_text(container, "Id"), "/update", body,
+        code = containers_ask_about(making->group, "POST", "containers", json_text(container, "Id"), "/update", body,
                                     &answer);
         if (code == 0 && answer.status >= 400) /* Docker's engine wants a swap limit with it */
                 (void)fprintf(stderr, "WARNING: the container has no memory limit: %s\n",
-                              cli_text(answer.json, "message"));
+                              json_text(answer.json, "message"));
         print_warnings(&answer);
         return code;
 }
@@ -292,9 +292,10 @@ static int restore_memory_limits(Making *making, const json_t *container) {
 static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
         int code = containers_ask_about(making->group, "GET", "containers", making->name, "/json", NULL, &found);
-        const char *id = cli_text(found.json, "Id"), *failure = cli_text(json_object_get(found.json, "State"), "Error");
+        const char *id = json_text(found.json, "Id"),
+                   *failure = json_text(json_object_get(found.json, "State"), "Error");
 
-        if (code != 0 || found.status != 200 || !str_equals(cli_text(found.json, "Name") + 1, making->name))
+        if (code != 0 || found.status != 200 || !str_equals(json_text(found.json, "Name") + 1, making->name))
                 return code;
         if (!str_equals(containers_label(found.json, APPLICATION_LABEL), making->app)) {
                 cli_complain(making->group->program,
@@ -302,7 +303,7 @@ static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
                              making->app);
                 return CLI_FAILED;
         }
-        if (cli_flag(json_object_get(found.json, "State"), "Running"))
+        if (json_flag(json_object_get(found.json, "State"), "Running"))
                 code = containers_ask_about(making->group, "POST", "containers", id, "/stop", NULL, &answer);
         if (code != 0 || !str_equals(containers_label(found.json, APP_SETTINGS_LABEL), digest) ||
             joins_another(making->body))
@@ -342,7 +343,7 @@ static int provide_container(Making *making, char **ret_id) {
         if (code != 0 || answer.status >= 400)
                 return code ?: containers_complain(making->group, &answer);
         print_warnings(&answer);
-        *ret_id = strdup(cli_text(answer.json, "Id"));
+        *ret_id = strdup(json_text(answer.json, "Id"));
         return *ret_id ? 0 : out_of_memory(making);
 }
 
@@ -353,10 +354,10 @@ static int read_plan(Making *making, const char *path) {
         making->bundle = realpath(path, NULL);
         making->plan = making->bundle ? json_load_file(making->bundle, 0, NULL) : NULL;
         making->body = json_object_get(making->plan, "create");
-        making->app = app_text(making->plan, "application");
-        if (app_number(making->plan, "format") > APP_FORMAT)
+        making->app = json_text(making->plan, "application");
+        if (json_int(making->plan, "format") > APP_FORMAT)
                 cli_complain(making->group->program, "%s has format %lld, and this release knows formats up to %d",
-                             path, (long long)app_number(making->plan, "format"), APP_FORMAT);
+                             path, (long long)json_int(making->plan, "format"), APP_FORMAT);
         else if (!making->bundle)
                 cli_complain(making->group->program, "cannot read %s: %s", path, strerror(errno));
         else if (!*making->app || !json_is_object(json_object_get(making->body, "Labels")))

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/containers/human.h"
 
 enum { READ_SIZE = 65536, QUEUE_MAX = 1 << 20, LINE_MAX_BYTES = 1 << 20 };
@@ -19,28 +20,28 @@ void lines_deinit(Lines *lines) {
 static void show_progress(const Lines *lines, const json_t *line) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         const json_t *detail = json_object_get(line, "progressDetail");
-        json_int_t total = json_integer_value(json_object_get(detail, "total"));
+        json_int_t total = json_int(detail, "total");
 
         if (!lines->terminal)
                 return;
-        human_size((uint64_t)json_integer_value(json_object_get(detail, "current")), &text);
+        human_size((uint64_t)json_int(detail, "current"), &text);
         if (total > 0) {
                 (void)buffer_append_byte(&text, '/');
                 human_size((uint64_t)total, &text);
         }
-        (void)fprintf(lines->out, "\r\033[K%s: %s %s", cli_text(line, "id"), cli_text(line, "status"),
+        (void)fprintf(lines->out, "\r\033[K%s: %s %s", json_text(line, "id"), json_text(line, "status"),
                       buffer_string(&text) ?: "");
 }
 
 static void show_line(Lines *lines, const json_t *line) {
-        const char *error = cli_text(line, "error"), *stream = cli_text(line, "stream"), *id = cli_text(line, "id"),
-                   *image = cli_text(json_object_get(line, "aux"), "ID");
+        const char *error = json_text(line, "error"), *stream = json_text(line, "stream"), *id = json_text(line, "id"),
+                   *image = json_text(json_object_get(line, "aux"), "ID");
 
-        (void)snprintf(lines->last_status, sizeof(lines->last_status), "%s", cli_text(line, "status"));
+        (void)snprintf(lines->last_status, sizeof(lines->last_status), "%s", json_text(line, "status"));
         if (*error) {
                 free(lines->failure);
                 lines->failure = strdup(error);
-                lines->code = (int)json_integer_value(json_object_get(json_object_get(line, "errorDetail"), "code"));
+                lines->code = (int)json_int(json_object_get(line, "errorDetail"), "code");
         } else if (*image) {
                 (void)snprintf(lines->id, sizeof(lines->id), "%s", image);
         } else if (lines->quiet || json_object_get(line, "aux")) {
@@ -54,7 +55,7 @@ static void show_line(Lines *lines, const json_t *line) {
                 show_progress(lines, line);
         } else {
                 (void)fprintf(lines->out, "%s%s%s%s\n", lines->terminal ? "\r\033[K" : "", id, *id ? ": " : "",
-                              cli_text(line, "status"));
+                              json_text(line, "status"));
         }
         (void)fflush(lines->out);
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/human.h"
 #include "cli/containers/ports.h"
@@ -54,7 +55,7 @@ static void append_names(json_t *row, Buffer *to) {
 }
 
 static void append_command(json_t *row, bool whole, Buffer *to) {
-        const char *command = cli_text(row, "Command");
+        const char *command = json_text(row, "Command");
         json_auto_t *shown =
                 whole || !command[template_prefix_length(command, COMMAND_SHOWN)]
                         ? json_string(command)
@@ -74,7 +75,7 @@ static void append_created(json_t *row, Buffer *to) {
 
 /* One that is known by its id alone is shown as containers are. */
 static const char *image_text(const json_t *row, bool whole, char room[static ID_SHOWN + 1]) {
-        const char *image = cli_text(row, "Image");
+        const char *image = json_text(row, "Image");
 
         if (whole || !str_starts_with(image, "sha256:"))
                 return image;
@@ -104,7 +105,7 @@ static void append_mounts(json_t *row, Buffer *to) {
         size_t i;
 
         json_array_foreach(mounts, i, mount)
-                (void)buffer_printf(to, "%s%s", i > 0 ? "," : "", *cli_text(mount, "Name") ? cli_text(mount, "Name") : cli_text(mount, "Source"));
+                (void)buffer_printf(to, "%s%s", i > 0 ? "," : "", *json_text(mount, "Name") ? json_text(mount, "Name") : json_text(mount, "Source"));
 }
 
 static void append_networks(json_t *row, Buffer *to) {
@@ -129,7 +130,7 @@ static size_t count_volumes(json_t *mounts) {
         json_t *mount;
 
         json_array_foreach(mounts, i, mount)
-                count += str_equals(cli_text(mount, "Type"), "volume");
+                count += str_equals(json_text(mount, "Type"), "volume");
         return count;
 }
 
@@ -152,10 +153,10 @@ static json_t *row_fields(json_t *row, bool whole) {
         append_mounts(row, &mounts);
         append_networks(row, &networks);
         append_sizes(row, &sizes);
-        return json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:O}", "ID", cli_text(row, "Id"),
-                         whole ? (int)strlen(cli_text(row, "Id")) : ID_SHOWN, "Image", image_text(row, whole, image), "Command",
+        return json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:O}", "ID", json_text(row, "Id"),
+                         whole ? (int)strlen(json_text(row, "Id")) : ID_SHOWN, "Image", image_text(row, whole, image), "Command",
                          buffer_string(&command) ?: "", "Names", buffer_string(&names) ?: "", "Ports", buffer_string(&ports) ?: "",
-                         "RunningFor", buffer_string(&created) ?: "", "Status", cli_text(row, "Status"), "State", cli_text(row, "State"),
+                         "RunningFor", buffer_string(&created) ?: "", "Status", json_text(row, "Status"), "State", json_text(row, "State"),
                          "Labels", labels ?: "", "CreatedAt", at, "Mounts", buffer_string(&mounts) ?: "", "Networks",
                          buffer_string(&networks) ?: "", "Size", buffer_string(&sizes) ?: "0B", "LocalVolumes", volumes ?: "", SHOW_LABEL,
                          json_object_get(row, "Labels") ?: json_null());
@@ -225,7 +226,7 @@ int containers_verb_ps(void *userdata, int argc, char **argv) {
         if (output && str_equals(output, "json")) {
                 printf("%s\n", answer.body);
         } else if (quiet) {
-                json_array_foreach(answer.json, i, row) printf(whole ? "%s\n" : "%.12s\n", cli_text(row, "Id"));
+                json_array_foreach(answer.json, i, row) printf(whole ? "%s\n" : "%.12s\n", json_text(row, "Id"));
         } else {
                 return print_rows(group, answer.json, format, whole, !no_header, sizes);
         }
@@ -266,9 +267,9 @@ int containers_verb_port(void *userdata, int argc, char **argv) {
                 if (wanted && !str_equals(wanted, name))
                         continue;
                 (void)string_list_take(&lines,
-                                       str_printf(strchr(cli_text(one, "HostIp"), ':') ? "%s%s[%s]:%s" : "%s%s%s:%s",
-                                                  wanted ? "" : name, wanted ? "" : " -> ", cli_text(one, "HostIp"),
-                                                  cli_text(one, "HostPort")));
+                                       str_printf(strchr(json_text(one, "HostIp"), ':') ? "%s%s[%s]:%s" : "%s%s%s:%s",
+                                                  wanted ? "" : name, wanted ? "" : " -> ", json_text(one, "HostIp"),
+                                                  json_text(one, "HostPort")));
                 }
         if (lines.length > 0)
                 qsort(lines.items, lines.length, sizeof(*lines.items), compare_naturally);

@@ -5,6 +5,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/credentials.h"
 #include "cli/containers/docker-config.h"
@@ -88,7 +89,7 @@ static int log_in(ContainersGroup *group, const char *registry, const char *user
         json_decref(body);
         if (code != CLI_OK)
                 return code;
-        if (credentials_store(registry, user, password, cli_text(answer.json, "IdentityToken"), &plain, &error) < 0) {
+        if (credentials_store(registry, user, password, json_text(answer.json, "IdentityToken"), &plain, &error) < 0) {
                 cli_complain(group->program, "logged in, but the password cannot be kept: %s", error.text);
                 return CLI_FAILED;
         }
@@ -97,14 +98,14 @@ static int log_in(ContainersGroup *group, const char *registry, const char *user
                             "(credsStore) "
                             "prevents that.\n",
                             stderr);
-        printf("%s\n", *cli_text(answer.json, "Status") ? cli_text(answer.json, "Status") : "Login Succeeded");
+        printf("%s\n", *json_text(answer.json, "Status") ? json_text(answer.json, "Status") : "Login Succeeded");
         return CLI_OK;
 }
 
 /* False: none is kept, or the registry refuses it. */
 static bool log_in_again(ContainersGroup *group, const char *registry) {
         json_auto_t *kept = credentials_get(registry);
-        const char *user = cli_text(kept, "username"), *password = cli_text(kept, "password");
+        const char *user = json_text(kept, "username"), *password = json_text(kept, "password");
 
         if (!*user || !*password)
                 return false;

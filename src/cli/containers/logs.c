@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
 
@@ -196,7 +197,7 @@ static int exec_run(ContainersGroup *group, const ExecOptions *options, const St
         }
         body = exec_body(options, arguments, environment);
         code = target ? containers_request(group, "POST", target, body, &answer) : CLI_FAILED;
-        return code ? code : exec_start(group, cli_text(answer.json, "Id"), options);
+        return code ? code : exec_start(group, json_text(answer.json, "Id"), options);
 }
 
 int containers_verb_exec(void *userdata, int argc, char **argv) {

@@ -1,5 +1,6 @@
 #include "cli/containers/ports.h"
 
+#include "base/json.h"
 #include "cli/request.h"
 
 typedef struct PortRange {
@@ -61,10 +62,10 @@ void containers_format_ports(const json_t *ports, Buffer *to) {
                 return;
         for (size_t i = 0; i < n; i++) {
                 const json_t *port = json_array_get(ports, i);
-                const uint16_t inside = (uint16_t)json_integer_value(json_object_get(port, "PrivatePort"));
-                const uint16_t outside = (uint16_t)json_integer_value(json_object_get(port, "PublicPort"));
+                const uint16_t inside = (uint16_t)json_int(port, "PrivatePort");
+                const uint16_t outside = (uint16_t)json_int(port, "PublicPort");
 
-                all[i] = (PortRange){cli_text(port, "IP"), cli_text(port, "Type"), inside, inside, outside};
+                all[i] = (PortRange){json_text(port, "IP"), json_text(port, "Type"), inside, inside, outside};
         }
         qsort(all, n, sizeof(*all), compare_ranges);
         for (size_t i = 0; i < n; i++)

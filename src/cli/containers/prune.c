@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/human.h"
 #include "cli/containers/show.h"
@@ -40,8 +41,7 @@ static void print_deleted(const json_t *list, const char *what) {
                 if (json_is_string(item))
                         printf("%s\n", json_string_value(item));
                 json_object_foreach (item, key, name)
-                        printf("%s: %s\n", str_equals(key, "Untagged") ? "untagged" : "deleted",
-                               json_string_value(name) ?: "");
+                        printf("%s: %s\n", str_equals(key, "Untagged") ? "untagged" : "deleted", json_as_text(name));
         }
         printf("\n");
 }
@@ -68,9 +68,9 @@ static int prune(ContainersGroup *group, const Kind *kind, const StringList *fil
         }
         code = containers_request(group, "POST", buffer_string(&target), NULL, &answer);
         print_deleted(json_object_get(answer.json, kind->deleted), kind->what);
-        if (*cli_text(answer.json, "Warning"))
-                (void)fprintf(stderr, "WARNING: %s\n", cli_text(answer.json, "Warning"));
-        *freed += (uint64_t)json_integer_value(json_object_get(answer.json, "SpaceReclaimed"));
+        if (*json_text(answer.json, "Warning"))
+                (void)fprintf(stderr, "WARNING: %s\n", json_text(answer.json, "Warning"));
+        *freed += (uint64_t)json_int(answer.json, "SpaceReclaimed");
         return code;
 }
 
@@ -200,18 +200,14 @@ int containers_verb_df(void *userdata, int argc, char **argv) {
         if (code != CLI_OK)
                 return code;
         json_array_foreach (json_object_get(answer.json, "Images"), i, one)
-                add_use(&uses[0], json_integer_value(json_object_get(one, "Containers")) > 0,
-                        json_integer_value(json_object_get(one, "Size")));
+                add_use(&uses[0], json_int(one, "Containers") > 0, json_int(one, "Size"));
         json_array_foreach (json_object_get(answer.json, "Containers"), i, one)
-                add_use(&uses[1], str_equals(cli_text(one, "State"), "running"),
-                        json_integer_value(json_object_get(one, "SizeRw")));
+                add_use(&uses[1], str_equals(json_text(one, "State"), "running"), json_int(one, "SizeRw"));
         json_array_foreach (json_object_get(answer.json, "Volumes"), i, one)
-                add_use(&uses[2],
-                        json_integer_value(json_object_get(json_object_get(one, "UsageData"), "RefCount")) > 0,
-                        json_integer_value(json_object_get(json_object_get(one, "UsageData"), "Size")));
+                add_use(&uses[2], json_int(json_object_get(one, "UsageData"), "RefCount") > 0,
+                        json_int(json_object_get(one, "UsageData"), "Size"));
         json_array_foreach (json_object_get(answer.json, "BuildCache"), i, one)
-                add_use(&uses[3], json_is_true(json_object_get(one, "InUse")),
-                        json_integer_value(json_object_get(one, "Size")));
+                add_use(&uses[3], json_flag(one, "InUse"), json_int(one, "Size"));
         rows = json_array();
         add_row(rows, "Images", &uses[0]);
         add_row(rows, "Containers", &uses[1]);

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/unit-clients.h"
 #include "cli/containers/docker-config.h"
 #include "cli/containers/instance.h"
@@ -51,7 +52,7 @@ static void on_wait_done(HttpCall *call, int r, const Error *error) {
         wait->done = true;
         wait->r = r < 0 ? r : json_is_integer(status) ? 0 : -EBADMSG;
         wait->status = json_integer_value(status);
-        (void)snprintf(wait->text, sizeof(wait->text), "%s", r < 0 ? error->text : cli_text(root, "message"));
+        (void)snprintf(wait->text, sizeof(wait->text), "%s", r < 0 ? error->text : json_text(root, "message"));
         json_decref(root);
 }
 
@@ -244,7 +245,7 @@ static int create(ContainersGroup *group, const ContainersSpec *spec, const char
                         return CONTAINERS_EXIT_ENGINE;
                 }
                 print_warnings(answer.json);
-                *ret_id = strdup(cli_text(answer.json, "Id"));
+                *ret_id = strdup(json_text(answer.json, "Id"));
                 return *ret_id ? write_cid_file(group, spec->cid_file, *ret_id) : CONTAINERS_EXIT_ENGINE;
         }
         return CONTAINERS_EXIT_ENGINE;
@@ -346,7 +347,7 @@ int containers_verb_create(void *userdata, int argc, char **argv) {
 
 /* What the engine says when a command cannot be started decides the exit code, as docker has it. */
 static int start_exit_code(const CliAnswer *answer) {
-        const char *message = cli_text(answer->json, "message");
+        const char *message = json_text(answer->json, "message");
 
         if (strstr(message, "executable file not found") || strstr(message, "no such file or directory") ||
             strstr(message, "system cannot find the file specified"))
@@ -550,7 +551,7 @@ int containers_follow(ContainersGroup *group, const char *name, bool starts, boo
         spec.interactive = input && json_is_true(json_object_get(config, "OpenStdin"));
         spec.remove = json_is_true(json_object_get(json_object_get(answer.json, "HostConfig"), "AutoRemove"));
         spec.exists = true;
-        return run_attached(group, &spec, cli_text(answer.json, "Id"), starts);
+        return run_attached(group, &spec, json_text(answer.json, "Id"), starts);
 }
 
 int containers_verb_attach(void *userdata, int argc, char **argv) {

@@ -13,6 +13,7 @@
 
 #include "app/names.h"
 #include "base/encode.h"
+#include "base/json.h"
 #include "os/file.h"
 
 #define LIST_NAME "seeded.json"
@@ -121,7 +122,7 @@ static char *key_of(const Merge *merge) {
 static int merge_file(Merge *merge, int from, const char *name, const struct stat *status, int to,
                       const char *to_name) {
         _cleanup_free_ char *key = key_of(merge);
-        const char *last = key ? app_text(merge->files, key) : "";
+        const char *last = key ? json_text(merge->files, key) : "";
         Print source, there;
         int r = key ? take_print(from, name, &source) : -ENOMEM;
 
@@ -230,8 +231,7 @@ static void remove_lost(Merge *merge) {
                     json_object_get(merge->seen, key))
                         continue;
                 parent = open_parent(merge->root, key, &name);
-                if (parent >= 0 && take_print(parent, name, &there) == 0 &&
-                    str_equals(there.text, json_string_value(last) ?: ""))
+                if (parent >= 0 && take_print(parent, name, &there) == 0 && str_equals(there.text, json_as_text(last)))
                         (void)unlinkat(parent, name, 0);
                 (void)json_object_del(merge->files, key);
         }
@@ -298,11 +298,11 @@ int seed_merge(const Seed *seed, StringList *conflicts, Error *error) {
                 return -ENOMEM;
         list = access(list_path, F_OK) == 0 ? json_load_file(list_path, 0, NULL)
                                             : json_pack("{s:i, s:{}, s:{}}", "format", APP_FORMAT, "files", "merged");
-        if (app_number(list, "format") != APP_FORMAT)
+        if (json_int(list, "format") != APP_FORMAT)
                 return error_set(error, -EPROTONOSUPPORT,
                                  "%s is damaged, or has a later format than %d. Nothing was changed", list_path,
                                  APP_FORMAT);
-        merged = app_text(json_object_get(list, "merged"), seed->key);
+        merged = json_text(json_object_get(list, "merged"), seed->key);
         if (str_equals(merged, seed->version))
                 return 0;
         if (!seed->from)

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/containers/go-types.h"
 #include "cli/containers/template.h"
 
@@ -78,7 +79,7 @@ static void print_columns(const Column *columns, const json_t *rows, bool header
         json_array_foreach ((json_t *)(uintptr_t)rows, i, row)
                 for (const Column *column = columns; column->field; column++)
                         if (!column->hidden)
-                                (void)table_add(&table, cli_text(row, column->field));
+                                (void)table_add(&table, json_text(row, column->field));
         table_print(&table, TABLE_WIDE, header);
 }
 
@@ -146,7 +147,6 @@ char *containers_join_labels(const json_t *labels) {
         json_t *value;
 
         json_object_foreach (sorted, key, value)
-                (void)buffer_printf(&text, "%s%s=%s", buffer_length(&text) > 0 ? "," : "", key,
-                                    json_string_value(value) ?: "");
+                (void)buffer_printf(&text, "%s%s=%s", buffer_length(&text) > 0 ? "," : "", key, json_as_text(value));
         return buffer_length(&text) > 0 ? buffer_steal_string(&text, NULL) : strdup("");
 }

@@ -1,6 +1,7 @@
 /* stats: what containers use, measured between two looks. */
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/human.h"
 #include "cli/containers/show.h"
@@ -13,27 +14,23 @@ static const Column columns[] = {{"ID", "CONTAINER ID", false},    {"Name", "NAM
                                  {"BlockIO", "BLOCK I/O", false},  {"PIDs", "PIDS", false},
                                  {"Container", "CONTAINER", true}, {0}};
 
-static json_int_t number(const json_t *object, const char *key) {
-        return json_integer_value(json_object_get(object, key));
-}
-
 static double cpu_percent(const json_t *now, const json_t *before) {
         const json_t *cpu = json_object_get(now, "cpu_stats"), *old = json_object_get(before, "cpu_stats");
-        json_int_t used = number(json_object_get(cpu, "cpu_usage"), "total_usage") -
-                          number(json_object_get(old, "cpu_usage"), "total_usage"),
-                   system = number(cpu, "system_cpu_usage") - number(old, "system_cpu_usage");
+        json_int_t used = json_int(json_object_get(cpu, "cpu_usage"), "total_usage") -
+                          json_int(json_object_get(old, "cpu_usage"), "total_usage"),
+                   system = json_int(cpu, "system_cpu_usage") - json_int(old, "system_cpu_usage");
 
         return used > 0 && system > 0 ? (double)used / (double)system *
-                                                (double)max_of(number(cpu, "online_cpus"), (json_int_t)1) * 100.0
+                                                (double)max_of(json_int(cpu, "online_cpus"), (json_int_t)1) * 100.0
                                       : 0;
 }
 
 /* Without what the kernel gives back at once when others need it. */
 static json_int_t memory_used(const json_t *memory) {
         const json_t *details = json_object_get(memory, "stats");
-        json_int_t cache = number(details, json_object_get(details, "total_inactive_file") ? "total_inactive_file"
-                                                                                           : "inactive_file"),
-                   usage = number(memory, "usage");
+        json_int_t cache = json_int(details, json_object_get(details, "total_inactive_file") ? "total_inactive_file"
+                                                                                             : "inactive_file"),
+                   usage = json_int(memory, "usage");
 
         return cache < usage ? usage - cache : usage;
 }
@@ -72,7 +69,7 @@ static json_int_t sum_networks(const json_t *stats, const char *key) {
         json_t *network;
 
         json_object_foreach (json_object_get(stats, "networks"), name, network)
-                sum += number(network, key);
+                sum += json_int(network, key);
         return sum;
 }
 
@@ -82,22 +79,22 @@ static json_int_t sum_disks(const json_t *stats, const char *what) {
         size_t i;
 
         json_array_foreach (rows, i, row)
-                if (strcasecmp(cli_text(row, "op"), what) == 0)
-                        sum += number(row, "value");
+                if (strcasecmp(json_text(row, "op"), what) == 0)
+                        sum += json_int(row, "value");
         return sum;
 }
 
 static json_t *fields(const char *container, const json_t *now, const json_t *before, bool whole) {
         const json_t *memory = json_object_get(now, "memory_stats");
-        const json_int_t used = memory_used(memory), limit = number(memory, "limit");
-        const char *id = cli_text(now, "id"), *name = cli_text(now, "name");
+        const json_int_t used = memory_used(memory), limit = json_int(memory, "limit");
+        const char *id = json_text(now, "id"), *name = json_text(now, "name");
         _cleanup_free_ char *usage = memory_pair(used, limit),
                             *network = pair(sum_networks(now, "rx_bytes"), sum_networks(now, "tx_bytes")),
                             *disks = pair(sum_disks(now, "read"), sum_disks(now, "write")),
                             *cpu = str_printf("%.2f%%", cpu_percent(now, before)),
                             *percent = str_printf("%.2f%%", limit > 0 ? (double)used / (double)limit * 100 : 0),
                             *pids = str_printf("%lld",
-                                               (long long)number(json_object_get(now, "pids_stats"), "current"));
+                                               (long long)json_int(json_object_get(now, "pids_stats"), "current"));
 
         return json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "ID", id,
                          whole ? (int)strlen(id) : (int)min_of(strlen(id), (size_t)ID_SHOWN), "Name",
@@ -118,7 +115,7 @@ static int look(ContainersGroup *group, const StringList *names, bool all, json_
                 code = containers_request(group, "GET", all ? "/containers/json?all=1" : "/containers/json", NULL,
                                           &list);
                 json_array_foreach (list.json, i, row)
-                        (void)string_list_add(&running, cli_text(row, "Id"));
+                        (void)string_list_add(&running, json_text(row, "Id"));
         }
         for (i = 0; code == CLI_OK && i < (names->length ? names->length : running.length); i++) {
                 const char *name = names->length ? names->items[i] : running.items[i];

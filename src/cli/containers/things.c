@@ -1,6 +1,7 @@
 /* docker network … and docker volume …, and pause and unpause. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/show.h"
 #include "cli/containers/spec.h"
@@ -126,7 +127,7 @@ static void insert_by_name(json_t *rows, json_t *row) {
         size_t at = 0;
 
         while (at < json_array_size(rows) &&
-               strcmp(cli_text(json_array_get(rows, at), "Name"), cli_text(row, "Name")) <= 0)
+               strcmp(json_text(json_array_get(rows, at), "Name"), json_text(row, "Name")) <= 0)
                 at++;
         (void)json_array_insert_new(rows, at, row);
 }
@@ -143,15 +144,14 @@ static int show_networks(const ContainersGroup *group, const json_t *found, bool
 
         json_array_foreach ((json_t *)(uintptr_t)found, i, row) {
                 _cleanup_free_ char *labels = containers_join_labels(json_object_get(row, "Labels")),
-                                    *id = str_printf(whole ? "%s" : "%.12s", cli_text(row, "Id"));
+                                    *id = str_printf(whole ? "%s" : "%.12s", json_text(row, "Id"));
 
-                insert_by_name(rows,
-                               json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "ID", id ?: "", "Name",
-                                         cli_text(row, "Name"), "Driver", cli_text(row, "Driver"), "Scope",
-                                         cli_text(row, "Scope"), "Labels", labels ?: "", "Internal",
-                                         json_is_true(json_object_get(row, "Internal")) ? "true" : "false", "IPv6",
-                                         json_is_true(json_object_get(row, "EnableIPv6")) ? "true" : "false",
-                                         "CreatedAt", cli_text(row, "Created")));
+                insert_by_name(rows, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "ID", id ?: "", "Name",
+                                               json_text(row, "Name"), "Driver", json_text(row, "Driver"), "Scope",
+                                               json_text(row, "Scope"), "Labels", labels ?: "", "Internal",
+                                               json_flag(row, "Internal") ? "true" : "false", "IPv6",
+                                               json_flag(row, "EnableIPv6") ? "true" : "false", "CreatedAt",
+                                               json_text(row, "Created")));
         }
         code = containers_show(group, columns, rows, quiet ? "{{.ID}}" : format, true);
         json_decref(rows);
@@ -169,7 +169,7 @@ static void add_to_pools(json_t *pools, const StringList *values, const char *ke
 
         for (size_t k = 0; k < values->length; k++)
                 json_array_foreach (pools, i, pool)
-                        if (!strchr(cli_text(pool, "Subnet"), ':') == !strchr(values->items[k], ':'))
+                        if (!strchr(json_text(pool, "Subnet"), ':') == !strchr(values->items[k], ':'))
                                 (void)json_object_set_new(pool, key, json_string(values->items[k]));
 }
 
@@ -222,10 +222,10 @@ static int network_create(void *userdata, int argc, char **argv) {
         (void)json_object_set_new(body, "Attachable", json_boolean(attachable));
         code = body ? containers_request(group, "POST", "/networks/create", body, &answer) : CLI_FAILED;
         json_decref(body);
-        if (*cli_text(answer.json, "Warning"))
-                (void)fprintf(stderr, "WARNING: %s\n", cli_text(answer.json, "Warning"));
+        if (*json_text(answer.json, "Warning"))
+                (void)fprintf(stderr, "WARNING: %s\n", json_text(answer.json, "Warning"));
         if (code == 0)
-                printf("%s\n", cli_text(answer.json, "Id"));
+                printf("%s\n", json_text(answer.json, "Id"));
         return code;
 }
 
@@ -344,9 +344,9 @@ static int show_volumes(const ContainersGroup *group, const json_t *found, bool 
                 _cleanup_free_ char *labels = containers_join_labels(json_object_get(row, "Labels"));
 
                 (void)json_array_append_new(
-                        rows, json_pack("{s:s, s:s, s:s, s:s, s:s}", "Driver", cli_text(row, "Driver"), "Name",
-                                        cli_text(row, "Name"), "Labels", labels ?: "", "Mountpoint",
-                                        cli_text(row, "Mountpoint"), "Scope", cli_text(row, "Scope")));
+                        rows, json_pack("{s:s, s:s, s:s, s:s, s:s}", "Driver", json_text(row, "Driver"), "Name",
+                                        json_text(row, "Name"), "Labels", labels ?: "", "Mountpoint",
+                                        json_text(row, "Mountpoint"), "Scope", json_text(row, "Scope")));
         }
         code = containers_show(group, columns, rows, quiet ? "{{.Name}}" : format, true);
         json_decref(rows);
@@ -379,7 +379,7 @@ static int volume_create(void *userdata, int argc, char **argv) {
         code = body ? containers_request(group, "POST", "/volumes/create", body, &answer) : CLI_FAILED;
         json_decref(body);
         if (code == 0)
-                printf("%s\n", cli_text(answer.json, "Name"));
+                printf("%s\n", json_text(answer.json, "Name"));
         return code;
 }
 

@@ -12,6 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/volume-files.h"
 #include "containers/shim/protocol.h"
 #include "unitfile/value.h"
@@ -80,7 +81,7 @@ static int find_container(const char *name, json_t **ret_record) {
                 _cleanup_close_ int file = folder < 0 ? -1 : openat(folder, "config.json", O_RDONLY | O_CLOEXEC);
                 json_auto_t *record = file < 0 ? NULL : json_loadfd(file, JSON_ALLOW_NUL, NULL);
 
-                if (!record || (!str_equals(cli_text(record, "Name"), name) && !str_equals(entry->d_name, name)))
+                if (!record || (!str_equals(json_text(record, "Name"), name) && !str_equals(entry->d_name, name)))
                         continue;
                 *ret_record = take_ptr(record);
                 return connect_to_shim(folder);
@@ -161,8 +162,8 @@ bool containers_stop_without_engine(const ContainersGroup *group, const char *na
         if (shim < 0 || !send_frame(shim, SHIM_CONTROL, NULL, 0))
                 return false;
         cli_complain(group->program, "the engine does not answer, so the container %s is stopped without it",
-                     cli_text(record, "Name"));
-        send_signal(shim, choose_signal(signal ?: cli_text(config, "StopSignal")));
+                     json_text(record, "Name"));
+        send_signal(shim, choose_signal(signal ?: json_text(config, "StopSignal")));
         r = await_end(shim, &input, choose_deadline(seconds, config));
         if (r != -ETIMEDOUT)
                 return r == 0;

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/context/context-internal.h"
 #include "net/client.h"
 

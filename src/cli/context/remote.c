@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 #include <sys/wait.h>
 
+#include "base/json.h"
 #include "cli/context/context-internal.h"
 #include "cli/verb.h"
 #include "os/file.h"
@@ -175,10 +176,10 @@ int context_renew(Context *context, const StringList *addresses, Error *error) {
                     string_list_add(&ordered, addresses->items[i]) < 0)
                         return -ENOMEM;
         r = ask_any(context, &ordered, words, buffer_slice(&certificate), &answer, error);
-        if (r >= 0 && json_is_true(json_object_get(answer, "revoked")))
+        if (r >= 0 && json_flag(answer, "revoked"))
                 return context_fail_revoked(context, error);
         if (r >= 0 && *json_text(answer, "refusal"))
-                r = error_set(error, json_is_true(json_object_get(answer, "busy")) ? -EBUSY : -EREMOTEIO, "%s",
+                r = error_set(error, json_flag(answer, "busy") ? -EBUSY : -EREMOTEIO, "%s",
                               json_text(answer, "refusal"));
         if (r >= 0)
                 r = context_take_answer(context, answer, error);

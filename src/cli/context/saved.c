@@ -2,6 +2,7 @@
 #include <dirent.h>
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/context/context-internal.h"
 #include "os/file.h"
 

@@ -4,6 +4,7 @@
 #include <pwd.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cli/context/context-internal.h"
 #include "cli/group.h"
 #include "cli/table.h"
@@ -195,7 +196,7 @@ static void print_table(const ContextGroup *group, const json_t *contexts) {
 
                 json_array_foreach (json_object_get(one, "voters"), k, voter)
                         text_list(&voters, json_text(voter, "name"));
-                (void)table_add(&table, json_is_true(json_object_get(one, "current")) ? "*" : "");
+                (void)table_add(&table, json_flag(one, "current") ? "*" : "");
                 (void)table_add(&table, json_text(one, "name"));
                 (void)table_add(&table, read_only ? json_text(one, "cluster") : is_default ? "(this machine)" : "-");
                 (void)table_add(&table, read_only ? json_text(one, "login") : "-");

@@ -1,4 +1,5 @@
 /* Samples the machines for their graphs. Each is asked by itself, so one that is off does not hold up the others. */
+#include "base/json.h"
 #include "cli/dashboard/feed.h"
 #include "cli/status/facts.h"
 
@@ -36,7 +37,7 @@ static void on_usage(HttpCall *call, int r, const Error *error) {
         }
         line = http_call_status(call) == 200 ? json_incref(answer)
                                              : json_pack("{s:s, s:s}", "machine", machine->id, "error",
-                                                         cli_text(json_object_get(answer, "error"), "message"));
+                                                         json_text(json_object_get(answer, "error"), "message"));
         feed_print(line);
 }
 

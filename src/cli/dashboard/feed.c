@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/context/context.h"
 #include "cli/dashboard/child.h"
 #include "cli/dashboard/view.h"
@@ -136,12 +137,12 @@ int feed_facts(void) {
 static void take_survey(Feed *feed, Slice line) {
         json_auto_t *facts = json_loadb(line.data, line.length, 0, NULL);
         const json_t *theirs = json_object_get(facts, "fleet"), *ours = json_object_get(feed->facts, "fleet");
-        const bool has_majority = cli_flag(json_object_get(facts, "cluster"), "majority");
+        const bool has_majority = json_flag(json_object_get(facts, "cluster"), "majority");
 
         if (!json_is_object(facts))
                 return;
-        if (ours && !feed->is_current && has_majority && cli_flag(theirs, "current") &&
-            !str_equals(cli_text(theirs, "machine"), cli_text(ours, "machine")))
+        if (ours && !feed->is_current && has_majority && json_flag(theirs, "current") &&
+            !str_equals(json_text(theirs, "machine"), json_text(ours, "machine")))
                 fail(feed, "the voter is cut off from the others, so another one is asked");
         for (size_t i = 0; i < ARRAY_SIZE(resources); i++)
                 (void)json_object_set(facts, resources[i].fact, json_object_get(feed->facts, resources[i].fact));
@@ -292,16 +293,16 @@ static void on_survey_due(uv_timer_t *timer) {
 
 static void take_beat(Feed *feed, Slice line) {
         json_auto_t *beat = json_loadb(line.data, line.length, 0, NULL), *alive = json_object();
-        const bool has_turned = feed->number > 0 && cli_flag(beat, "current") != feed->is_current;
+        const bool has_turned = feed->number > 0 && json_flag(beat, "current") != feed->is_current;
 
         if (has_turned)
                 start_survey(feed);
-        if (has_turned || cli_number(beat, "number") != feed->number)
+        if (has_turned || json_int(beat, "number") != feed->number)
                 read_all(feed);
         else
                 feed_print(alive);
-        feed->number = cli_number(beat, "number");
-        feed->is_current = cli_flag(beat, "current");
+        feed->number = json_int(beat, "number");
+        feed->is_current = json_flag(beat, "current");
 }
 
 static void on_stream(HttpCall *call, Slice bytes) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/context/context.h"
 #include "cli/machine/daemons.h"
 
@@ -38,11 +39,11 @@ static int choose_local_machine(Place *place, Error *error) {
 
         if (r < 0)
                 return r;
-        if (str_equals(cli_text(machine_in(answer, place->machine), "power"), "on"))
+        if (str_equals(json_text(machine_in(answer, place->machine), "power"), "on"))
                 return 0;
         json_array_foreach (json_object_get(answer, "machines"), i, machine)
-                if (str_equals(cli_text(machine, "power"), "on")) {
-                        (void)snprintf(place->machine, sizeof(place->machine), "%s", cli_text(machine, "name"));
+                if (str_equals(json_text(machine, "power"), "on")) {
+                        (void)snprintf(place->machine, sizeof(place->machine), "%s", json_text(machine, "name"));
                         return 0;
                 }
         return error_set(error, -EHOSTDOWN, "all local machines are off; \"faering local up m1\" powers one on");
@@ -63,7 +64,7 @@ static int choose_here(Place *place, Error *error) {
                 return error_set(error, -ENOENT, "no local machines run in %s; \"faering local up\" creates them",
                                  directory);
         daemons = daemons_look_here();
-        if (cli_flag(json_object_get(daemons, "fleet"), "wanted"))
+        if (json_flag(json_object_get(daemons, "fleet"), "wanted"))
                 return 0;
         return error_set(error, -ENOENT,
                          "there is no cluster here that you may look at. Run this as root or in the group faering on "

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "cli/dashboard/view.h"
 #include "cli/request.h"
 
@@ -23,8 +24,8 @@ static void check_state(const json_t *facts, const char *wanted, const char *con
         json_auto_t *view = view_make(facts);
         const json_t *machines = json_object_get(json_object_get(view, "report"), "machines");
 
-        assert_string_equal(cli_text(json_array_get(machines, 0), "state"), wanted);
-        assert_string_equal(cli_text(json_array_get(json_object_get(view, "units"), 0), "condition"), condition);
+        assert_string_equal(json_text(json_array_get(machines, 0), "state"), wanted);
+        assert_string_equal(json_text(json_array_get(json_object_get(view, "units"), 0), "condition"), condition);
         assert_false(view_has_silent_problem(facts, view));
 }
 
@@ -73,7 +74,7 @@ static void test_a_newer_format_is_named_and_not_read(void **state) {
 
         (void)state;
         assert_null(view_find_missing_version(facts));
-        assert_int_equal(cli_number(json_array_get(json_object_get(view, "applications"), 0), "newerFormat"), 7);
+        assert_int_equal(json_int(json_array_get(json_object_get(view, "applications"), 0), "newerFormat"), 7);
 }
 
 static void test_a_removed_application_is_left_out(void **state) {

@@ -1,6 +1,7 @@
 /* Adds units and applications to the report of "faering status", and keeps old facts from contradicting new ones. */
 #include "cli/dashboard/view.h"
 
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/status/report.h"
 
@@ -17,10 +18,10 @@ bool view_take_overview(json_t *facts, json_t *overview) {
         size_t i;
 
         json_array_foreach (json_object_get(overview, "machines"), i, machine) {
-                const char *id = cli_text(machine, "id");
-                const json_t *earlier = cli_find(before, "id", id);
-                json_t *member = cli_find(member_of(facts, "cluster", "machines"), "id", id);
-                const bool has_moved = cli_flag(earlier, "present") != cli_flag(machine, "present");
+                const char *id = json_text(machine, "id");
+                const json_t *earlier = json_find(before, "id", id);
+                json_t *member = json_find(member_of(facts, "cluster", "machines"), "id", id);
+                const bool has_moved = json_flag(earlier, "present") != json_flag(machine, "present");
 
                 if (!before ||
                     (!has_moved && !json_object_get(earlier, "diskFull") == !json_object_get(machine, "diskFull")))
@@ -45,12 +46,13 @@ bool view_has_silent_problem(const json_t *facts, const json_t *view) {
         size_t i;
 
         json_array_foreach (member_of(view, "report", "problems"), i, problem)
-                if (slice_find_word(slice_from(kinds), ' ', slice_from(cli_text(problem, "kind"))) >= 0)
+                if (slice_find_word(slice_from(kinds), ' ', slice_from(json_text(problem, "kind"))) >= 0)
                         return true;
         /* A machine that answers again before its registration has expired was never gone for fleet. */
         json_array_foreach (member_of(view, "report", "machines"), i, machine)
-                if (str_equals(cli_text(machine, "state"), "down") &&
-                    cli_flag(cli_find(member_of(facts, "fleet", "machines"), "id", cli_text(machine, "id")), "present"))
+                if (str_equals(json_text(machine, "state"), "down") &&
+                    json_flag(json_find(member_of(facts, "fleet", "machines"), "id", json_text(machine, "id")),
+                              "present"))
                         return true;
         return false;
 }
@@ -59,14 +61,13 @@ bool view_has_silent_problem(const json_t *facts, const json_t *view) {
 
 /* NULL for one that was removed. */
 static json_t *read_head(const json_t *record) {
-        json_auto_t *head = json_loads(cli_text(record, "value"), 0, NULL);
+        json_auto_t *head = json_loads(json_text(record, "value"), 0, NULL);
 
-        return cli_flag(head, "removed") ? NULL : take_ptr(head);
+        return json_flag(head, "removed") ? NULL : take_ptr(head);
 }
 
 static json_int_t latest_of(const json_t *head) {
-        return app_number(head, "format") == APP_FORMAT ? app_number(head, "pending") ?: app_number(head, "current")
-                                                        : 0;
+        return json_int(head, "format") == APP_FORMAT ? json_int(head, "pending") ?: json_int(head, "current") : 0;
 }
 
 char *view_find_missing_version(const json_t *facts) {
@@ -74,18 +75,18 @@ char *view_find_missing_version(const json_t *facts) {
         size_t i;
 
         json_array_foreach (member_of(facts, "heads", "records"), i, record) {
-                const char *name = cli_text(record, "name");
+                const char *name = json_text(record, "name");
                 json_auto_t *head = read_head(record);
 
                 if (latest_of(head) > 0 && app_name_check(name, NULL) == 0 &&
-                    latest_of(head) != app_number(member_of(facts, "versions", name), "number"))
+                    latest_of(head) != json_int(member_of(facts, "versions", name), "number"))
                         return str_printf("%s@%lld", name, (long long)latest_of(head));
         }
         return NULL;
 }
 
 void view_take_version(json_t *facts, const char *name, const json_t *answer) {
-        const char *text = cli_text(json_array_get(json_object_get(answer, "records"), 0), "value");
+        const char *text = json_text(json_array_get(json_object_get(answer, "records"), 0), "value");
         const size_t length = strcspn(name, "@");
         json_t *version = json_pack("{s:I}", "number", (json_int_t)strtoll(name + length + 1, NULL, 10));
 
@@ -98,24 +99,25 @@ static json_t *describe_application(const App *app, const json_t *version) {
         json_t *services = json_array();
 
         for (size_t i = 0; i < json_array_size(order); i++) {
-                const char *name = app_item(order, i);
+                const char *name = json_item(order, i);
                 const json_t *record = app_service(version, name);
 
                 (void)json_array_append_new(
                         services,
                         json_pack("{s:s, s:s, s:s, s:s, s:i, s:O*, s:O*, s:O*, s:O*, s:O*}", "name", name, "kind",
-                                  app_text(record, "kind"), "image", app_text(json_object_get(record, "image"), "name"),
-                                  "template", app_unit_name(app->name, name, 0, "service").text, "replicas",
+                                  json_text(record, "kind"), "image",
+                                  json_text(json_object_get(record, "image"), "name"), "template",
+                                  app_unit_name(app->name, name, 0, "service").text, "replicas",
                                   app_replicas(app, version, name), "schedule", json_object_get(record, "schedule"),
                                   "needs", json_object_get(record, "needs"), "ports", json_object_get(record, "ports"),
                                   "links", json_object_get(record, "links"), "publish",
                                   json_object_get(record, "publish")));
         }
-        return json_pack(
-                "{s:s, s:I, s:I, s:I, s:s, s:o, s:o*}", "name", app->name, "version", app_number(app->head, "current"),
-                "pending", app_number(app->head, "pending"), "time", app_number(version, "time"), "by",
-                app_text(version, "by"), "services", services, "newerFormat",
-                app_number(app->head, "format") == APP_FORMAT ? NULL : json_integer(app_number(app->head, "format")));
+        return json_pack("{s:s, s:I, s:I, s:I, s:s, s:o, s:o*}", "name", app->name, "version",
+                         json_int(app->head, "current"), "pending", json_int(app->head, "pending"), "time",
+                         json_int(version, "time"), "by", json_text(version, "by"), "services", services, "newerFormat",
+                         json_int(app->head, "format") == APP_FORMAT ? NULL
+                                                                     : json_integer(json_int(app->head, "format")));
 }
 
 static json_t *list_applications(const json_t *facts) {
@@ -125,7 +127,7 @@ static json_t *list_applications(const json_t *facts) {
 
         json_array_foreach (member_of(facts, "heads", "records"), i, record) {
                 json_auto_t *head = read_head(record);
-                const App app = {.name = cli_text(record, "name"), .head = head};
+                const App app = {.name = json_text(record, "name"), .head = head};
 
                 if (head &&
                     json_array_append_new(list, describe_application(&app, member_of(facts, "versions", app.name))) < 0)
@@ -141,11 +143,11 @@ static void doubt_unit(json_t *unit, const json_t *machines) {
         json_t *places = json_object_get(unit, "machines");
 
         for (size_t i = json_array_size(places); i-- > 0;) {
-                if (!str_equals(cli_text(cli_find(machines, "id", app_item(places, i)), "state"), "down"))
+                if (!str_equals(json_text(json_find(machines, "id", json_item(places, i)), "state"), "down"))
                         continue;
                 if (json_array_size(places) > 1)
                         (void)json_array_remove(places, i);
-                else if (str_equals(cli_text(unit, "condition"), "running"))
+                else if (str_equals(json_text(unit, "condition"), "running"))
                         (void)json_object_update_new(unit, json_pack("{s:s, s:s}", "condition", "unknown", "why",
                                                                      "Its machine does not answer."));
         }
@@ -159,7 +161,8 @@ json_t *view_make(const json_t *facts) {
         json_array_foreach (units, i, item)
                 doubt_unit(item, json_object_get(report, "machines"));
         json_array_foreach (json_object_get(report, "volumes"), i, item) {
-                const json_t *volume = cli_find(member_of(facts, "volumes", "volumes"), "name", cli_text(item, "name"));
+                const json_t *volume =
+                        json_find(member_of(facts, "volumes", "volumes"), "name", json_text(item, "name"));
 
                 (void)json_object_set(item, "users", json_object_get(volume, "users"));
         }

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/confirm.h"
 #include "cli/containers/login.h"
 #include "cli/entrance/verbs.h"
@@ -143,19 +144,19 @@ static int await_order(FleetGroup *group, const char *host) {
 
                 if (code != 0)
                         return code;
-                if (str_equals(cli_text(certificate, "order"), "failed")) {
+                if (str_equals(json_text(certificate, "order"), "failed")) {
                         fleet_complain(group, "the order for %s has failed: %s", host,
-                                       cli_text(certificate, "problem"));
+                                       json_text(certificate, "problem"));
                         return CLI_FAILED;
                 }
-                if (!*cli_text(certificate, "order")) {
+                if (!*json_text(certificate, "order")) {
                         entrance_describe_certificate(certificate, &text);
                         printf("%s: %s\n", host, text_of(&text));
                         return CLI_OK;
                 }
                 json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
                         may_answer |= slice_find_word(slice_from("serving starting"), ' ',
-                                                      slice_from(cli_text(machine, "state"))) >= 0;
+                                                      slice_from(json_text(machine, "state"))) >= 0;
                 if (!may_answer)
                         break;
         }
@@ -196,7 +197,7 @@ int entrance_verb_add_cert(void *group, int argc, char **argv) {
         if (code != 0)
                 return code;
         json_array_foreach (json_object_get(answer.json, "names"), i, name)
-                text_list(&names, json_string_value(name) ?: "");
+                text_list(&names, json_as_text(name));
         entrance_format_day(json_object_get(answer.json, "expires"), &day);
         printf("The entrance has a certificate for %s until %s. Nothing renews it.\n", text_of(&names), text_of(&day));
         return CLI_OK;

@@ -1,4 +1,5 @@
 /* list, show, local-ca */
+#include "base/json.h"
 #include "cli/entrance/verbs.h"
 #include "cli/group.h"
 #include "cluster/rules/text.h"
@@ -14,14 +15,14 @@ static const char *join(const json_t *items, Buffer *to) {
         size_t i;
 
         json_array_foreach (items, i, item)
-                text_list(to, json_string_value(item) ?: "");
+                text_list(to, json_as_text(item));
         json_object_foreach ((json_t *)items, name, item)
                 text_list(to, name);
         return text_of(to);
 }
 
 static void add_route(Table *table, const json_t *entrance, const json_t *route) {
-        const char *host = cli_text(route, "host"), *path = cli_text(route, "path");
+        const char *host = json_text(route, "host"), *path = json_text(route, "path");
         const json_t *limit = json_object_get(json_object_get(json_object_get(entrance, "settings"), "limits"), host);
         _cleanup_free_ char *name = str_printf("%s%s", host, str_equals(path, "/") ? "" : path);
         _cleanup_free_ char *count = str_printf("%zu", json_array_size(json_object_get(route, "backends")));
@@ -33,7 +34,7 @@ static void add_route(Table *table, const json_t *entrance, const json_t *route)
                 text_list(&access, "password");
         entrance_describe_certificate(entrance_certificate(entrance, host), &certificate);
         (void)table_add(table, name ?: host);
-        (void)table_add(table, cli_text(route, "owner"));
+        (void)table_add(table, json_text(route, "owner"));
         (void)table_add(table, count ?: "");
         (void)table_add(table, limit ? text_of(&access) : "-");
         (void)table_add(table, text_of(&certificate));
@@ -61,30 +62,30 @@ int entrance_verb_list(void *group, int argc, char **argv) {
                 (void)table_add(&table, header[i]);
         json_array_foreach (routes, i, item) {
                 add_route(&table, answer.json, item);
-                (void)json_object_set(item, "certificate", entrance_certificate(answer.json, cli_text(item, "host")));
+                (void)json_object_set(item, "certificate", entrance_certificate(answer.json, json_text(item, "host")));
         }
         if (as_json)
                 return cli_print_json(json_incref(routes));
         table_print(&table, TABLE_SPACES, !no_legend);
         cli_flush();
-        if (*cli_text(answer.json, "problem"))
-                fleet_complain(group, "the entrance does not work: %s", cli_text(answer.json, "problem"));
+        if (*json_text(answer.json, "problem"))
+                fleet_complain(group, "the entrance does not work: %s", json_text(answer.json, "problem"));
         json_object_foreach (json_object_get(answer.json, "certificates"), host, item)
-                if (*cli_text(item, "problem"))
-                        fleet_complain(group, "%s: %s", host, cli_text(item, "problem"));
+                if (*json_text(item, "problem"))
+                        fleet_complain(group, "%s: %s", host, json_text(item, "problem"));
         return CLI_OK;
 }
 
 static void print_settings(const json_t *settings) {
         _cleanup_buffer_ Buffer proxies = BUFFER_INIT;
-        const char *server = cli_text(json_object_get(settings, "acme"), "server"), *host;
+        const char *server = json_text(json_object_get(settings, "acme"), "server"), *host;
         const json_t *limit;
 
         printf("ACME server:      %s\n", *server ? server : "not chosen");
-        printf("Machines:         %s\n", *cli_text(settings, "machines") ? cli_text(settings, "machines") : "all");
+        printf("Machines:         %s\n", *json_text(settings, "machines") ? json_text(settings, "machines") : "all");
         printf("Trusted proxies:  %s%s\n",
                json_object_get(settings, "proxies") ? join(json_object_get(settings, "proxies"), &proxies) : "none",
-               cli_flag(settings, "proxyProtocol") ? ", with the PROXY protocol" : "");
+               json_flag(settings, "proxyProtocol") ? ", with the PROXY protocol" : "");
         json_object_foreach (json_object_get(settings, "limits"), host, limit) {
                 _cleanup_buffer_ Buffer ranges = BUFFER_INIT, users = BUFFER_INIT;
 
@@ -105,11 +106,11 @@ static void print_machines(const json_t *machines) {
         (void)table_add(&table, "ADDRESS");
         (void)table_add(&table, "ENTRANCE");
         json_array_foreach (machines, i, machine) {
-                const char *why = cli_text(machine, "why");
-                _cleanup_free_ char *state = str_printf("%s%s%s", cli_text(machine, "state"), *why ? ": " : "", why);
+                const char *why = json_text(machine, "why");
+                _cleanup_free_ char *state = str_printf("%s%s%s", json_text(machine, "state"), *why ? ": " : "", why);
 
-                (void)table_add(&table, cli_text(machine, "name"));
-                (void)table_add(&table, cli_text(machine, "address"));
+                (void)table_add(&table, json_text(machine, "name"));
+                (void)table_add(&table, json_text(machine, "address"));
                 (void)table_add(&table, state ?: "");
         }
         putchar('\n');
@@ -136,10 +137,10 @@ int entrance_verb_show(void *group, int argc, char **argv) {
 
                 entrance_format_day(json_object_get(own, "expires"), &day);
                 printf("Own certificate:  %s (%s, until %s)\n", join(json_object_get(own, "names"), &names),
-                       cli_text(own, "issuer"), text_of(&day));
+                       json_text(own, "issuer"), text_of(&day));
         }
-        if (*cli_text(answer.json, "problem"))
-                printf("\nThe entrance does not work: %s.\n", cli_text(answer.json, "problem"));
+        if (*json_text(answer.json, "problem"))
+                printf("\nThe entrance does not work: %s.\n", json_text(answer.json, "problem"));
         else if (json_array_size(json_object_get(answer.json, "machines")) > 0)
                 print_machines(json_object_get(answer.json, "machines"));
         else
@@ -157,10 +158,10 @@ int entrance_verb_local_ca(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        if (!*cli_text(answer.json, "localCA")) {
+        if (!*json_text(answer.json, "localCA")) {
                 fleet_complain(group, "there is no local CA yet: it is made when the first name is published");
                 return CLI_FAILED;
         }
-        (void)fputs(cli_text(answer.json, "localCA"), stdout);
+        (void)fputs(json_text(answer.json, "localCA"), stdout);
         return CLI_OK;
 }

@@ -1,6 +1,7 @@
 /* Reads the entrance's state from fleet, and puts a certificate's state into words. */
 #include <time.h>
 
+#include "base/json.h"
 #include "cli/entrance/entrance.h"
 
 json_t *entrance_read(FleetGroup *group) {
@@ -28,7 +29,7 @@ void entrance_format_day(const json_t *seconds, Buffer *to) {
 }
 
 void entrance_describe_certificate(const json_t *certificate, Buffer *to) {
-        const char *source = cli_text(certificate, "source"), *order = cli_text(certificate, "order");
+        const char *source = json_text(certificate, "source"), *order = json_text(certificate, "order");
 
         if (!*source || str_equals(source, "none")) {
                 (void)buffer_append_string(to, *source ? "none yet" : "unknown");
@@ -36,7 +37,7 @@ void entrance_describe_certificate(const json_t *certificate, Buffer *to) {
                 (void)buffer_append_string(to, "local CA");
         } else {
                 (void)buffer_printf(to, "%s, until ",
-                                    str_equals(source, "own") ? "own" : cli_text(certificate, "issuer"));
+                                    str_equals(source, "own") ? "own" : json_text(certificate, "issuer"));
                 entrance_format_day(json_object_get(certificate, "expires"), to);
         }
         if (str_equals(order, "due"))
