@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/context/context.h"
 #include "cli/events/line.h"
 #include "cli/fleet/fleet.h"
@@ -88,17 +89,17 @@ static void print_answer(Reader *reader, const json_t *answer) {
                 else
                         printf("%s%s", line.lead, line.text);
                 printf("\n");
-                reader->reached = max_of(reader->reached, (time_t)cli_number(event, "time"));
+                reader->reached = max_of(reader->reached, (time_t)json_int(event, "time"));
                 reader->printed++;
         }
         cli_flush();
-        reader->cursor = cli_number(answer, "cursor");
+        reader->cursor = json_int(answer, "cursor");
         reader->epoch = reader->epoch ?: json_incref(json_object_get(answer, "epoch"));
-        if (cli_flag(answer, "unreadable") && !reader->has_warned)
+        if (json_flag(answer, "unreadable") && !reader->has_warned)
                 fleet_complain(reader->group,
                                "some events are left out, because they are not in format 1: a later release "
                                "wrote them, or they are damaged");
-        reader->has_warned |= cli_flag(answer, "unreadable");
+        reader->has_warned |= json_flag(answer, "unreadable");
 }
 
 /* Waits for a change after *number, and prints what is new. Returns as ask() does. */
@@ -119,7 +120,7 @@ static int follow_once(Reader *reader, long long *number, Error *error) {
         r = ask(reader, target, reader->group->request_timeout, "events", &answer, error);
         if (r != 0)
                 return r;
-        *number = cli_number(changes.json, "number");
+        *number = json_int(changes.json, "number");
         epoch = json_object_get(answer.json, "epoch");
         if (!epoch || !reader->epoch || json_equal(epoch, reader->epoch)) {
                 print_answer(reader, answer.json);

@@ -2,6 +2,7 @@
 /* An event of fleet's API as a line for people, for "events" and "status". */
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cli/request.h"
 #include "fleet/event/text.h"
 
@@ -13,7 +14,7 @@ typedef struct EventLine {
 } EventLine;
 
 static inline EventLine event_line(const json_t *event) {
-        const time_t time = (time_t)cli_number(event, "time");
+        const time_t time = (time_t)json_int(event, "time");
         char stamp[64] = "", by[EVENT_TEXT_MAX];
         struct tm parts;
         EventLine line;
@@ -21,7 +22,7 @@ static inline EventLine event_line(const json_t *event) {
         if (localtime_r(&time, &parts))
                 (void)strftime(stamp, sizeof(stamp), "%F %T", &parts);
         (void)snprintf(line.lead, sizeof(line.lead), "%s  %-5s  ", stamp,
-                       event_text_clean(cli_text(event, "by"), by, sizeof(by)));
-        (void)event_text_clean(cli_text(event, "text"), line.text, sizeof(line.text));
+                       event_text_clean(json_text(event, "by"), by, sizeof(by)));
+        (void)event_text_clean(json_text(event, "text"), line.text, sizeof(line.text));
         return line;
 }

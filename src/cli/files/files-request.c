@@ -1,4 +1,5 @@
 /* What the verbs about sealed files share: their command lines, their requests and their listings. */
+#include "base/json.h"
 #include "cli/files/files.h"
 #include "cli/group.h"
 
@@ -38,7 +39,7 @@ int files_request(FleetGroup *group, const FilesRequest *request, CliAnswer *ret
         code = fleet_request_any(group, request->method, buffer_string(&target), body, answer);
         if (code != 0 || answer->status < 400)
                 return code;
-        message = cli_text(json_object_get(answer->json, "error"), "message");
+        message = json_text(json_object_get(answer->json, "error"), "message");
         if (*message)
                 fleet_complain(group, "%s", message);
         else if (strchr(request->name ?: "", '/'))
@@ -73,8 +74,8 @@ int files_list(FleetGroup *group, const FilesListing *listing, int argc, char **
                 (void)table_add(&table, listing->header[i]);
         json_array_foreach (items, i, item) {
                 listing->add_row(&table, item);
-                if (*cli_text(item, "problem"))
-                        fleet_complain(group, "%s", cli_text(item, "problem"));
+                if (*json_text(item, "problem"))
+                        fleet_complain(group, "%s", json_text(item, "problem"));
         }
         table_print(&table, TABLE_SPACES, !no_legend);
         return CLI_OK;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/files/gather.h"
 
 /* PATH goes under its last part, and TARGET=PATH under TARGET. */
@@ -40,7 +41,7 @@ static int verb_add(void *group, int argc, char **argv) {
                 }
         code = files_request(group, &(FilesRequest){"POST", "files", arguments.items[0], bundle}, &answer);
         if (code == 0)
-                printf("%s@%s\n", arguments.items[0], cli_text(answer.json, "version"));
+                printf("%s@%s\n", arguments.items[0], json_text(answer.json, "version"));
         return code;
 }
 
@@ -49,10 +50,10 @@ static void add_row(Table *table, const json_t *bundle) {
         const json_t *user;
         size_t i;
 
-        (void)buffer_printf(&name, "%s@%s", cli_text(bundle, "name"), cli_text(bundle, "version"));
-        (void)buffer_append_u64(&bytes, (uint64_t)json_integer_value(json_object_get(bundle, "bytes")));
+        (void)buffer_printf(&name, "%s@%s", json_text(bundle, "name"), json_text(bundle, "version"));
+        (void)buffer_append_u64(&bytes, (uint64_t)json_int(bundle, "bytes"));
         json_array_foreach (json_object_get(bundle, "users"), i, user)
-                (void)buffer_printf(&users, "%s%s", i > 0 ? "," : "", json_string_value(user) ?: "");
+                (void)buffer_printf(&users, "%s%s", i > 0 ? "," : "", json_as_text(user));
         (void)table_add(table, buffer_string(&name) ?: "");
         (void)table_add(table, buffer_string(&bytes) ?: "");
         (void)table_add(table, i > 0 ? buffer_string(&users) ?: "" : "-");

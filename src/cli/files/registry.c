@@ -1,4 +1,5 @@
 /* The verbs of `faering registry`: one log-in for the container engines of all machines. */
+#include "base/json.h"
 #include "cli/containers/docker-config.h"
 #include "cli/containers/login.h"
 #include "cli/files/files.h"
@@ -48,8 +49,8 @@ static int verb_logout(void *group, int argc, char **argv) {
 }
 
 static void add_row(Table *table, const json_t *login) {
-        (void)table_add(table, cli_text(login, "registry"));
-        (void)table_add(table, cli_text(login, "username"));
+        (void)table_add(table, json_text(login, "registry"));
+        (void)table_add(table, json_text(login, "username"));
 }
 
 static int verb_list(void *group, int argc, char **argv) {
