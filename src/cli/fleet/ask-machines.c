@@ -1,6 +1,8 @@
 /* The machines are asked at once, so that those which are off cost one time limit together. */
 #include "cli/fleet/ask-machines.h"
 
+#include "base/json.h"
+
 #define ANSWER_TIMEOUT (3 * USEC_PER_SEC) /* a little more than the daemon waits for a connection to another machine */
 
 typedef struct MachineCall {
@@ -33,11 +35,11 @@ json_t *fleet_ask_machines(FleetGroup *group, const char *resource, const json_t
                 HttpCall *call;
 
                 (void)buffer_printf(&target, "/faering/v1/%s%cmachine=", resource, strchr(resource, '?') ? '&' : '?');
-                (void)url_encode(&target, URL_SEGMENT, slice_from(cli_text(machine, "id")));
+                (void)url_encode(&target, URL_SEGMENT, slice_from(json_text(machine, "id")));
                 spec.target = buffer_string(&target);
-                if (!calls || !spec.target || !json_is_true(json_object_get(machine, "present")))
+                if (!calls || !spec.target || !json_flag(machine, "present"))
                         continue;
-                calls[i] = (MachineCall){cli_text(machine, "id"), answers, &pending};
+                calls[i] = (MachineCall){json_text(machine, "id"), answers, &pending};
                 pending += http_client_call(group->http, &spec, &ops, &calls[i], &call) >= 0;
         }
         while (pending > 0)

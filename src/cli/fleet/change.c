@@ -1,6 +1,7 @@
 /* load, start, stop, unload, restart, destroy: what is wanted changes, and is waited for. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/confirm.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/programs.h"
@@ -69,7 +70,7 @@ static int parse_change(FleetGroup *group, const char *name, const Option *optio
 }
 
 static bool is_wanted(json_t *unit, const char *desired) {
-        return str_equals(cli_text(unit, "desiredState"), desired);
+        return str_equals(json_text(unit, "desiredState"), desired);
 }
 
 /* What need be neither asked nor waited for. Global units have no state of their own; of these start and load are said once. */
@@ -212,9 +213,9 @@ static int check_stoppable(FleetGroup *group, const char *verb, json_t *units) {
         size_t i;
 
         json_array_foreach (units, i, unit)
-                if (str_equals(cli_text(unit, "desiredState"), "inactive")) {
+                if (str_equals(json_text(unit, "desiredState"), "inactive")) {
                         fleet_complain_either(group, "Unable to %s unit %s in state inactive", "cannot %s %s: it is on no machine", verb,
-                                              cli_text(unit, "name"));
+                                              json_text(unit, "name"));
                         return CLI_FAILED;
                 }
         return 0;
@@ -287,8 +288,8 @@ static int expand_templates(FleetGroup *group, const StringList *arguments, Stri
                 if (template && !units)
                         code = fleet_list(group, "units", "units", &units);
                 json_array_foreach(units, k, unit)
-                        if (template && is_wanted(unit, "launched") && fleet_is_instance_of(cli_text(unit, "name"), name) &&
-                            string_list_add(ret_names, cli_text(unit, "name")) < 0)
+                        if (template && is_wanted(unit, "launched") && fleet_is_instance_of(json_text(unit, "name"), name) &&
+                            string_list_add(ret_names, json_text(unit, "name")) < 0)
                                 code = CLI_FAILED;
                 if (ret_names->length == before && string_list_add(ret_names, arguments->items[i]) < 0)
                         code = CLI_FAILED;
@@ -300,7 +301,7 @@ static int expand_templates(FleetGroup *group, const StringList *arguments, Stri
 /* Old fleet waited for "launched", which still held, and so restarted nothing: here the unit must have stopped first. */
 int fleet_stop_for_restart(FleetGroup *group, json_t *unit, const FleetWaiting *waiting) {
         _cleanup_fleet_look_ FleetLook look = fleet_look(group, 1);
-        const char *name = cli_text(unit, "name");
+        const char *name = json_text(unit, "name");
         int code = fleet_set_desired(group, "Error restarting units", name, "loaded");
 
         if (code != 0)
@@ -316,14 +317,14 @@ static int forget_run(FleetGroup *group, const char *name) {
 
         if (code != 0 || answer.status == 204 || answer.status == 404)
                 return code;
-        fleet_complain(group, "cannot run %s again: %s", name, cli_text(json_object_get(answer.json, "error"), "message"));
+        fleet_complain(group, "cannot run %s again: %s", name, json_text(json_object_get(answer.json, "error"), "message"));
         return CLI_FAILED;
 }
 
 static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *waiting) {
         _cleanup_fleet_look_ FleetLook look = fleet_look(group, 1);
         _cleanup_string_list_ StringList names = {0};
-        const char *name = cli_text(unit, "name");
+        const char *name = json_text(unit, "name");
         int code = string_list_add(&names, name) < 0 ? CLI_FAILED : fleet_stop_for_restart(group, unit, waiting);
 
         if (code == 0 && fleet_unit_has_key(unit, "Once"))

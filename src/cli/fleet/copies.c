@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/json.h"
 #include "cli/fleet/moment.h"
 #include "cli/request.h"
 
@@ -24,13 +25,13 @@ CopiesText copies_span(uint64_t seconds) {
 }
 
 CopiesText copies_age(const json_t *copy) {
-        json_int_t seconds = json_integer_value(json_object_get(copy, "ageSec"));
+        json_int_t seconds = json_int(copy, "ageSec");
 
         return copies_span(seconds > 0 ? (uint64_t)seconds : 0);
 }
 
 static time_t second_of(const json_t *copy) {
-        return (time_t)(json_integer_value(json_object_get(copy, "at")) / 1000);
+        return (time_t)(json_int(copy, "at") / 1000);
 }
 
 static CopiesText format_time(time_t second) {
@@ -59,7 +60,7 @@ CopiesText copies_size(uint64_t bytes) {
 }
 
 MachineLabel copies_place(const MachineNames *names, const json_t *place) {
-        const char *id = cli_text(place, "machine"), *hostname = cli_text(place, "hostname");
+        const char *id = json_text(place, "machine"), *hostname = json_text(place, "hostname");
         MachineLabel label = machine_names_label(names, id);
 
         if (!machine_names_find(names, id) && *hostname)
@@ -74,18 +75,18 @@ void copies_join(const json_t *names, Buffer *to) {
         size_t i, count = 0;
 
         json_array_foreach (copy, i, name)
-                (void)buffer_printf(to, "%s%s", i > 0 ? ", " : "", json_string_value(name) ?: "");
+                (void)buffer_printf(to, "%s%s", i > 0 ? ", " : "", json_as_text(name));
         json_object_foreach (copy, key, name)
                 (void)buffer_printf(to, "%s%s", count++ > 0 ? ", " : "", key);
 }
 
 bool copies_is_leftover(const json_t *copy) {
-        return str_equals(cli_text(copy, "reason"), "replaced") || str_equals(cli_text(copy, "reason"), "set-aside");
+        return str_equals(json_text(copy, "reason"), "replaced") || str_equals(json_text(copy, "reason"), "set-aside");
 }
 
 bool copies_is_regular(const json_t *copy) {
-        return !copies_is_leftover(copy) && !str_equals(cli_text(copy, "reason"), "export") &&
-               !str_equals(cli_text(copy, "reason"), "import");
+        return !copies_is_leftover(copy) && !str_equals(json_text(copy, "reason"), "export") &&
+               !str_equals(json_text(copy, "reason"), "import");
 }
 
 json_t *copies_spare(const json_t *volume, const StringList *lost) {
@@ -93,9 +94,9 @@ json_t *copies_spare(const json_t *volume, const StringList *lost) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
-                if (copies_is_regular(copy) && cli_flag(copy, "present") &&
-                    !str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")) &&
-                    !string_list_contains(lost, cli_text(copy, "machine")))
+                if (copies_is_regular(copy) && json_flag(copy, "present") &&
+                    !str_equals(json_text(copy, "machine"), json_text(volume, "machine")) &&
+                    !string_list_contains(lost, json_text(copy, "machine")))
                         return copy;
         return NULL;
 }
@@ -105,7 +106,7 @@ bool copies_depend_on(const json_t *volume, const StringList *machines) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
-                if (copies_is_regular(copy) && string_list_contains(machines, cli_text(copy, "machine")))
+                if (copies_is_regular(copy) && string_list_contains(machines, json_text(copy, "machine")))
                         return !copies_spare(volume, machines);
         return false;
 }
@@ -115,7 +116,7 @@ json_t *copies_find(const json_t *copies, const char *id) {
         size_t i;
 
         json_array_foreach (copies, i, copy)
-                if (str_equals(cli_text(copy, "id"), id))
+                if (str_equals(json_text(copy, "id"), id))
                         return copy;
         return NULL;
 }
@@ -126,7 +127,7 @@ static bool looks_like_id(const char *text) {
 
 int copies_choose(const json_t *volume, const char *when, WallUsec now, json_t **ret_copy, Error *error) {
         const json_t *copies = json_object_get(volume, "copies"), *oldest = NULL;
-        const char *name = cli_text(volume, "name");
+        const char *name = json_text(volume, "name");
         json_t *copy;
         time_t last;
         size_t i;

@@ -1,6 +1,7 @@
 /* Each step begins with a new look at the volumes and keeps nothing of its own, so a repeated command simply continues. */
 #include "cli/fleet/drain-data.h"
 
+#include "base/json.h"
 #include "cli/context/context.h"
 #include "cli/fleet/copies.h"
 #include "cli/fleet/names.h"
@@ -27,7 +28,7 @@ static json_int_t ask_free_space(FleetGroup *group, const char *id) {
         if (!spec.target || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
                 return 0;
         json_array_foreach (json_object_get(answer.json, "disks"), i, disk) {
-                json_int_t room = json_integer_value(json_object_get(disk, "free"));
+                json_int_t room = json_int(disk, "free");
 
                 least = i == 0 ? room : min_of(least, room);
         }
@@ -65,14 +66,14 @@ int drain_list_targets(FleetGroup *group, json_t *targets) {
                 size_t at = json_array_size(targets);
                 json_int_t room;
 
-                if (!str_equals(cli_text(machine, "state"), "active") || cli_flag(machine, "rebooting") ||
-                    is_worker(&roster, cli_text(machine, "id")))
+                if (!str_equals(json_text(machine, "state"), "active") || json_flag(machine, "rebooting") ||
+                    is_worker(&roster, json_text(machine, "id")))
                         continue;
-                room = ask_free_space(group, cli_text(machine, "id"));
-                while (at > 0 && json_integer_value(json_object_get(json_array_get(targets, at - 1), "free")) < room)
+                room = ask_free_space(group, json_text(machine, "id"));
+                while (at > 0 && json_int(json_array_get(targets, at - 1), "free") < room)
                         at--;
                 if (json_array_insert_new(targets, at,
-                                          json_pack("{s:s, s:I}", "id", cli_text(machine, "id"), "free", room)) < 0)
+                                          json_pack("{s:s, s:I}", "id", json_text(machine, "id"), "free", room)) < 0)
                         return CLI_FAILED;
         }
         return code;
@@ -89,8 +90,8 @@ static int order_move(FleetGroup *group, const json_t *volume, const char *named
                 return code;
         json_array_foreach (targets, i, target) {
                 json_auto_t *plan = NULL,
-                            *order = json_pack("{s:s, s:s, s:s}", "kind", "move", "name", cli_text(volume, "name"),
-                                               "machine", cli_text(target, "id"));
+                            *order = json_pack("{s:s, s:s, s:s}", "kind", "move", "name", json_text(volume, "name"),
+                                               "machine", json_text(target, "id"));
                 Error refusal = ERROR_NONE;
 
                 code = fleet_transfer_check(group, order, &plan, &refusal);
@@ -98,10 +99,10 @@ static int order_move(FleetGroup *group, const json_t *volume, const char *named
                         return code;
                 if (plan)
                         return fleet_transfer_order(group, order, ret_transfer);
-                (void)buffer_printf(&reasons, "\n  to %s: %s", fleet_machine_label(cli_text(target, "id")).text,
+                (void)buffer_printf(&reasons, "\n  to %s: %s", fleet_machine_label(json_text(target, "id")).text,
                                     refusal.text);
         }
-        fleet_complain(group, "volume %s cannot move:%s", cli_text(volume, "name"),
+        fleet_complain(group, "volume %s cannot move:%s", json_text(volume, "name"),
                        json_array_size(targets) > 0
                                ? buffer_string(&reasons) ?: ""
                                : " all other machines are cordoned, off, or workers. A worker must be named with --to");
@@ -115,11 +116,11 @@ static bool try_once(const json_t *volume, json_t *tried) {
         const json_t *name;
         size_t i;
 
-        if (json_object_get(tried, cli_text(volume, "name")))
+        if (json_object_get(tried, json_text(volume, "name")))
                 return false;
         json_array_foreach (json_object_get(volume, "group"), i, name)
                 (void)json_object_set(tried, json_string_value(name), json_true());
-        return json_object_set(tried, cli_text(volume, "name"), json_true()) == 0;
+        return json_object_set(tried, json_text(volume, "name"), json_true()) == 0;
 }
 
 /* Returns 0 or the exit code, or -1 if there is nothing to do for this volume. */
@@ -152,11 +153,11 @@ static int move_group(FleetGroup *group, const json_t *volume, const StringList 
         json_auto_t *transfer = NULL;
         int code;
 
-        if (!string_list_contains(machines, cli_text(volume, "machine")) &&
-            !string_list_contains(machines, cli_text(earlier, "from")) &&
-            !string_list_contains(machines, cli_text(earlier, "to")))
+        if (!string_list_contains(machines, json_text(volume, "machine")) &&
+            !string_list_contains(machines, json_text(earlier, "from")) &&
+            !string_list_contains(machines, json_text(earlier, "to")))
                 return -1;
-        if (json_object_get(tried, cli_text(volume, "name")))
+        if (json_object_get(tried, json_text(volume, "name")))
                 return -1;
         if (earlier) {
                 transfer = fleet_transfer_rejoin(earlier);
@@ -168,14 +169,14 @@ static int move_group(FleetGroup *group, const json_t *volume, const StringList 
         if (!try_once(volume, tried))
                 return -1;
         if (!json_object_get(volume, "copies")) {
-                fleet_complain(group, "volume %s cannot move: " COPIES_UNKNOWN, cli_text(volume, "name"));
+                fleet_complain(group, "volume %s cannot move: " COPIES_UNKNOWN, json_text(volume, "name"));
                 return CLI_FAILED;
         }
         code = order_move(group, volume, target, &transfer);
         if (code != 0)
                 return code;
         copies_join(json_object_get(transfer, "volumes"), &name);
-        printf("Moving %s to %s\n", buffer_string(&name) ?: "", fleet_machine_label(cli_text(transfer, "to")).text);
+        printf("Moving %s to %s\n", buffer_string(&name) ?: "", fleet_machine_label(json_text(transfer, "to")).text);
         return fleet_transfer_follow_move(group, transfer);
 }
 
@@ -187,21 +188,21 @@ static int copy_group(FleetGroup *group, const json_t *volume, const StringList 
                       json_t *tried) {
         /* The second case is a volume that has just moved to the machine with its copies. */
         const bool needs_one = copies_depend_on(volume, machines) ||
-                               (str_equals(cli_text(volume, "copyState"), "local") && !copies_spare(volume, machines));
+                               (str_equals(json_text(volume, "copyState"), "local") && !copies_spare(volume, machines));
         json_auto_t *order = NULL, *targets = json_array();
         int code;
 
         (void)target;
-        if (!needs_one || !str_equals(cli_text(volume, "state"), "ready") || !try_once(volume, tried))
+        if (!needs_one || !str_equals(json_text(volume, "state"), "ready") || !try_once(volume, tried))
                 return -1;
         code = drain_list_targets(group, targets);
         if (code != 0)
                 return code;
         /* With one machine left there is nowhere to put it, which drain_print_left() says. */
         if (json_array_size(targets) == 1 &&
-            str_equals(cli_text(json_array_get(targets, 0), "id"), cli_text(volume, "machine")))
+            str_equals(json_text(json_array_get(targets, 0), "id"), json_text(volume, "machine")))
                 return 0;
-        order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", cli_text(volume, "name"), "reason", "request");
+        order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", json_text(volume, "name"), "reason", "request");
         return fleet_transfer_run_copy(group, order);
 }
 
@@ -226,18 +227,18 @@ static void print_left_on(const json_t *volumes, const StringList *machines, con
         size_t i, k;
 
         json_array_foreach (volumes, i, volume) {
-                const char *name = cli_text(volume, "name");
-                const bool is_home = str_equals(cli_text(volume, "machine"), id);
+                const char *name = json_text(volume, "name");
+                const bool is_home = str_equals(json_text(volume, "machine"), id);
 
                 if (is_home)
                         (void)json_object_set(homes, name, json_true());
                 json_array_foreach (json_object_get(volume, "dataOn"), k, item)
-                        if (!is_home && str_equals(cli_text(item, "machine"), id))
+                        if (!is_home && str_equals(json_text(item, "machine"), id))
                                 (void)json_object_set(unused, name, json_true());
                 json_array_foreach (json_object_get(volume, "copies"), k, item)
-                        if (str_equals(cli_text(item, "machine"), id) && copies_is_leftover(item))
-                                (void)json_object_set(leftovers, cli_text(item, "id"), json_true());
-                        else if (str_equals(cli_text(item, "machine"), id))
+                        if (str_equals(json_text(item, "machine"), id) && copies_is_leftover(item))
+                                (void)json_object_set(leftovers, json_text(item, "id"), json_true());
+                        else if (str_equals(json_text(item, "machine"), id))
                                 (void)json_object_set(copies_spare(volume, machines) ? older : only, name, json_true());
         }
         printf(json_object_size(homes) + json_object_size(unused) + json_object_size(only) + json_object_size(older) +

@@ -2,6 +2,7 @@
  * The dry runs of start, stop and restart. The scheduler says where units go. What starts or stops with them is up to each
  * machine's supervisor, so this file follows the dependencies of systemd.unit(5) among the cluster's units on one machine.
  */
+#include "base/json.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/validate.h"
@@ -55,12 +56,12 @@ static int read_ties(Model *model, const char *name, const json_t *option) {
         };
         const SpecifierFacts facts = {.unit = name};
         const SpecifierSource source = specifier_source(&facts);
-        const char *key = cli_text(option, "name");
+        const char *key = json_text(option, "name");
 
         for (size_t i = 0; i < ARRAY_SIZE(rules); i++) {
-                const char *at = cli_text(option, "value");
+                const char *at = json_text(option, "value");
 
-                if (!str_equals(cli_text(option, "section"), rules[i].section) ||
+                if (!str_equals(json_text(option, "section"), rules[i].section) ||
                     slice_find_word(slice_from(rules[i].keys), ' ', slice_from(key)) < 0)
                         continue;
                 while (*at) {
@@ -83,10 +84,10 @@ static int add_units(Model *model, const json_t *units) {
         size_t i, k;
 
         json_array_foreach (units, i, unit) {
-                if (json_object_set(model->units, cli_text(unit, "name"), unit) < 0)
+                if (json_object_set(model->units, json_text(unit, "name"), unit) < 0)
                         return CLI_FAILED;
                 json_array_foreach (json_object_get(unit, "options"), k, option)
-                        if (read_ties(model, cli_text(unit, "name"), option) != 0)
+                        if (read_ties(model, json_text(unit, "name"), option) != 0)
                                 return CLI_FAILED;
         }
         return 0;
@@ -111,12 +112,12 @@ static int model_read(Model *model, FleetGroup *group) {
                          .ties = {json_object(), json_object(), json_object()},
                          .named = json_object()};
         json_array_foreach (json_object_get(answer.json, "units"), i, item)
-                if (json_object_set(model->instances, cli_text(item, "name"), item) < 0)
+                if (json_object_set(model->instances, json_text(item, "name"), item) < 0)
                         return CLI_FAILED;
         json_array_foreach (states, i, item) {
-                const char *active = cli_text(item, "systemdActiveState");
+                const char *active = json_text(item, "systemdActiveState");
 
-                if (put(model->active, cli_text(item, "name"), cli_text(item, "machineID"),
+                if (put(model->active, json_text(item, "name"), json_text(item, "machineID"),
                         json_boolean(!str_equals(active, "inactive") && !str_equals(active, "failed"))) != 0)
                         return CLI_FAILED;
         }
@@ -124,7 +125,7 @@ static int model_read(Model *model, FleetGroup *group) {
 }
 
 static bool is_launched(const Model *model, const char *name) {
-        return str_equals(cli_text(json_object_get(model->instances, name), "desired"), "launched");
+        return str_equals(json_text(json_object_get(model->instances, name), "desired"), "launched");
 }
 
 /* ---- what goes along ---- */
@@ -179,9 +180,9 @@ static bool is_coming(const Model *model, const char *needed) {
                 if (!(is_template ? fleet_is_instance_of(name, needed) : str_equals(name, needed)))
                         continue;
                 if (is_launched(model, name) || json_object_get(model->named, name) ||
-                    cli_flag(json_object_get(model->instances, name), "done"))
+                    json_flag(json_object_get(model->instances, name), "done"))
                         has_one = true;
-                else if (str_equals(cli_text(unit, "desiredState"), "loaded"))
+                else if (str_equals(json_text(unit, "desiredState"), "loaded"))
                         return false;
         }
         return has_one;
@@ -218,11 +219,11 @@ static void say_in_place(Model *model, const char *name, const char *verb) {
                         dry_run_say(&model->run, "%s would %s on %s", name, verb, machine);
         else if (str_equals(verb, "stop"))
                 dry_run_say_stop(&model->run, entry);
-        else if (!is_launched(model, name) && str_equals(cli_text(entry, "active"), "active"))
+        else if (!is_launched(model, name) && str_equals(json_text(entry, "active"), "active"))
                 dry_run_say(&model->run, "%s would keep running: another unit has started it already", name);
         else
                 dry_run_say_in_place(&model->run, entry,
-                                     str_equals(cli_text(entry, "active"), "inactive") ? "start" : verb);
+                                     str_equals(json_text(entry, "active"), "inactive") ? "start" : verb);
 }
 
 int dry_run_stop(FleetGroup *group, const StringList *names, bool restarts) {
@@ -282,8 +283,8 @@ static int ask_plan(Model *model, const StringList *names, bool has_new, CliAnsw
         text = json_dumps(body, JSON_COMPACT);
         code = text ? fleet_request_own(model->run.group, "POST", "/faering/v1/plan", text, "units", ret) : CLI_FAILED;
         json_array_foreach (json_object_get(ret->json, "units"), i, row)
-                if (*cli_text(row, "to") &&
-                    put(model->active, cli_text(row, "unit"), cli_text(row, "to"), json_false()) != 0)
+                if (*json_text(row, "to") &&
+                    put(model->active, json_text(row, "unit"), json_text(row, "to"), json_false()) != 0)
                         return CLI_FAILED;
         return code;
 }
@@ -293,15 +294,15 @@ static int say_start(Model *model, const char *name, const json_t *rows, bool is
         const size_t before = model->run.changes;
         size_t i;
 
-        if (cli_flag(entry, "done")) {
+        if (json_flag(entry, "done")) {
                 if (!is_launched(model, name))
                         dry_run_say(&model->run, "%s would not run again: it has finished, and has Once=", name);
                 return 0;
         }
         json_array_foreach (rows, i, row)
-                if (str_equals(cli_text(row, "unit"), name))
+                if (str_equals(json_text(row, "unit"), name))
                         dry_run_say_row(&model->run, row, true);
-        if (model->run.changes == before && (is_revived || !is_launched(model, name) || *cli_text(entry, "waiting")))
+        if (model->run.changes == before && (is_revived || !is_launched(model, name) || *json_text(entry, "waiting")))
                 say_in_place(model, name, "start");
         return model->run.changes > before ? say_after_start(model, name) : 0;
 }

@@ -1,6 +1,7 @@
 /* The sentences that all dry runs share, and the dry runs of drain, cordon and uncordon. */
 #include "cli/fleet/dry-run.h"
 
+#include "base/json.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 
@@ -32,8 +33,8 @@ static const char *shorten_choice(const char *why, Buffer *to) {
 
 void dry_run_say_row(DryRun *run, const json_t *row, bool runs) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        const char *unit = cli_text(row, "unit"), *why = shorten_choice(cli_text(row, "why"), &text);
-        const char *from = cli_text(row, "from"), *to = cli_text(row, "to");
+        const char *unit = json_text(row, "unit"), *why = shorten_choice(json_text(row, "why"), &text);
+        const char *from = json_text(row, "from"), *to = json_text(row, "to");
 
         if (*from && str_equals(from, to))
                 dry_run_say(run, "%s would stay on %s, as it fits nowhere else: %s", unit, from, why);
@@ -52,8 +53,8 @@ int dry_run_say_rows(DryRun *run, const json_t *rows, const json_t *told) {
         size_t i;
 
         json_array_foreach (rows, i, row) {
-                const char *name = cli_text(row, "unit");
-                const bool moves = *cli_text(row, "from") && *cli_text(row, "to");
+                const char *name = json_text(row, "unit");
+                const bool moves = *json_text(row, "from") && *json_text(row, "to");
                 _cleanup_cli_answer_ CliAnswer answer = {0};
                 _cleanup_buffer_ Buffer target = BUFFER_INIT;
                 const json_t *entry;
@@ -69,32 +70,32 @@ int dry_run_say_rows(DryRun *run, const json_t *rows, const json_t *told) {
                         return code;
                 entry = json_array_get(json_object_get(answer.json, "units"), 0); /* they are sorted by name */
                 dry_run_say_row(run, row,
-                                str_equals(cli_text(entry, "desired"), "launched") && !cli_flag(entry, "done"));
+                                str_equals(json_text(entry, "desired"), "launched") && !json_flag(entry, "done"));
         }
         return 0;
 }
 
 void dry_run_say_in_place(DryRun *run, const json_t *entry, const char *verb) {
-        const char *unit = cli_text(entry, "name");
+        const char *unit = json_text(entry, "name");
 
-        if (*cli_text(entry, "waiting"))
-                dry_run_say(run, "%s would wait: %s", unit, cli_text(entry, "waiting"));
-        else if (*cli_text(entry, "machine"))
-                dry_run_say(run, "%s would %s on %s", unit, verb, cli_text(entry, "machine"));
+        if (*json_text(entry, "waiting"))
+                dry_run_say(run, "%s would wait: %s", unit, json_text(entry, "waiting"));
+        else if (*json_text(entry, "machine"))
+                dry_run_say(run, "%s would %s on %s", unit, verb, json_text(entry, "machine"));
         else
                 dry_run_say(run, "%s would %s once it has a machine", unit, verb);
 }
 
 void dry_run_say_stop(DryRun *run, const json_t *entry) {
-        const char *unit = cli_text(entry, "name"), *machine = cli_text(entry, "machine");
+        const char *unit = json_text(entry, "name"), *machine = json_text(entry, "machine");
 
-        if (!str_equals(cli_text(entry, "desired"), "launched"))
+        if (!str_equals(json_text(entry, "desired"), "launched"))
                 return;
-        if (*machine && !cli_flag(entry, "present"))
+        if (*machine && !json_flag(entry, "present"))
                 dry_run_say(run, "%s would stop on %s when that machine is back", unit, machine);
-        else if (cli_flag(entry, "done"))
+        else if (json_flag(entry, "done"))
                 dry_run_say(run, "%s would count as stopped: it has finished already", unit);
-        else if (!*machine || *cli_text(entry, "waiting"))
+        else if (!*machine || *json_text(entry, "waiting"))
                 dry_run_say(run, "%s would no longer wait to start", unit);
         else
                 dry_run_say(run, "%s would stop on %s", unit, machine);
@@ -111,8 +112,8 @@ int dry_run_refuse(const FleetGroup *group, const char *option, const char *advi
 }
 
 static void say_state(DryRun *run, const json_t *machine, const char *state) {
-        const char *id = cli_text(machine, "id"), *before = cli_text(machine, "state");
-        const bool reboots = cli_flag(machine, "rebooting"); /* then it is "draining", whatever people have ordered */
+        const char *id = json_text(machine, "id"), *before = json_text(machine, "state");
+        const bool reboots = json_flag(machine, "rebooting"); /* then it is "draining", whatever people have ordered */
 
         if (str_equals(before, state) && !reboots)
                 return;
@@ -138,7 +139,7 @@ int dry_run_machines(FleetGroup *group, const char *verb, const char *state, con
         if (code != 0)
                 return code;
         json_array_foreach (json_object_get(machines.json, "machines"), i, machine)
-                if (string_list_contains(ids, cli_text(machine, "id")))
+                if (string_list_contains(ids, json_text(machine, "id")))
                         say_state(&run, machine, state);
         rows = json_object_get(json_array_get(json_object_get(answer.json, "losses"), 0), "units");
         code = dry_run_say_rows(&run, rows, NULL);

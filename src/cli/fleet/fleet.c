@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdarg.h>
 
+#include "base/json.h"
 #include "base/version.h"
 #include "cli/fleet/context.h"
 #include "cli/fleet/names.h"
@@ -134,7 +135,7 @@ static void complain_in_own_words(const FleetGroup *group, const char *message, 
 }
 
 int fleet_complain_answer(const FleetGroup *group, const char *what, const CliAnswer *answer) {
-        const char *message = cli_text(json_object_get(answer->json, "error"), "message");
+        const char *message = json_text(json_object_get(answer->json, "error"), "message");
 
         if (!group->old) {
                 complain_in_own_words(group, message, answer);
@@ -203,7 +204,7 @@ int fleet_request_for(FleetGroup *group, const char *what, const char *method, c
 
 int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, CliAnswer *ret_answer) {
         int code = fleet_request(group, method, target, body, ret_answer);
-        const char *message = cli_text(json_object_get(ret_answer->json, "error"), "message");
+        const char *message = json_text(json_object_get(ret_answer->json, "error"), "message");
 
         if (code != 0 || json_object_get(ret_answer->json, key))
                 return code;
@@ -231,7 +232,7 @@ int fleet_list(FleetGroup *group, const char *resource, const char *key, json_t 
                         return code;
                 }
                 (void)json_array_extend(all, json_object_get(answer.json, key));
-                next = cli_text(answer.json, "nextPageToken");
+                next = json_text(answer.json, "nextPageToken");
                 free(target);
                 target = NULL;
                 if (*next && url_encode(&token, URL_SEGMENT, slice_from(next)) >= 0 && buffer_string(&token))
@@ -265,8 +266,8 @@ int fleet_get_of(FleetGroup *group, const char *resource, const char *name, json
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int code = fleet_ask_of(group, resource, name, &answer);
 
-        if (code == 0 && answer.status == 200 && json_object_size(answer.json) > 0 && !*cli_text(answer.json, "name") &&
-            !*cli_text(answer.json, "unit"))
+        if (code == 0 && answer.status == 200 && json_object_size(answer.json) > 0 && !*json_text(answer.json, "name") &&
+            !*json_text(answer.json, "unit"))
                 return fleet_complain_foreign(group, &answer);
         if (code == 0)
                 *ret = answer.status == 200 && json_object_size(answer.json) > 0 ? json_incref(answer.json) : NULL;
@@ -300,8 +301,8 @@ int fleet_read_options(json_t *unit, UnitFile *file) {
         size_t i;
 
         json_array_foreach (json_object_get(unit, "options"), i, option) {
-                int r = unitfile_add(file, slice_from(cli_text(option, "section")), slice_from(cli_text(option, "name")),
-                                     slice_from(cli_text(option, "value")), NULL);
+                int r = unitfile_add(file, slice_from(json_text(option, "section")), slice_from(json_text(option, "name")),
+                                     slice_from(json_text(option, "value")), NULL);
 
                 if (r < 0)
                         return r;
@@ -313,7 +314,7 @@ bool fleet_unit_is_global(json_t *unit) {
         _cleanup_unitfile_ UnitFile file = {0};
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
 
-        return fleet_read_options(unit, &file) >= 0 && unit_requirements_read(&file, cli_text(unit, "name"), &requirements) >= 0 &&
+        return fleet_read_options(unit, &file) >= 0 && unit_requirements_read(&file, json_text(unit, "name"), &requirements) >= 0 &&
                requirements.global;
 }
 
@@ -323,8 +324,8 @@ void fleet_format_machine(json_t *machines, const char *id, bool full, Buffer *t
 
         (void)buffer_append_string(text, full ? id : fleet_machine_label(id).text);
         json_array_foreach(machines, i, machine)
-                if (str_equals(cli_text(machine, "id"), id) && *cli_text(machine, "primaryIP"))
-                        (void)buffer_printf(text, "/%s", cli_text(machine, "primaryIP"));
+                if (str_equals(json_text(machine, "id"), id) && *json_text(machine, "primaryIP"))
+                        (void)buffer_printf(text, "/%s", json_text(machine, "primaryIP"));
 }
 
 /* ---- the group ---- */

@@ -1,6 +1,7 @@
 /* plan and whatif: what would be. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 
@@ -24,13 +25,13 @@ static int print_units(const FleetGroup *group, json_t *answer, const char *noth
         (void)table_add(&table, "TO");
         (void)table_add(&table, "WHY");
         json_array_foreach(units, i, unit) {
-                (void)table_add(&table, cli_text(unit, "unit"));
-                add_machine(&table, cli_text(unit, "from"));
+                (void)table_add(&table, json_text(unit, "unit"));
+                add_machine(&table, json_text(unit, "from"));
                 if (json_is_true(json_object_get(unit, "homeless")))
-                        (void)table_add(&table, *cli_text(unit, "to") ? "stays" : "no machine");
+                        (void)table_add(&table, *json_text(unit, "to") ? "stays" : "no machine");
                 else
-                        add_machine(&table, cli_text(unit, "to"));
-                (void)table_add(&table, cli_text(unit, "why"));
+                        add_machine(&table, json_text(unit, "to"));
+                (void)table_add(&table, json_text(unit, "why"));
         }
         table_print(&table, group->old ? TABLE_TABS : TABLE_SPACES, true);
         return json_integer_value(json_object_get(answer, "homeless")) > 0 ? CLI_FAILED : CLI_OK;
@@ -48,7 +49,7 @@ int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *
                 (void)url_encode(&target, URL_SEGMENT, slice_from(ids->items[i]));
         }
         code = buffer_string(&target) ? fleet_request_own(group, "GET", buffer_string(&target), NULL, "losses", ret) : CLI_FAILED;
-        if (str_starts_with(cli_text(json_object_get(ret->json, "error"), "message"), "whatif must be"))
+        if (str_starts_with(json_text(json_object_get(ret->json, "error"), "message"), "whatif must be"))
                 fleet_complain(group, "this faering-fleet is of a release that cannot preview \"%s\"; upgrade it first", question);
         return code;
 }
@@ -62,10 +63,10 @@ static json_t *find_lost_data(const json_t *volumes, const json_t *loss) {
         json_array_foreach(json_object_get(loss, "machines"), i, item)
                 (void)string_list_add(&lost, json_string_value(item) ?: "");
         json_array_foreach(volumes, i, item) {
-                bool is_home = string_list_contains(&lost, cli_text(item, "machine"));
+                bool is_home = string_list_contains(&lost, json_text(item, "machine"));
 
                 if (is_home || copies_depend_on(item, &lost))
-                        (void)json_array_append_new(found, json_pack("{s:s, s:s, s:O?}", "name", cli_text(item, "name"), "loses",
+                        (void)json_array_append_new(found, json_pack("{s:s, s:s, s:O?}", "name", json_text(item, "name"), "loses",
                                                                      is_home ? "home" : "copy", "copy", copies_spare(item, &lost)));
         }
         return found;
@@ -94,8 +95,8 @@ static void print_lost_data(const json_t *volumes) {
         json_array_foreach(volumes, i, volume) {
                 const json_t *copy = json_object_get(volume, "copy");
 
-                printf("Volume %s ", cli_text(volume, "name"));
-                if (str_equals(cli_text(volume, "loses"), "copy"))
+                printf("Volume %s ", json_text(volume, "name"));
+                if (str_equals(json_text(volume, "loses"), "copy"))
                         printf("would lose its only copy\n");
                 else if (json_is_object(copy))
                         printf("would lose the last %s: it can be recovered from its copy on %s\n", copies_age(copy).text,

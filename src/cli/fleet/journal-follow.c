@@ -2,6 +2,7 @@
  * Keeps a stream open for each machine that reports a state of a wanted unit. That one rule covers moves, both sides of a
  * hand-over, global units and new instances. The states are read again only when the daemon says that something has changed.
  */
+#include "base/json.h"
 #include "cli/fleet/context.h"
 #include "cli/fleet/journal.h"
 #include "cli/fleet/names.h"
@@ -37,9 +38,9 @@ static void on_changes(HttpCall *call, int r, const Error *error) {
         const Usec now = clock_monotonic();
 
         follower->call = NULL;
-        follower->must_look = answer ? cli_number(answer, "number") != follower->changes : cannot_wait;
+        follower->must_look = answer ? json_int(answer, "number") != follower->changes : cannot_wait;
         follower->must_reach = r < 0;
-        follower->changes = cli_number(answer, "number");
+        follower->changes = json_int(answer, "number");
         follower->ask_again = now + (answer ? PAUSE_MSEC * USEC_PER_MSEC : RETRY_SEC * USEC_PER_SEC);
         follower->lost_since = r < 0 ? follower->lost_since ?: now : 0;
         if (r < 0)
@@ -116,7 +117,7 @@ static int look(Follower *follower) {
         for (i = 0; i < journal->n_streams; i++)
                 journal->streams[i]->is_listed = false;
         json_array_foreach (states, i, state)
-                if (note_state(follower, cli_text(state, "name"), cli_text(state, "machineID")) != 0)
+                if (note_state(follower, json_text(state, "name"), json_text(state, "machineID")) != 0)
                         return CLI_FAILED;
         return 0;
 }

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "base/array.h"
+#include "base/json.h"
 #include "cli/fleet/journal.h"
 #include "cli/fleet/names.h"
 
@@ -30,7 +31,7 @@ static int compare_lines(const void *a, const void *b) {
 
 /* It may hold NUL. */
 static Slice text_of(const JournalLine *line) {
-        return (Slice){cli_text(line->json, "text"), json_string_length(json_object_get(line->json, "text"))};
+        return (Slice){json_text(line->json, "text"), json_string_length(json_object_get(line->json, "text"))};
 }
 
 static void print_text(const JournalLine *line) {
@@ -226,7 +227,7 @@ static void on_done(HttpCall *call, int r, const Error *error) {
         JournalStream *stream = http_call_userdata(call);
         const unsigned status = r < 0 ? 0 : http_call_status(call);
         json_auto_t *body = r < 0 ? NULL : json_loads(buffer_string(&stream->line) ?: "", 0, NULL);
-        const char *message = cli_text(json_object_get(body, "error"), "message");
+        const char *message = json_text(json_object_get(body, "error"), "message");
         _cleanup_free_ char *away = NULL;
 
         end_stream(stream);
@@ -302,7 +303,7 @@ static int add_former(Journal *journal, const char *name, bool exists) {
         int code = fleet_list(journal->group, "machines", "machines", &machines);
 
         for (size_t i = 0; i < json_array_size(machines) && (i == 0 || journal->n_streams < EARLIER_MAX); i++) {
-                JournalStream *stream = journal_add_stream(journal, name, cli_text(json_array_get(machines, i), "id"), true);
+                JournalStream *stream = journal_add_stream(journal, name, json_text(json_array_get(machines, i), "id"), true);
 
                 if (!stream)
                         return CLI_FAILED;
@@ -323,7 +324,7 @@ static int add_global(Journal *journal, const char *unit) {
         size_t i;
 
         json_array_foreach (json_object_get(answer.json, "states"), i, state)
-                if (!journal_add_stream(journal, unit, cli_text(state, "machine"), true))
+                if (!journal_add_stream(journal, unit, json_text(state, "machine"), true))
                         return CLI_FAILED;
         if (code != 0 || json_array_size(json_object_get(answer.json, "states")) > 0)
                 return code;
@@ -337,7 +338,7 @@ static int add_earlier(Journal *journal, JournalStream *current) {
         int code = journal->n_streams < EARLIER_MAX ? fleet_list(journal->group, "machines", "machines", &machines) : 0;
 
         for (size_t i = 0; i < json_array_size(machines) && journal->n_streams < EARLIER_MAX; i++) {
-                const char *id = cli_text(json_array_get(machines, i), "id");
+                const char *id = json_text(json_array_get(machines, i), "id");
                 JournalStream *stream;
 
                 if (str_equals(id, current->machine))
@@ -364,7 +365,7 @@ static const char *find_machine(const char *wanted) {
 
 /* `unit` is NULL if the cluster lacks it. */
 static int add_unit(Journal *journal, const char *name, json_t *unit) {
-        const char *machine = journal->machine ? find_machine(journal->machine) : cli_text(unit, "machineID");
+        const char *machine = journal->machine ? find_machine(journal->machine) : json_text(unit, "machineID");
         const bool is_global = unit && fleet_unit_is_global(unit);
         JournalStream *stream;
 
@@ -389,10 +390,10 @@ static int add_instances(Journal *journal, const char *name, json_t *template) {
         for (size_t i = 0; code == 0 && i < json_array_size(units); i++) {
                 json_t *unit = json_array_get(units, i);
 
-                if (!fleet_is_instance_of(cli_text(unit, "name"), name))
+                if (!fleet_is_instance_of(json_text(unit, "name"), name))
                         continue;
                 template = template ?: unit;
-                code = add_unit(journal, cli_text(unit, "name"), unit);
+                code = add_unit(journal, json_text(unit, "name"), unit);
         }
         if (code != 0 || !template)
                 return code ?: add_unit(journal, name, NULL);

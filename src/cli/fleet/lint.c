@@ -1,6 +1,7 @@
 /* lint: what is wrong or doubtful in unit files; also what start, load and submit look at before the first change. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/fleet/programs.h"
 #include "fleet/unit/lint.h"
 #include "fleet/unit/programs.h"
@@ -50,14 +51,14 @@ static json_t *find_amounts(const Cluster *cluster, const char *id) {
         size_t i;
 
         json_array_foreach (json_object_get(cluster->amounts.json, "machines"), i, machine)
-                if (str_equals(cli_text(machine, "id"), id))
+                if (str_equals(json_text(machine, "id"), id))
                         return machine;
         return NULL;
 }
 
 static bool cluster_add(Cluster *cluster, json_t *machine) {
         json_t *metadata = json_object_get(machine, "metadata"), *value;
-        json_t *amounts = find_amounts(cluster, cli_text(machine, "id"));
+        json_t *amounts = find_amounts(cluster, json_text(machine, "id"));
         const char **pairs = calloc(2 * json_object_size(metadata) + 1, sizeof(*pairs));
         size_t count = 0;
         const char *key;
@@ -69,7 +70,7 @@ static bool cluster_add(Cluster *cluster, json_t *machine) {
                 pairs[count++] = json_string_value(value) ?: "";
         }
         cluster->items[cluster->view.length++] = (LintMachine){
-                .id = cli_text(machine, "id"),
+                .id = json_text(machine, "id"),
                 .hostname = json_string_value(json_object_get(amounts, "hostname")),
                 .metadata = pairs,
                 .memory = amount_of(amounts, "memory"),
@@ -181,14 +182,14 @@ static void add_systemd(FleetGroup *group, const Cluster *cluster, const char *n
         spec.body = slice_from(buffer_string(&body));
         if (cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
                 return; /* a daemon that is no more, or an old one */
-        if (str_equals(cli_text(answer.json, "supervisor"), "embedded"))
+        if (str_equals(json_text(answer.json, "supervisor"), "embedded"))
                 who = "the supervisor";
         json_array_foreach (json_object_get(answer.json, "lines"), i, line)
                 if (!is_about_program(json_string_value(line) ?: "", settled))
                         add_line(name, json_string_value(line) ?: "", who, report);
-        if (strstr(cli_text(answer.json, "why"), "over https"))
+        if (strstr(json_text(answer.json, "why"), "over https"))
                 (void)lint_report_add(report, LINT_NOTE, (TextPosition){0}, 0,
-                                      "not checked by systemd: %s", cli_text(answer.json, "why"));
+                                      "not checked by systemd: %s", json_text(answer.json, "why"));
 }
 
 /* ---- findings ---- */

@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/live.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
@@ -63,8 +64,8 @@ static void add_names(json_t *entries) {
         size_t i;
 
         json_array_foreach(entries, i, entry) {
-                const char *own = machine_names_find(fleet_names(), cli_text(entry, "id"));
-                const char *of_machine = machine_names_find(fleet_names(), cli_text(entry, "machineID"));
+                const char *own = machine_names_find(fleet_names(), json_text(entry, "id"));
+                const char *of_machine = machine_names_find(fleet_names(), json_text(entry, "machineID"));
 
                 if (own || of_machine)
                         (void)json_object_set_new(entry, own ? "name" : "machineName", json_string(own ?: of_machine));
@@ -137,13 +138,13 @@ static int parse_list(FleetGroup *group, const char *name, ListOptions *list, in
 
 static void machine_id(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
-        (void)buffer_append_string(text, full ? cli_text(entry, "id") : fleet_machine_label(cli_text(entry, "id")).text);
+        (void)buffer_append_string(text, full ? json_text(entry, "id") : fleet_machine_label(json_text(entry, "id")).text);
 }
 
 static void machine_ip(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
-        (void)buffer_append_string(text, cli_text(entry, "primaryIP"));
+        (void)buffer_append_string(text, json_text(entry, "primaryIP"));
 }
 
 static void machine_metadata(json_t *entry, json_t *machines, bool full, Buffer *text) {
@@ -160,13 +161,13 @@ static void machine_metadata(json_t *entry, json_t *machines, bool full, Buffer 
 static void machine_state(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
-        (void)buffer_append_string(text, cli_text(entry, "state"));
+        (void)buffer_append_string(text, json_text(entry, "state"));
 }
 
 static void machine_hostname(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
-        (void)buffer_append_string(text, cli_text(entry, "hostname"));
+        (void)buffer_append_string(text, json_text(entry, "hostname"));
 }
 
 int fleet_add_details(FleetGroup *group, json_t *machines) {
@@ -179,7 +180,7 @@ int fleet_add_details(FleetGroup *group, json_t *machines) {
                 return code;
         json_array_foreach(machines, i, machine)
                 json_array_foreach(json_object_get(answer.json, "machines"), j, own)
-                        if (str_equals(cli_text(machine, "id"), cli_text(own, "id"))) {
+                        if (str_equals(json_text(machine, "id"), json_text(own, "id"))) {
                                 (void)json_object_set(machine, "state", json_object_get(own, "state"));
                                 (void)json_object_set(machine, "hostname", json_object_get(own, "hostname"));
                         }
@@ -212,35 +213,35 @@ int fleet_verb_list_machines(void *userdata, int argc, char **argv) {
 static void state_unit(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
-        (void)buffer_append_string(text, cli_text(entry, "name"));
+        (void)buffer_append_string(text, json_text(entry, "name"));
 }
 
 static void state_machine(json_t *entry, json_t *machines, bool full, Buffer *text) {
-        if (*cli_text(entry, "machineID"))
-                fleet_format_machine(machines, cli_text(entry, "machineID"), full, text);
+        if (*json_text(entry, "machineID"))
+                fleet_format_machine(machines, json_text(entry, "machineID"), full, text);
 }
 
 static void state_active(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
-        (void)buffer_append_string(text, cli_text(entry, "systemdActiveState"));
+        (void)buffer_append_string(text, json_text(entry, "systemdActiveState"));
 }
 
 static void state_sub(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
-        (void)buffer_append_string(text, cli_text(entry, "systemdSubState"));
+        (void)buffer_append_string(text, json_text(entry, "systemdSubState"));
 }
 
 static void state_load(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
-        (void)buffer_append_string(text, cli_text(entry, "systemdLoadState"));
+        (void)buffer_append_string(text, json_text(entry, "systemdLoadState"));
 }
 
 static void state_hash(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
-        (void)buffer_printf(text, full ? "%s" : "%.7s", cli_text(entry, "hash"));
+        (void)buffer_printf(text, full ? "%s" : "%.7s", json_text(entry, "hash"));
 }
 
 static const Field unit_fields[] = {{"unit", state_unit}, {"machine", state_machine}, {"active", state_active},
@@ -254,15 +255,15 @@ static int add_waiting(FleetGroup *group, json_t *states) {
         int code = fleet_get_waiting(group, &waiting);
 
         json_array_foreach(waiting, i, wait) {
-                const char *name = cli_text(wait, "unit");
+                const char *name = json_text(wait, "unit");
                 size_t at = 0;
 
-                while (at < json_array_size(states) && strcmp(cli_text(json_array_get(states, at), "name"), name) < 0)
+                while (at < json_array_size(states) && strcmp(json_text(json_array_get(states, at), "name"), name) < 0)
                         at++;
-                if (!str_equals(cli_text(json_array_get(states, at), "name"), name) &&
-                    json_array_insert_new(states, at, json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", name, "machineID", cli_text(wait, "machine"),
+                if (!str_equals(json_text(json_array_get(states, at), "name"), name) &&
+                    json_array_insert_new(states, at, json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", name, "machineID", json_text(wait, "machine"),
                                                                 "systemdActiveState", "inactive", "systemdSubState", "waiting-for-volume",
-                                                                "waiting", cli_text(wait, "why"))) < 0)
+                                                                "waiting", json_text(wait, "why"))) < 0)
                         return CLI_FAILED;
         }
         return code;
@@ -281,7 +282,7 @@ static void tell_waiting(json_t *states) {
         cli_flush();
         json_array_foreach(states, i, state)
                 if (json_object_get(state, "waiting"))
-                        (void)fprintf(stderr, "%s is waiting: %s\n", cli_text(state, "name"), cli_text(state, "waiting"));
+                        (void)fprintf(stderr, "%s is waiting: %s\n", json_text(state, "name"), json_text(state, "waiting"));
 }
 
 static int list_units_once(FleetGroup *group, const ListOptions *options) {
@@ -332,15 +333,15 @@ static int list_changes(FleetGroup *group, const ListOptions *options, json_t **
         if (code == 0)
                 code = choose_fields(group, unit_fields, options, chosen, &count);
         json_array_foreach(states, i, state) {
-                _cleanup_free_ char *name = str_printf("%s on %s", cli_text(state, "name"),
-                                                       fleet_machine_label(cli_text(state, "machineID")).text);
+                _cleanup_free_ char *name = str_printf("%s on %s", json_text(state, "name"),
+                                                       fleet_machine_label(json_text(state, "machineID")).text);
                 _cleanup_buffer_ Buffer line = BUFFER_INIT;
 
                 write_row(chosen, count, state, machines, options->full, &line);
                 if (code != 0 || !name || !buffer_string(&line))
                         continue;
                 (void)json_object_set_new(lines, name, json_string(buffer_string(&line)));
-                if (!str_equals(cli_text(*told, name), buffer_string(&line)))
+                if (!str_equals(json_text(*told, name), buffer_string(&line)))
                         print_at(buffer_string(&line), "");
         }
         json_object_foreach(*told, key, old)
@@ -403,14 +404,14 @@ static void file_hash(json_t *entry, json_t *machines, bool full, Buffer *text) 
 static void file_desired(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
-        (void)buffer_append_string(text, cli_text(entry, "desiredState"));
+        (void)buffer_append_string(text, json_text(entry, "desiredState"));
 }
 
 static void file_state(json_t *entry, json_t *machines, bool full, Buffer *text) {
         (void)machines;
         (void)full;
         if (!fleet_unit_is_global(entry))
-                (void)buffer_append_string(text, cli_text(entry, "currentState"));
+                (void)buffer_append_string(text, json_text(entry, "currentState"));
 }
 
 static void file_target(json_t *entry, json_t *machines, bool full, Buffer *text) {

@@ -3,10 +3,12 @@
 
 #include <time.h>
 
+#include "base/json.h"
+
 enum { CONNECT_SEC = 3, ANSWER_SEC = 10 };
 
 static void print_line(const json_t *line, const char *indent, FILE *to) {
-        time_t seconds = (time_t)(json_integer_value(json_object_get(line, "time")) / (json_int_t)USEC_PER_SEC);
+        time_t seconds = (time_t)(json_int(line, "time") / (json_int_t)USEC_PER_SEC);
         struct tm parts;
         char at[32] = "";
 
@@ -14,7 +16,7 @@ static void print_line(const json_t *line, const char *indent, FILE *to) {
                 (void)strftime(at, sizeof(at), "%b %d %H:%M:%S", &parts);
         (void)fprintf(to, "%s%s ", indent, at);
         /* What a program wrote must not control the reader's terminal. */
-        for (const char *c = cli_text(line, "text"); *c; c++)
+        for (const char *c = json_text(line, "text"); *c; c++)
                 (void)fputc((unsigned char)*c < ' ' && *c != '\t' ? ' ' : *c, to);
         (void)fputc('\n', to);
 }
@@ -42,7 +44,7 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
         if (!base || !spec.target || cli_request(&group->loop, group->http, &spec, &answer, &error) < 0 ||
             answer.status != 200) {
                 (void)fprintf(to, "%s(cannot read the log: %s)\n", indent,
-                              answer.status ? cli_text(json_object_get(answer.json, "error"), "message") : error.text);
+                              answer.status ? json_text(json_object_get(answer.json, "error"), "message") : error.text);
                 return;
         }
         rest = slice_from(answer.body ?: "");

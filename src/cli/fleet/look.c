@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "base/json.h"
+
 /* One request for all of a large cluster costs about as much as a hundred for one each. */
 enum { MANY = 50 };
 
@@ -39,8 +41,8 @@ static int list_by_name(FleetGroup *group, const Collection *from, json_t **ret_
                 return code;
         object = json_object();
         json_array_foreach (list, i, entry)
-                if (!json_object_get(object, cli_text(entry, "name")))
-                        (void)json_object_set(object, cli_text(entry, "name"), entry);
+                if (!json_object_get(object, json_text(entry, "name")))
+                        (void)json_object_set(object, json_text(entry, "name"), entry);
         json_decref(list);
         *ret_object = object;
         return object ? 0 : CLI_FAILED;
@@ -124,7 +126,7 @@ int fleet_look_machines(FleetLook *look, const char *id, json_t **ret_machines) 
         int code = 0;
 
         json_array_foreach (look->machines, i, machine)
-                known = known || str_equals(cli_text(machine, "id"), id);
+                known = known || str_equals(json_text(machine, "id"), id);
         if (!known) {
                 json_decref(look->machines);
                 look->machines = NULL;

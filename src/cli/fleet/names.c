@@ -1,6 +1,7 @@
 /* The names come from the cluster's list of machines, which also has those that are off, and then from fleet. */
 #include "cli/fleet/names.h"
 
+#include "base/json.h"
 #include "cli/context/saved.h"
 
 #define NAMES_TIMEOUT (2 * USEC_PER_SEC)
@@ -23,7 +24,7 @@ static bool has_new_machine(const json_t *machines) {
         size_t i;
 
         json_array_foreach (machines, i, machine)
-                if (!string_list_contains(&names.ids, cli_text(machine, "id")))
+                if (!string_list_contains(&names.ids, json_text(machine, "id")))
                         return true;
         return false;
 }
@@ -55,7 +56,7 @@ void fleet_names_load(FleetGroup *group, const json_t *machines) {
         add_from_roster();
         (void)cli_request(&group->loop, group->http, &spec, &answer, &error);
         json_object_foreach (json_object_get(answer.json, "names"), id, name)
-                (void)machine_names_add(&names, id, json_string_value(name) ?: "");
+                (void)machine_names_add(&names, id, json_as_text(name));
 }
 
 static bool is_sentence(const char *key) {

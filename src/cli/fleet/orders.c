@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/drain-data.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/names.h"
@@ -12,15 +13,15 @@ enum { LOOK_MSEC = 100 };
 /* ---- machines ---- */
 
 bool fleet_machine_is(const json_t *machine, const char *wanted) {
-        const char *name = cli_text(machine, "hostname");
+        const char *name = json_text(machine, "hostname");
         size_t length = strlen(wanted);
         const char *named = machine_names_find_id(fleet_names(), wanted);
 
         if (length == 0)
                 return false;
         if (named) /* a name such as "db" may also be the beginning of another machine's ID */
-                return str_equals(cli_text(machine, "id"), named);
-        return str_starts_with(cli_text(machine, "id"), wanted) ||
+                return str_equals(json_text(machine, "id"), named);
+        return str_starts_with(json_text(machine, "id"), wanted) ||
                (strncmp(name, wanted, length) == 0 && (name[length] == '\0' || name[length] == '.'));
 }
 
@@ -34,8 +35,8 @@ int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringLi
                 size_t j, matches = 0;
 
                 json_array_foreach(json_object_get(answer.json, "machines"), j, machine)
-                        if (fleet_machine_is(machine, wanted) || str_equals(cli_text(machine, "ip"), wanted)) {
-                                found = cli_text(machine, "id");
+                        if (fleet_machine_is(machine, wanted) || str_equals(json_text(machine, "ip"), wanted)) {
+                                found = json_text(machine, "id");
                                 matches++;
                         }
                 if (matches == 0 && machine_names_find_id(fleet_names(), wanted)) {
@@ -104,28 +105,18 @@ int fleet_verb_uncordon(void *group, int argc, char **argv) {
 
 /* ---- drain ---- */
 
-static bool has_unit(json_t *left, const char *name) {
-        json_t *unit;
-        size_t i;
-
-        json_array_foreach(left, i, unit)
-                if (str_equals(cli_text(unit, "unit"), name))
-                        return true;
-        return false;
-}
-
 static void print_progress(const char *id, json_t *before, json_t *now) {
         json_t *unit;
         size_t i;
 
         json_array_foreach(before, i, unit)
-                if (has_unit(now, cli_text(unit, "unit")))
+                if (json_find(now, "unit", json_text(unit, "unit")))
                         continue;
                 else if (json_is_true(json_object_get(unit, "tied")))
-                        printf("Unit %s is stopped: its data stays on %s, and uncordon starts it again\n", cli_text(unit, "unit"),
+                        printf("Unit %s is stopped: its data stays on %s, and uncordon starts it again\n", json_text(unit, "unit"),
                                fleet_machine_label(id).text);
                 else
-                        printf("Unit %s moved away from %s, %zu to go\n", cli_text(unit, "unit"), fleet_machine_label(id).text,
+                        printf("Unit %s moved away from %s, %zu to go\n", json_text(unit, "unit"), fleet_machine_label(id).text,
                                json_array_size(now));
         (void)fflush(stdout);
 }
@@ -146,8 +137,8 @@ static int complain_homeless(FleetGroup *group, const char *id, json_t *left) {
 
         json_array_foreach(left, i, unit)
                 fleet_complain(group, "Unit %s stays on %.8s...: %s; \"%s explain %s\" shows what to "
-                                      "change", cli_text(unit, "unit"), id,
-                               cli_text(unit, "why"), group->old ? group->program : "faering fleet", cli_text(unit, "unit"));
+                                      "change", json_text(unit, "unit"), id,
+                               json_text(unit, "why"), group->old ? group->program : "faering fleet", json_text(unit, "unit"));
         return CLI_FAILED;
 }
 
@@ -180,7 +171,7 @@ static int wait_drained(FleetGroup *group, const char *id, json_t *units) {
                 json_decref(before);
                 before = json_incref(left);
                 again = count_homes(left) > 0 || json_array_size(ending) > 0;
-                if (again && !str_equals(cli_text(answer.json, "state"), "draining")) {
+                if (again && !str_equals(json_text(answer.json, "state"), "draining")) {
                         fleet_complain(group, "draining %s was cancelled: the machine was uncordoned", id);
                         code = CLI_FAILED;
                 } else if (again) {
@@ -223,7 +214,7 @@ static int cordon_if_active(FleetGroup *group, const char *id) {
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int code = get_machine(group, id, &answer);
 
-        if (code != 0 || !str_equals(cli_text(answer.json, "state"), "active"))
+        if (code != 0 || !str_equals(json_text(answer.json, "state"), "active"))
                 return code;
         return set_state(group, id, "cordoned");
 }
@@ -291,8 +282,8 @@ static void print_moves(json_t *moves) {
         size_t i;
 
         json_array_foreach(moves, i, move)
-                printf("Moving unit %s from %s to %s\n", cli_text(move, "unit"), fleet_machine_label(cli_text(move, "from")).text,
-                       fleet_machine_label(cli_text(move, "to")).text);
+                printf("Moving unit %s from %s to %s\n", json_text(move, "unit"), fleet_machine_label(json_text(move, "from")).text,
+                       fleet_machine_label(json_text(move, "to")).text);
         if (json_array_size(moves) == 0)
                 printf("Units are already balanced\n");
         (void)fflush(stdout);
@@ -317,14 +308,14 @@ static int check_moved(FleetGroup *group, json_t *moves) {
 
         json_array_foreach(moves, i, move) {
                 json_t *unit = NULL;
-                int code = fleet_get_unit(group, cli_text(move, "unit"), &unit);
+                int code = fleet_get_unit(group, json_text(move, "unit"), &unit);
 
                 if (code != 0)
                         return code;
-                if (unit && !str_equals(cli_text(unit, "machineID"), cli_text(move, "to"))) {
+                if (unit && !str_equals(json_text(unit, "machineID"), json_text(move, "to"))) {
                         fleet_complain(group, "Unit %s did not move; \"%s explain %s\" may show "
-                                              "why", cli_text(move, "unit"), group->program,
-                                       cli_text(move, "unit"));
+                                              "why", json_text(move, "unit"), group->program,
+                                       json_text(move, "unit"));
                         result = CLI_FAILED;
                 }
                 json_decref(unit);

@@ -1,6 +1,7 @@
 /* Looks for a program on one machine after the other, until one has it. Usually the first does. */
 #include "cli/fleet/programs.h"
 
+#include "base/json.h"
 #include "fleet/unit/programs.h"
 
 enum { ASK_SEC = 8 }; /* the daemon waits less for another machine's */
@@ -30,7 +31,7 @@ static bool all_lack(FleetLook *look, const char *program) {
         if (!lacks(look->group, NULL, program) || fleet_look_machines(look, NULL, &machines) != 0)
                 return false;
         json_array_foreach (machines, i, machine)
-                if (!lacks(look->group, cli_text(machine, "id"), program))
+                if (!lacks(look->group, json_text(machine, "id"), program))
                         return false;
         return true;
 }
@@ -40,7 +41,7 @@ bool fleet_program_is_missing(FleetLook *look, const char *program) {
                 look->programs = json_object();
         if (!json_object_get(look->programs, program))
                 (void)json_object_set_new(look->programs, program, json_boolean(all_lack(look, program)));
-        return json_is_true(json_object_get(look->programs, program));
+        return json_flag(look->programs, program);
 }
 
 void fleet_warn_of_programs(FleetLook *look, json_t *unit, StringList *told) {
@@ -57,6 +58,6 @@ void fleet_warn_of_programs(FleetLook *look, json_t *unit, StringList *told) {
                         continue;
                 (void)string_list_add(told, program);
                 text = unit_program_describe(program);
-                fleet_complain(look->group, "warning: %s: %s", cli_text(unit, "name"), text ?: "");
+                fleet_complain(look->group, "warning: %s: %s", json_text(unit, "name"), text ?: "");
         }
 }

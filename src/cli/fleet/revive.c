@@ -4,6 +4,7 @@
  *
  * Under the name fleetctl nothing is changed: scripts rely on a start that leaves launched units alone, and succeeds.
  */
+#include "base/json.h"
 #include "cli/fleet/look.h"
 
 /* Of a unit's states, of which a global unit has one for each machine. */
@@ -19,15 +20,14 @@ static Survey survey_states(const json_t *answer, bool oneshot) {
         size_t i;
 
         json_array_foreach (json_object_get(answer, "states"), i, state) {
-                const char *active = cli_text(state, "active");
-                bool ended = oneshot && str_equals(cli_text(state, "load"), "loaded");
+                const char *active = json_text(state, "active");
+                bool ended = oneshot && str_equals(json_text(state, "load"), "loaded");
                 bool down = str_equals(active, "failed") || (str_equals(active, "inactive") && !ended);
 
-                if (!json_is_true(json_object_get(state, "launched")) ||
-                    !str_equals(cli_text(state, "hash"), cli_text(answer, "hash")))
+                if (!json_flag(state, "launched") || !str_equals(json_text(state, "hash"), json_text(answer, "hash")))
                         continue;
                 survey.all++;
-                if (down || str_starts_with(cli_text(state, "sub"), "auto-restart")) {
+                if (down || str_starts_with(json_text(state, "sub"), "auto-restart")) {
                         survey.troubled++;
                         survey.example = state;
                 }
@@ -36,16 +36,16 @@ static Survey survey_states(const json_t *answer, bool oneshot) {
 }
 
 static void tell_trouble(const FleetGroup *group, const char *name, const json_t *state, const char *what_next) {
-        const char *text = cli_text(state, "text");
+        const char *text = json_text(state, "text");
 
         fleet_complain(group, "%sUnit %s was started before, and is %s (%s) on %.8s...%s%s; %s",
-                       group->old ? "WARNING: " : "", name, cli_text(state, "active"), cli_text(state, "sub"),
-                       cli_text(state, "machine"), *text ? ": " : "", text, what_next);
+                       group->old ? "WARNING: " : "", name, json_text(state, "active"), json_text(state, "sub"),
+                       json_text(state, "machine"), *text ? ": " : "", text, what_next);
 }
 
 /* *ret_stuck: it does not run everywhere, and this command cannot change that. */
 static int revive(FleetLook *look, json_t *unit, const FleetWaiting *waiting, StringList *dry, bool *ret_stuck) {
-        const char *name = cli_text(unit, "name");
+        const char *name = json_text(unit, "name");
         FleetGroup *group = look->group;
         json_auto_t *answer = NULL;
         int code = fleet_get_of(group, "/faering/v1/states", name, &answer);
@@ -54,7 +54,7 @@ static int revive(FleetLook *look, json_t *unit, const FleetWaiting *waiting, St
         if (code != 0 || survey.troubled == 0)
                 return code;
         if (group->old) {
-                if (str_equals(cli_text(survey.example, "active"), "failed"))
+                if (str_equals(json_text(survey.example, "active"), "failed"))
                         tell_trouble(group, name, survey.example, "\"fleetctl restart\" starts it again");
                 return 0;
         }
@@ -84,13 +84,13 @@ int fleet_revive_units(FleetLook *look, const StringList *names, const FleetWait
 
                 if (code != 0)
                         return code;
-                if (!str_equals(cli_text(unit, "desiredState"), "launched"))
+                if (!str_equals(json_text(unit, "desiredState"), "launched"))
                         continue;
                 code = fleet_look_state(look, names->items[i], &state);
                 if (code != 0)
                         return code;
                 if (!state ||
-                    (str_equals(cli_text(state, "systemdActiveState"), "active") && !fleet_unit_is_global(unit)))
+                    (str_equals(json_text(state, "systemdActiveState"), "active") && !fleet_unit_is_global(unit)))
                         continue;
                 looked = true;
                 code = revive(look, unit, waiting, dry, ret_stuck);

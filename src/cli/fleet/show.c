@@ -1,6 +1,7 @@
 /* cat, status, explain: one unit, looked at. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/fleet/log-tail.h"
 #include "cli/fleet/memory-limits.h"
 #include "cli/fleet/names.h"
@@ -70,10 +71,10 @@ static void print_machine(json_t *machine, bool waits) {
         json_t *obstacle;
         size_t i;
 
-        printf("\n%s %s, %" JSON_INTEGER_FORMAT " unit%s: %s\n", fleet_machine_label(cli_text(machine, "machine")).text,
-               cli_text(machine, "ip"), units, units == 1 ? "" : "s", here ? (waits ? "waits here" : "runs here") : eligible ? "can run here" : "cannot run here");
+        printf("\n%s %s, %" JSON_INTEGER_FORMAT " unit%s: %s\n", fleet_machine_label(json_text(machine, "machine")).text,
+               json_text(machine, "ip"), units, units == 1 ? "" : "s", here ? (waits ? "waits here" : "runs here") : eligible ? "can run here" : "cannot run here");
         json_array_foreach(json_object_get(machine, "obstacles"), i, obstacle)
-                printf("  - %s\n    to change that: %s\n", cli_text(obstacle, "why"), cli_text(obstacle, "remedy"));
+                printf("  - %s\n    to change that: %s\n", json_text(obstacle, "why"), json_text(obstacle, "remedy"));
 }
 
 static int get_explanation(FleetGroup *group, const char *name, CliAnswer *ret_answer) {
@@ -113,9 +114,9 @@ int fleet_verb_explain(void *userdata, int argc, char **argv) {
                 fleet_print_answer(&answer);
                 return CLI_OK;
         }
-        printf("%s: %s\n", name, cli_text(answer.json, "summary"));
-        if (*cli_text(answer.json, "reason"))
-                printf("placed there because: %s\n", cli_text(answer.json, "reason"));
+        printf("%s: %s\n", name, json_text(answer.json, "summary"));
+        if (*json_text(answer.json, "reason"))
+                printf("placed there because: %s\n", json_text(answer.json, "reason"));
         json_array_foreach(json_object_get(answer.json, "machines"), i, machine)
                 print_machine(machine, json_object_get(answer.json, "waitsForVolume"));
         return CLI_OK;
@@ -133,14 +134,14 @@ static void add_usage(FleetGroup *group, const char *name, json_t *state) {
         json_t *unit;
         size_t i;
 
-        (void)buffer_printf(&target, "/faering/v1/usage?machine=%s&unit=", cli_text(state, "machine"));
+        (void)buffer_printf(&target, "/faering/v1/usage?machine=%s&unit=", json_text(state, "machine"));
         (void)url_encode(&target, URL_SEGMENT, slice_from(name));
         spec.target = buffer_string(&target);
-        if (!spec.target || !json_is_true(json_object_get(state, "present")) || !str_equals(cli_text(state, "active"), "active") ||
+        if (!spec.target || !json_is_true(json_object_get(state, "present")) || !str_equals(json_text(state, "active"), "active") ||
             cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
                 return;
         json_array_foreach(json_object_get(answer.json, "units"), i, unit)
-                if (str_equals(cli_text(unit, "unit"), name) && json_object_get(unit, "memory"))
+                if (str_equals(json_text(unit, "unit"), name) && json_object_get(unit, "memory"))
                         (void)json_object_set(state, "usage", unit);
         if (json_is_false(json_object_get(answer.json, "memoryLimits")))
                 (void)json_object_set_new(state, "memoryLimits", json_false());
@@ -160,7 +161,7 @@ static void print_usage(const json_t *usage) {
 }
 
 static bool is_troubled(const json_t *state) {
-        return !str_equals(cli_text(state, "active"), "active") || str_equals(cli_text(state, "health"), "failing");
+        return !str_equals(json_text(state, "active"), "active") || str_equals(json_text(state, "health"), "failing");
 }
 
 /* Of a global unit, the machines where something is wrong come first. */
@@ -178,23 +179,23 @@ static void print_logs(FleetGroup *group, const char *name, json_t *states) {
                         if (is_troubled(state) != troubled || !json_is_true(json_object_get(state, "present")) || printed++ >= LOGS_MAX)
                                 continue;
                         if (machines)
-                                fleet_format_machine(machines, cli_text(state, "machine"), false, &where);
+                                fleet_format_machine(machines, json_text(state, "machine"), false, &where);
                         printf("      log:%s%s\n", machines ? " on " : "", buffer_string(&where) ?: "");
-                        fleet_print_log_tail(group, name, cli_text(state, "machine"), FLEET_TAIL_LINES, "           ", stdout);
+                        fleet_print_log_tail(group, name, json_text(state, "machine"), FLEET_TAIL_LINES, "           ", stdout);
                 }
 }
 
 static void print_place(json_t *state) {
-        const char *health = cli_text(state, "health"), *why = cli_text(state, "healthText");
+        const char *health = json_text(state, "health"), *why = json_text(state, "healthText");
 
         printf("     runs: %s/%s%s\n   active: %s (%s), load %s\n",
-               machine_names_find(fleet_names(), cli_text(state, "machine")) ?: cli_text(state, "machine"), cli_text(state, "ip"),
-               json_is_true(json_object_get(state, "present")) ? "" : ", which is gone", cli_text(state, "active"), cli_text(state, "sub"),
-               cli_text(state, "load"));
-        if (*cli_text(state, "text"))
-                printf("  because: %s\n", cli_text(state, "text"));
-        if (*cli_text(state, "progress"))
-                printf("      now: %s\n", cli_text(state, "progress"));
+               machine_names_find(fleet_names(), json_text(state, "machine")) ?: json_text(state, "machine"), json_text(state, "ip"),
+               json_is_true(json_object_get(state, "present")) ? "" : ", which is gone", json_text(state, "active"), json_text(state, "sub"),
+               json_text(state, "load"));
+        if (*json_text(state, "text"))
+                printf("  because: %s\n", json_text(state, "text"));
+        if (*json_text(state, "progress"))
+                printf("      now: %s\n", json_text(state, "progress"));
         if (*health)
                 printf("   health: %s%s%s\n", health, *why ? ": " : "", why);
         if (json_object_get(state, "usage"))
@@ -207,17 +208,17 @@ static void print_state(json_t *unit, json_t *states, json_t *explanation) {
         json_t *state;
         size_t i;
 
-        printf("%s\n   wanted: %s\n", cli_text(unit, "name"), cli_text(unit, "desiredState"));
+        printf("%s\n   wanted: %s\n", json_text(unit, "name"), json_text(unit, "desiredState"));
         json_array_foreach(states, i, state)
                 print_place(state);
         if (json_object_get(explanation, "waitsForVolume")) {
-                printf("  waiting: %s\n", cli_text(explanation, "summary"));
+                printf("  waiting: %s\n", json_text(explanation, "summary"));
                 return;
         }
         printf("      why: %s\n",
-               *cli_text(explanation, "reason") ? cli_text(explanation, "reason") : cli_text(explanation, "summary"));
-        if (*cli_text(explanation, "reason") && strchr(cli_text(explanation, "summary"), ',')) /* more than where it is */
-                printf("     note: %s\n", cli_text(explanation, "summary"));
+               *json_text(explanation, "reason") ? json_text(explanation, "reason") : json_text(explanation, "summary"));
+        if (*json_text(explanation, "reason") && strchr(json_text(explanation, "summary"), ',')) /* more than where it is */
+                printf("     note: %s\n", json_text(explanation, "summary"));
 }
 
 /* Everything that is known of the unit, one object a line. */
@@ -237,7 +238,7 @@ static bool is_active(json_t *states) {
         size_t i;
 
         json_array_foreach(states, i, state)
-                if (!str_equals(cli_text(state, "active"), "active"))
+                if (!str_equals(json_text(state, "active"), "active"))
                         return false;
         return json_array_size(states) > 0;
 }

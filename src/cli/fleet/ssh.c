@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/ssh.h"
 
 #define USER_DEFAULT "core"
@@ -244,7 +245,7 @@ static size_t find_machines(json_t *machines, const char *prefix, const char **r
 
         json_array_foreach (machines, i, machine)
                 if (fleet_machine_is(machine, prefix)) {
-                        *ret_address = cli_text(machine, "primaryIP");
+                        *ret_address = json_text(machine, "primaryIP");
                         count++;
                 }
         return count;
@@ -278,8 +279,8 @@ static int find_unit(FleetGroup *group, json_t *machines, const char *argument, 
                 fleet_complain_either(group, "Unable to proceed: unit does not exist", "there is no such unit; see \"faering fleet ls\"");
                 code = CLI_FAILED;
         }
-        if (code == 0 && unit && *cli_text(unit, "machineID"))
-                (void)find_machines(machines, cli_text(unit, "machineID"), ret_address);
+        if (code == 0 && unit && *json_text(unit, "machineID"))
+                (void)find_machines(machines, json_text(unit, "machineID"), ret_address);
         json_decref(unit);
         return code;
 }

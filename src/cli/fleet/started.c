@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/log-tail.h"
 
 enum {
@@ -42,18 +43,18 @@ static void starts_deinit(Starts *starts) {
 /* ---- one unit on one machine ---- */
 
 static Outcome judge(const Started *unit, const json_t *state) {
-        const char *active = cli_text(state, "active");
-        bool has_ended = *cli_text(state, "ended") || str_starts_with(cli_text(state, "sub"), "auto-restart");
+        const char *active = json_text(state, "active");
+        bool has_ended = *json_text(state, "ended") || str_starts_with(json_text(state, "sub"), "auto-restart");
 
-        if (!json_is_true(json_object_get(state, "launched")))
+        if (!json_flag(state, "launched"))
                 return OUTCOME_PENDING;
-        if (*cli_text(state, "progress")) /* a unit in a loop of restarts hardly ever shows anything else */
-                return unit->fresh && has_ended && str_starts_with(cli_text(state, "progress"), "starting")
+        if (*json_text(state, "progress")) /* a unit in a loop of restarts hardly ever shows anything else */
+                return unit->fresh && has_ended && str_starts_with(json_text(state, "progress"), "starting")
                                ? OUTCOME_FAILED
                                : OUTCOME_PENDING;
         if (str_equals(active, "inactive")) /* it has done its work, unless it could not begin */
-                return *cli_text(state, "text") || (has_ended && !unit->oneshot) ? OUTCOME_FAILED : OUTCOME_RUNS;
-        if (str_equals(active, "failed") || str_starts_with(cli_text(state, "sub"), "auto-restart") ||
+                return *json_text(state, "text") || (has_ended && !unit->oneshot) ? OUTCOME_FAILED : OUTCOME_RUNS;
+        if (str_equals(active, "failed") || str_starts_with(json_text(state, "sub"), "auto-restart") ||
             (unit->fresh && has_ended))
                 return OUTCOME_FAILED;
         return str_equals(active, "active") || str_equals(active, "reloading") ? OUTCOME_RUNS : OUTCOME_PENDING;
@@ -67,14 +68,14 @@ static void name_machine(FleetLook *look, const char *id, Buffer *to) {
 }
 
 static void tell_failure(Starts *starts, const Started *unit, const json_t *state) {
-        const char *machine = cli_text(state, "machine"), *active = cli_text(state, "active");
+        const char *machine = json_text(state, "machine"), *active = json_text(state, "active");
         bool rests = str_equals(active, "failed") || str_equals(active, "inactive");
-        const char *why =
-                cli_text(state, (rests && *cli_text(state, "text")) || !*cli_text(state, "ended") ? "text" : "ended");
+        const char *why = json_text(
+                state, (rests && *json_text(state, "text")) || !*json_text(state, "ended") ? "text" : "ended");
         FleetGroup *group = starts->look->group;
         _cleanup_buffer_ Buffer where = BUFFER_INIT;
 
-        if (json_is_true(json_object_get(unit->told, machine)))
+        if (json_flag(unit->told, machine))
                 return;
         (void)json_object_set_new(unit->told, machine, json_true());
         name_machine(starts->look, machine, &where);
@@ -86,12 +87,12 @@ static void tell_failure(Starts *starts, const Started *unit, const json_t *stat
 }
 
 static const char *describe_progress(const json_t *state) {
-        const char *sub = cli_text(state, "sub");
+        const char *sub = json_text(state, "sub");
 
-        if (*cli_text(state, "ended")) /* its failure is reported in a moment */
+        if (*json_text(state, "ended")) /* its failure is reported in a moment */
                 return NULL;
-        if (*cli_text(state, "progress"))
-                return cli_text(state, "progress");
+        if (*json_text(state, "progress"))
+                return json_text(state, "progress");
         if (str_equals(sub, "start-pre"))
                 return "running ExecStartPre=";
         if (str_equals(sub, "start-post"))
@@ -100,11 +101,11 @@ static const char *describe_progress(const json_t *state) {
 }
 
 static void tell_progress(Starts *starts, const Started *unit, const json_t *state) {
-        const char *machine = cli_text(state, "machine"), *progress = describe_progress(state);
+        const char *machine = json_text(state, "machine"), *progress = describe_progress(state);
         _cleanup_buffer_ Buffer where = BUFFER_INIT;
 
         if (!progress || clock_monotonic() - starts->begun < TELL_MSEC * USEC_PER_MSEC ||
-            json_is_true(json_object_get(unit->told, machine)) || str_equals(progress, cli_text(unit->told, machine)))
+            json_flag(unit->told, machine) || str_equals(progress, json_text(unit->told, machine)))
                 return;
         (void)json_object_set_new(unit->told, machine, json_string(progress));
         name_machine(starts->look, machine, &where);
@@ -117,14 +118,14 @@ static Outcome follow_on(Starts *starts, Started *unit, const json_t *answer, co
         const json_t *state;
         size_t i;
 
-        if (json_is_true(json_object_get(unit->told, machine)))
+        if (json_flag(unit->told, machine))
                 return OUTCOME_FAILED;
         json_array_foreach (json_object_get(answer, "states"), i, state) {
                 Outcome outcome = judge(unit, state);
 
-                if (!str_equals(cli_text(state, "machine"), machine))
+                if (!str_equals(json_text(state, "machine"), machine))
                         continue;
-                if (!unit->rolls && !str_equals(cli_text(state, "hash"), cli_text(answer, "hash"))) {
+                if (!unit->rolls && !str_equals(json_text(state, "hash"), json_text(answer, "hash"))) {
                         unit->fresh = true; /* its file was replaced, and the machine has yet to hear of it */
                         return OUTCOME_PENDING;
                 }
@@ -151,8 +152,8 @@ static int follow_global(Starts *starts, Started *unit, const json_t *states) {
                 return code;
         unit->rolls = roll;
         json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
-                if (json_is_true(json_object_get(machine, "here")))
-                        counts[follow_on(starts, unit, states, cli_text(machine, "machine"))]++;
+                if (json_flag(machine, "here"))
+                        counts[follow_on(starts, unit, states, json_text(machine, "machine"))]++;
         if (counts[OUTCOME_PENDING] > 0)
                 unit->outcome = OUTCOME_PENDING;
         else
@@ -170,7 +171,7 @@ static int follow(Starts *starts, Started *unit) {
 
         if (code != 0)
                 return code;
-        if (!str_equals(cli_text(known, "desiredState"), "launched")) {
+        if (!str_equals(json_text(known, "desiredState"), "launched")) {
                 fleet_complain(starts->look->group, "%s was %s meanwhile", unit->name, known ? "stopped" : "destroyed");
                 unit->outcome = OUTCOME_FAILED;
                 return 0;
@@ -182,7 +183,7 @@ static int follow(Starts *starts, Started *unit) {
         unit->oneshot = fleet_unit_is_oneshot(known);
         if (fleet_unit_is_global(known))
                 return follow_global(starts, unit, states);
-        unit->outcome = follow_on(starts, unit, states, cli_text(known, "machineID"));
+        unit->outcome = follow_on(starts, unit, states, json_text(known, "machineID"));
         return 0;
 }
 
@@ -196,7 +197,7 @@ static int wait_for_change(Starts *starts) {
 
         (void)usleep(PAUSE_MSEC * 1000);
         code = target ? fleet_request(starts->look->group, "GET", target, NULL, &answer) : CLI_FAILED;
-        starts->changes = (uint64_t)json_integer_value(json_object_get(answer.json, "number"));
+        starts->changes = (uint64_t)json_int(answer.json, "number");
         fleet_look_again(starts->look);
         return code;
 }

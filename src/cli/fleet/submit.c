@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/json-write.h"
+#include "base/json.h"
 #include "cli/fleet/look.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/unit.h"
@@ -191,7 +192,7 @@ int fleet_read_local(FleetGroup *group, const char *argument, const char *name, 
 
 /* submit replaces what is wanted nowhere, load also what is loaded, start anything. */
 static bool may_replace(const Submission *submission, json_t *unit) {
-        const char *desired = cli_text(unit, "desiredState");
+        const char *desired = json_text(unit, "desiredState");
 
         return str_equals(submission->verb, "start") || str_equals(desired, "inactive") ||
                (str_equals(submission->verb, "load") && str_equals(desired, "loaded"));
@@ -252,7 +253,7 @@ static int submit_known(const Submission *submission, const char *argument, cons
                 return submit_file(submission, name, &file);
         fleet_complain_either(submission->group, "Warning: can not replace Unit(%s) in state '%s', use the appropriate command",
                               "%s is %s, so this command cannot replace its file; use \"update\" or \"start --replace\"", name,
-                              cli_text(unit, "desiredState"));
+                              json_text(unit, "desiredState"));
         return CLI_FAILED;
 }
 

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "cli/fleet/moment.h"
 #include "cli/request.h"
 
@@ -97,8 +98,8 @@ static void test_choice(void **state) {
                 json_t *copy = NULL;
                 int r = copies_choose(volume, rows[i].when, NOON * (WallUsec)USEC_PER_SEC, &copy, &error);
 
-                if (!str_starts_with(r < 0 ? error.text : cli_text(copy, "id"), rows[i].result))
-                        fail_msg("%s: %s%s", rows[i].when, error.text, cli_text(copy, "id"));
+                if (!str_starts_with(r < 0 ? error.text : json_text(copy, "id"), rows[i].result))
+                        fail_msg("%s: %s%s", rows[i].when, error.text, json_text(copy, "id"));
         }
 }
 

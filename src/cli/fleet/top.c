@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/live.h"
 #include "cli/fleet/names.h"
 #include "fleet/unit/resources.h"
@@ -69,7 +70,7 @@ static void on_done(HttpCall *call, int r, const Error *error) {
                 machine->now.answer = answer;
                 return;
         }
-        machine->now.why = strdup(r < 0 ? error->text : cli_text(json_object_get(answer, "error"), "message"));
+        machine->now.why = strdup(r < 0 ? error->text : json_text(json_object_get(answer, "error"), "message"));
         json_decref(answer);
 }
 
@@ -150,8 +151,8 @@ static int list_machines(Top *top) {
                 return code ?: CLI_FAILED;
         }
         json_array_foreach (listed, i, machine) {
-                machines[i] = take_machine(top, cli_text(machine, "id"));
-                machines[i].id = cli_text(machine, "id");
+                machines[i] = take_machine(top, json_text(machine, "id"));
+                machines[i].id = json_text(machine, "id");
         }
         forget_machines(top->machines, top->n_machines);
         json_decref(top->listed);
@@ -174,7 +175,7 @@ static json_t *find_unit(json_t *answer, const char *name) {
         size_t i;
 
         json_array_foreach (json_object_get(answer, "units"), i, unit)
-                if (str_equals(cli_text(unit, "unit"), name))
+                if (str_equals(json_text(unit, "unit"), name))
                         return unit;
         return NULL;
 }
@@ -197,10 +198,10 @@ static void add_rows(Top *top, const TopMachine *machine) {
         json_array_foreach (units, i, unit) {
                 json_t *before = json_array_get(units_before, i); /* in the same place, if nothing has come or gone */
 
-                if (!str_equals(cli_text(before, "unit"), cli_text(unit, "unit")))
-                        before = find_unit(machine->before.answer, cli_text(unit, "unit"));
+                if (!str_equals(json_text(before, "unit"), json_text(unit, "unit")))
+                        before = find_unit(machine->before.answer, json_text(unit, "unit"));
                 top->rows[top->n_rows++] = (TopRow){
-                        .unit = cli_text(unit, "unit"),
+                        .unit = json_text(unit, "unit"),
                         .machine = machine->id,
                         .cpu = cpu_of(machine, unit, before),
                         .memory = number_of(unit, "memory"),

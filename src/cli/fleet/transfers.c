@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/copies.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
@@ -27,7 +28,7 @@ enum {
 /* ---- what a transfer says ---- */
 
 static bool is_at(const json_t *transfer, const char *steps) {
-        return slice_find_word(slice_from(steps), ' ', slice_from(cli_text(transfer, "step"))) >= 0;
+        return slice_find_word(slice_from(steps), ' ', slice_from(json_text(transfer, "step"))) >= 0;
 }
 
 static bool has_failed(const json_t *transfer) {
@@ -43,16 +44,16 @@ json_t *fleet_transfer_of(const json_t *volume, const char *kind) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
-                if (!fleet_transfer_is_finished(transfer) && (!kind || str_equals(cli_text(transfer, "kind"), kind)))
+                if (!fleet_transfer_is_finished(transfer) && (!kind || str_equals(json_text(transfer, "kind"), kind)))
                         return transfer;
         return NULL;
 }
 
 void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer, Buffer *to) {
-        const char *kind = cli_text(transfer, "kind"), *target = cli_text(transfer, "to");
+        const char *kind = json_text(transfer, "kind"), *target = json_text(transfer, "to");
 
         if (str_equals(kind, "discard")) {
-                (void)buffer_printf(to, "the deletion of copy %s", cli_text(transfer, "copy"));
+                (void)buffer_printf(to, "the deletion of copy %s", json_text(transfer, "copy"));
                 return;
         }
         (void)buffer_printf(to, "the %s of ", str_equals(kind, "recover") ? "recovery" : kind);
@@ -67,12 +68,11 @@ void fleet_transfer_name(const json_t *transfer, Buffer *to) {
 }
 
 static const char *why_of(const json_t *transfer) {
-        return *cli_text(transfer, "why") ? cli_text(transfer, "why") : cli_text(transfer, "step");
+        return *json_text(transfer, "why") ? json_text(transfer, "why") : json_text(transfer, "step");
 }
 
 void fleet_transfer_progress(const json_t *transfer, Buffer *to) {
-        json_int_t bytes = json_integer_value(json_object_get(transfer, "bytes")),
-                   total = json_integer_value(json_object_get(transfer, "total"));
+        json_int_t bytes = json_int(transfer, "bytes"), total = json_int(transfer, "total");
 
         (void)buffer_append_string(to, why_of(transfer));
         if (bytes <= 0 || !is_at(transfer, "sending finishing"))
@@ -86,7 +86,7 @@ void fleet_transfer_progress(const json_t *transfer, Buffer *to) {
 /* ---- orders ---- */
 
 static const char *message_of(const CliAnswer *answer) {
-        return cli_text(json_object_get(answer->json, "error"), "message");
+        return json_text(json_object_get(answer->json, "error"), "message");
 }
 
 /* 0 with a transfer, or with a refusal that has a reason. */
@@ -112,7 +112,7 @@ static int post(FleetGroup *group, const json_t *order, CliAnswer *ret) {
                 fleet_complain(group, COPIES_UNKNOWN);
                 return CLI_FAILED;
         }
-        return ret->status < 300 && !*cli_text(ret->json, "kind") ? fleet_complain_foreign(group, ret) : 0;
+        return ret->status < 300 && !*json_text(ret->json, "kind") ? fleet_complain_foreign(group, ret) : 0;
 }
 
 int fleet_transfer_order(FleetGroup *group, const json_t *order, json_t **ret_transfer) {
@@ -203,7 +203,7 @@ static void print_progress(const Follower *follower, bool stays) {
 }
 
 static bool differs(const json_t *a, const json_t *b, const char *key) {
-        return !str_equals(cli_text(a, key), cli_text(b, key));
+        return !str_equals(json_text(a, key), json_text(b, key));
 }
 
 /* The units that keep a move from ending. If the daemon does not answer, look() says so. */
@@ -217,10 +217,10 @@ static void print_troubles(FleetGroup *group, const char *machine) {
         (void)cli_request(&group->loop, group->http, &spec, &answer, NULL);
         fleet_names_apply(answer.json);
         json_array_foreach (json_object_get(answer.json, "troubles"), i, trouble)
-                if (str_equals(cli_text(trouble, "machine"), machine))
-                        (void)fprintf(stderr, "  %s is %s%s%s\n", cli_text(trouble, "unit"),
-                                      cli_text(trouble, "condition"), *cli_text(trouble, "why") ? ": " : "",
-                                      cli_text(trouble, "why"));
+                if (str_equals(json_text(trouble, "machine"), machine))
+                        (void)fprintf(stderr, "  %s is %s%s%s\n", json_text(trouble, "unit"),
+                                      json_text(trouble, "condition"), *json_text(trouble, "why") ? ": " : "",
+                                      json_text(trouble, "why"));
 }
 
 static void explain_wait(Follower *follower) {
@@ -231,14 +231,14 @@ static void explain_wait(Follower *follower) {
                 print_progress(follower, true);
         if (!is_at(transfer, "proving"))
                 return;
-        print_troubles(follower->group, cli_text(transfer, "to"));
+        print_troubles(follower->group, json_text(transfer, "to"));
         (void)fprintf(stderr, "  \"faering volume cancel %s\" ends the wait, and keeps the old data\n",
                       first_volume(transfer));
 }
 
 static void show(Follower *follower, const json_t *before) {
         const json_t *transfer = follower->transfer;
-        const char *problem = cli_text(transfer, "problem");
+        const char *problem = json_text(transfer, "problem");
         bool moved = differs(before, transfer, "step") || differs(before, transfer, "why");
 
         if (*problem && differs(before, transfer, "problem") && !is_at(transfer, "undoing") &&
@@ -253,7 +253,7 @@ static void show(Follower *follower, const json_t *before) {
         if (!follower->explained && clock_monotonic() - follower->since >= LONG_SEC * USEC_PER_SEC)
                 explain_wait(follower);
         /* Nearly all are queued for a moment, and one without a "why" is between two steps. */
-        if (*cli_text(transfer, "why") && (follower->terminal || (moved && !is_at(transfer, "queued"))))
+        if (*json_text(transfer, "why") && (follower->terminal || (moved && !is_at(transfer, "queued"))))
                 print_progress(follower, !follower->terminal);
 }
 
@@ -274,7 +274,7 @@ static int look(Follower *follower, const char *id) {
                 const Usec waited = (clock_monotonic() - start) / USEC_PER_SEC;
                 bool passing = r < 0 || answer.status >= 500;
 
-                if (answer.status == 200 && *cli_text(answer.json, "step")) {
+                if (answer.status == 200 && *json_text(answer.json, "step")) {
                         fleet_names_apply(answer.json);
                         follower->transfer = json_incref(answer.json);
                         return 0;
@@ -314,7 +314,7 @@ static int wait_finished(Follower *follower, const json_t *transfer) {
                 follower->transfer = NULL;
                 (void)usleep(pause_msec * 1000);
                 pause_msec = min_of(pause_msec + 10, (unsigned)LOOK_MAX_MSEC);
-                code = look(follower, cli_text(transfer, "id"));
+                code = look(follower, json_text(transfer, "id"));
         }
         (void)sigaction(SIGINT, &earlier, NULL);
         clear_line(follower);
@@ -324,7 +324,7 @@ static int wait_finished(Follower *follower, const json_t *transfer) {
 /* The holder announces a copy by itself, and may be later than the sender. The next command must find the copy. */
 static int wait_listed(FleetGroup *group, json_t *transfer) {
         const Usec end = clock_monotonic() + UNKNOWN_SEC * USEC_PER_SEC;
-        const char *id = cli_text(transfer, "copy");
+        const char *id = json_text(transfer, "copy");
 
         for (; clock_monotonic() < end; (void)usleep(LOOK_MIN_MSEC * 1000)) {
                 json_auto_t *all = NULL;
@@ -343,7 +343,7 @@ static int wait_listed(FleetGroup *group, json_t *transfer) {
                 }
         }
         fleet_complain(group, "warning: %s has received copy %s, but does not list it yet",
-                       fleet_machine_label(cli_text(transfer, "to")).text, id);
+                       fleet_machine_label(json_text(transfer, "to")).text, id);
         return 0;
 }
 
@@ -355,10 +355,10 @@ int fleet_transfer_follow(FleetGroup *group, const json_t *transfer, json_t **re
                 return code;
         if (has_failed(follower.transfer)) {
                 fleet_complain(group, "%s has failed: %s", buffer_string(&follower.name) ?: "",
-                               cli_text(follower.transfer, "problem"));
+                               json_text(follower.transfer, "problem"));
                 return CLI_FAILED;
         }
-        if (str_equals(cli_text(transfer, "kind"), "copy"))
+        if (str_equals(json_text(transfer, "kind"), "copy"))
                 code = wait_listed(group, follower.transfer);
         if (code == 0 && ret_transfer)
                 *ret_transfer = json_incref(follower.transfer);
@@ -379,9 +379,9 @@ int fleet_transfer_follow_move(FleetGroup *group, const json_t *transfer) {
         if (code != 0)
                 return code;
         copies_join(json_object_get(end, "volumes"), &names);
-        printf("Moved %s to %s\n", buffer_string(&names) ?: "", fleet_machine_label(cli_text(end, "to")).text);
-        if (*cli_text(end, "problem"))
-                fleet_complain(group, "warning: %s", cli_text(end, "problem"));
+        printf("Moved %s to %s\n", buffer_string(&names) ?: "", fleet_machine_label(json_text(end, "to")).text);
+        if (*json_text(end, "problem"))
+                fleet_complain(group, "warning: %s", json_text(end, "problem"));
         return 0;
 }
 
@@ -393,10 +393,10 @@ int fleet_transfer_run_copy(FleetGroup *group, const json_t *order) {
         if (code != 0)
                 return code;
         copies_join(json_object_get(end, "volumes"), &names);
-        printf("Copied %s to %s, as %s\n", buffer_string(&names) ?: "", fleet_machine_label(cli_text(end, "to")).text,
-               cli_text(end, "copy"));
-        if (*cli_text(end, "problem"))
-                fleet_complain(group, "warning: %s", cli_text(end, "problem"));
+        printf("Copied %s to %s, as %s\n", buffer_string(&names) ?: "", fleet_machine_label(json_text(end, "to")).text,
+               json_text(end, "copy"));
+        if (*json_text(end, "problem"))
+                fleet_complain(group, "warning: %s", json_text(end, "problem"));
         return 0;
 }
 
@@ -411,7 +411,7 @@ json_t *fleet_transfer_rejoin(json_t *transfer) {
 
 int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer, json_t **ret_transfer) {
         _cleanup_(follower_deinit) Follower follower = {.group = group};
-        _cleanup_free_ char *target = fleet_unit_target(TRANSFERS, cli_text(transfer, "id"));
+        _cleanup_free_ char *target = fleet_unit_target(TRANSFERS, json_text(transfer, "id"));
         _cleanup_cli_answer_ CliAnswer answer = {0};
         int code = target ? fleet_request_any(group, "DELETE", target, NULL, &answer) : CLI_FAILED;
 

@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/update.h"
 #include "cli/fleet/volumes.h"
 
@@ -32,59 +33,59 @@ static json_t *find_state(json_t *answer, const UpdateTarget *target, const char
         size_t i;
 
         json_array_foreach (json_object_get(answer, "states"), i, state)
-                if (str_equals(cli_text(state, "hash"), hash) && json_is_true(json_object_get(state, "present")) &&
-                    (!target->machine || str_equals(cli_text(state, "machine"), target->machine)))
+                if (str_equals(json_text(state, "hash"), hash) && json_is_true(json_object_get(state, "present")) &&
+                    (!target->machine || str_equals(json_text(state, "machine"), target->machine)))
                         return state;
         return NULL;
 }
 
 static bool has_ended_well(const Update *update, json_t *state) {
-        return update->oneshot && str_equals(cli_text(state, "active"), "inactive") &&
-               str_equals(cli_text(state, "sub"), "dead") && json_is_true(json_object_get(state, "launched")) &&
-               !*cli_text(state, "text");
+        return update->oneshot && str_equals(json_text(state, "active"), "inactive") &&
+               str_equals(json_text(state, "sub"), "dead") && json_is_true(json_object_get(state, "launched")) &&
+               !*json_text(state, "text");
 }
 
 static bool is_well(const Update *update, json_t *state) {
-        const char *health = cli_text(state, "health");
+        const char *health = json_text(state, "health");
 
         if (has_ended_well(update, state))
                 return true;
-        if (*cli_text(state, "progress")) /* only the docker client runs */
+        if (*json_text(state, "progress")) /* only the docker client runs */
                 return false;
-        return str_equals(cli_text(state, "active"), "active") && (!*health || str_equals(health, "passing"));
+        return str_equals(json_text(state, "active"), "active") && (!*health || str_equals(health, "passing"));
 }
 
 /* What will not become better by waiting. Between the old text and the new one a unit is "not-found" for a moment. */
 static bool has_failed(json_t *state) {
-        const char *load = cli_text(state, "load");
+        const char *load = json_text(state, "load");
 
-        if (*cli_text(state, "progress")) /* its machine is still finding out why */
+        if (*json_text(state, "progress")) /* its machine is still finding out why */
                 return false;
-        return str_equals(cli_text(state, "active"), "failed") || str_equals(load, "error") || str_equals(load, "bad-setting");
+        return str_equals(json_text(state, "active"), "failed") || str_equals(load, "error") || str_equals(load, "bad-setting");
 }
 
 static void describe(json_t *state, Buffer *why) {
-        const char *text = cli_text(state, "text"), *health = cli_text(state, "health");
+        const char *text = json_text(state, "text"), *health = json_text(state, "health");
 
         if (!state) {
                 (void)buffer_append_string(why, "no machine has reported its state");
                 return;
         }
-        (void)buffer_printf(why, "it is %s (%s)", cli_text(state, "active"), cli_text(state, "sub"));
-        if (*cli_text(state, "progress"))
-                (void)buffer_printf(why, ", %s", cli_text(state, "progress"));
+        (void)buffer_printf(why, "it is %s (%s)", json_text(state, "active"), json_text(state, "sub"));
+        if (*json_text(state, "progress"))
+                (void)buffer_printf(why, ", %s", json_text(state, "progress"));
         if (*text)
                 (void)buffer_printf(why, ": %s", text);
         if (*health)
                 (void)buffer_printf(why, ", its health check is %s", health);
-        if (*cli_text(state, "healthText"))
-                (void)buffer_printf(why, ": %s", cli_text(state, "healthText"));
+        if (*json_text(state, "healthText"))
+                (void)buffer_printf(why, ": %s", json_text(state, "healthText"));
 }
 
 static Usec steady_time(const Update *update, json_t *state) {
         if (update->healthy_for != USEC_INFINITY)
                 return update->healthy_for;
-        return *cli_text(state, "health") || has_ended_well(update, state) ? 0 : STEADY_SEC * USEC_PER_SEC;
+        return *json_text(state, "health") || has_ended_well(update, state) ? 0 : STEADY_SEC * USEC_PER_SEC;
 }
 
 /* A unit has no state while it waits for a volume. True: it does, and `why` says for what. */
@@ -96,8 +97,8 @@ static bool describe_wait(Update *update, const UpdateTarget *target, Buffer *wh
         if (!unitfile_next(&update->file, "X-Fleet", "Volume", NULL) || fleet_get_waiting(update->group, &waiting) != 0)
                 return false;
         json_array_foreach (waiting, i, wait)
-                if (str_equals(cli_text(wait, "unit"), target->unit))
-                        return buffer_append_string(why, cli_text(wait, "why")) >= 0;
+                if (str_equals(json_text(wait, "unit"), target->unit))
+                        return buffer_append_string(why, json_text(wait, "why")) >= 0;
         return false;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/update.h"
 #include "cli/fleet/volumes.h"
@@ -49,16 +50,6 @@ static int add_target(Update *update, const char *unit, const char *machine, con
         return target->unit && target->from && (!machine || target->machine) ? 0 : CLI_FAILED;
 }
 
-static bool list_has(json_t *list, const char *text) {
-        json_t *item;
-        size_t i;
-
-        json_array_foreach (list, i, item)
-                if (json_is_string(item) && str_equals(json_string_value(item), text))
-                        return true;
-        return false;
-}
-
 static int hash_of(json_t *unit, char hex[UNIT_HASH_HEX_SIZE]) {
         _cleanup_unitfile_ UnitFile file = {0};
         UnitHash hash;
@@ -79,8 +70,8 @@ static int add_global(Update *update, const char *name, const char *from, json_t
                 size_t i;
 
                 json_array_foreach (json_object_get(answer.json, "machines"), i, machine) {
-                        const char *id = cli_text(machine, "machine");
-                        bool begun = list_has(done, id);
+                        const char *id = json_text(machine, "machine");
+                        bool begun = json_has_text(done, id);
 
                         if (code == 0 && json_is_true(json_object_get(machine, "here")) && begun == (pass == 0))
                                 code = add_target(update, name, id, from, true, begun);
@@ -99,7 +90,7 @@ static int add_unit(Update *update, const char *name, json_t *unit) {
         char now[UNIT_HASH_HEX_SIZE];
         json_t *roll = NULL;
         int code = hash_of(unit, now);
-        bool launched = str_equals(cli_text(unit, "desiredState"), "launched");
+        bool launched = str_equals(json_text(unit, "desiredState"), "launched");
         const char *from = now;
 
         if (code == 0)
@@ -107,12 +98,12 @@ static int add_unit(Update *update, const char *name, json_t *unit) {
         if (code != 0)
                 return code;
         if (roll)
-                from = cli_text(roll, "from");
+                from = json_text(roll, "from");
         if (!roll && str_equals(now, update->hash))
                 printf("%s already has this unit file\n", name);
         else if (fleet_unit_is_global(unit) && launched)
                 code = add_global(update, name, from,
-                                  str_equals(cli_text(roll, "to"), update->hash) ? json_object_get(roll, "machines")
+                                  str_equals(json_text(roll, "to"), update->hash) ? json_object_get(roll, "machines")
                                                                                  : NULL);
         else
                 code = add_target(update, name, NULL, from, launched, roll && str_equals(now, update->hash));
@@ -127,8 +118,8 @@ static int add_instances(Update *update, const char *template) {
         int code = fleet_list(update->group, "units", "units", &units);
 
         json_array_foreach (units, i, unit)
-                if (code == 0 && fleet_is_instance_of(cli_text(unit, "name"), template))
-                        code = add_unit(update, cli_text(unit, "name"), unit);
+                if (code == 0 && fleet_is_instance_of(json_text(unit, "name"), template))
+                        code = add_unit(update, json_text(unit, "name"), unit);
         json_decref(units);
         return code;
 }
@@ -294,7 +285,7 @@ static bool has_left(Update *update, const UpdateTarget *target) {
         if (!target->machine || fleet_ask_of(update->group, "/faering/v1/explain", target->unit, &answer) != 0 || answer.status != 200)
                 return false;
         json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
-                if (str_equals(cli_text(machine, "machine"), target->machine))
+                if (str_equals(json_text(machine, "machine"), target->machine))
                         return !json_is_true(json_object_get(machine, "here"));
         return true;
 }
@@ -410,7 +401,7 @@ static int print_rolls(FleetGroup *group) {
         json_array_foreach (rolls, i, roll) {
                 size_t machines = json_array_size(json_object_get(roll, "machines"));
 
-                printf("%s: from %.7s to %.7s", cli_text(roll, "unit"), cli_text(roll, "from"), cli_text(roll, "to"));
+                printf("%s: from %.7s to %.7s", json_text(roll, "unit"), json_text(roll, "from"), json_text(roll, "to"));
                 if (machines > 0)
                         printf(", on %zu machine%s so far", machines, machines == 1 ? "" : "s");
                 printf("\n");
@@ -430,7 +421,7 @@ static int take_back_rolls(FleetGroup *group, const char *target, const StringLi
         json_array_foreach (json_object_get(answer.json, "rolls"), i, roll)
                 for (size_t j = 0; code == 0 && j < arguments->length; j++) {
                         _cleanup_free_ char *name = NULL;
-                        const char *unit = cli_text(roll, "unit");
+                        const char *unit = json_text(roll, "unit");
 
                         if (unit_name_mangle(arguments->items[j], &name, NULL) < 0 ||
                             !(str_equals(name, unit) || (strstr(name, "@.") && fleet_is_instance_of(unit, name))))

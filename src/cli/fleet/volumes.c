@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/confirm.h"
 #include "cli/fleet/look.h"
 #include "cli/fleet/names.h"
@@ -37,7 +38,7 @@ int fleet_get_volumes(FleetGroup *group, json_t **ret) {
 }
 
 json_t *fleet_find_volume(json_t *all, const char *name) {
-        return cli_find(json_object_get(all, "volumes"), "name", name);
+        return json_find(json_object_get(all, "volumes"), "name", name);
 }
 
 int fleet_get_waiting(FleetGroup *group, json_t **ret) {
@@ -85,7 +86,7 @@ bool fleet_unit_has_key(json_t *unit, const char *key) {
         size_t i;
 
         json_array_foreach (json_object_get(unit, "options"), i, option)
-                if (str_equals(cli_text(option, "section"), "X-Fleet") && str_equals(cli_text(option, "name"), key))
+                if (str_equals(json_text(option, "section"), "X-Fleet") && str_equals(json_text(option, "name"), key))
                         return true;
         return false;
 }
@@ -110,7 +111,7 @@ void fleet_volume_users(const json_t *volume, const char *separator, Buffer *to)
         size_t i;
 
         json_array_foreach (json_object_get(volume, "users"), i, user)
-                (void)buffer_printf(to, "%s%s", i > 0 ? separator : "", json_string_value(user) ?: "");
+                (void)buffer_printf(to, "%s%s", i > 0 ? separator : "", json_as_text(user));
 }
 
 int fleet_ask_user(FleetGroup *group, Buffer *facts, bool yes) {
@@ -123,8 +124,8 @@ int fleet_ask_user(FleetGroup *group, Buffer *facts, bool yes) {
 }
 
 int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volume, const char *machine) {
-        json_auto_t *body = json_pack("{s:s, s:s, s:O*}", "name", cli_text(volume, "name"), "machine", machine, "index",
-                                      json_object_get(volume, "index"));
+        json_auto_t *body = json_pack("{s:s, s:s, s:O*}", "name", json_text(volume, "name"), "machine", machine,
+                                      "index", json_object_get(volume, "index"));
         _cleanup_free_ char *text = json_dumps(body, 0),
                             *target = fleet_unit_target("/faering/v1/volume-orders", order);
         const Usec end = clock_monotonic() + ANSWERS_SEC * USEC_PER_SEC;
@@ -136,7 +137,7 @@ int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volum
                 if (code != 0 || answer.status < 300)
                         return code;
                 if (answer.status != STATUS_TOO_EARLY || clock_monotonic() >= end) {
-                        fleet_complain(group, "%s", cli_text(json_object_get(answer.json, "error"), "message"));
+                        fleet_complain(group, "%s", json_text(json_object_get(answer.json, "error"), "message"));
                         return CLI_FAILED;
                 }
                 (void)usleep(LOOK_MSEC * 1000);
@@ -148,15 +149,15 @@ int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volum
 int fleet_confirm_volume(FleetGroup *group, const json_t *volume, bool yes) {
         const json_t *copies = json_object_get(volume, "dataOn");
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
-        const char *name = cli_text(volume, "name");
+        const char *name = json_text(volume, "name");
         int code;
 
-        if (!str_equals(cli_text(volume, "state"), "unconfirmed")) {
-                fleet_complain(group, "volume %s does not wait for a confirmation: %s", name, cli_text(volume, "why"));
+        if (!str_equals(json_text(volume, "state"), "unconfirmed")) {
+                fleet_complain(group, "volume %s does not wait for a confirmation: %s", name, json_text(volume, "why"));
                 return CLI_FAILED;
         }
         (void)buffer_printf(&facts, "Not every machine can be asked for data of volume %s: %s.\n%s", name,
-                            cli_text(volume, "unasked"),
+                            json_text(volume, "unasked"),
                             json_array_size(copies) > 0
                                     ? "The volume will use the latest data on the machines that run."
                                     : "No machine that runs has any, so the volume will start empty.");
@@ -171,18 +172,18 @@ int fleet_confirm_volume(FleetGroup *group, const json_t *volume, bool yes) {
 /* ---- start ---- */
 
 static int decide_for_start(FleetGroup *group, const char *name, const json_t *wait, bool yes) {
-        bool unconfirmed = str_equals(cli_text(wait, "state"), "unconfirmed");
+        bool unconfirmed = str_equals(json_text(wait, "state"), "unconfirmed");
         json_auto_t *all = NULL;
 
         if (unconfirmed && (yes || isatty(STDIN_FILENO))) {
                 int code = fleet_get_volumes(group, &all);
 
                 if (code != 0 ||
-                    fleet_confirm_volume(group, fleet_find_volume(all, cli_text(wait, "volume")), yes) == 0)
+                    fleet_confirm_volume(group, fleet_find_volume(all, json_text(wait, "volume")), yes) == 0)
                         return code;
         }
         fleet_complain(group, "%s is waiting: %s. The unit starts as soon as that is settled", name,
-                       cli_text(wait, "why"));
+                       json_text(wait, "why"));
         return CLI_FAILED;
 }
 
@@ -196,21 +197,21 @@ int fleet_wait_volumes(FleetGroup *group, const char *name, const FleetWaiting *
         while (waiting->attempts == 0 || clock_monotonic() < end) {
                 json_auto_t *waits = NULL;
                 int code = fleet_get_waiting(group, &waits);
-                const json_t *wait = cli_find(waits, "unit", name);
+                const json_t *wait = json_find(waits, "unit", name);
 
                 if (code != 0 || !wait)
                         return code;
-                if (json_is_true(json_object_get(wait, "needsDecision"))) {
-                        bool sure = clock_monotonic() >= fresh || str_equals(cli_text(wait, "state"), "unconfirmed");
+                if (json_flag(wait, "needsDecision")) {
+                        bool sure = clock_monotonic() >= fresh || str_equals(json_text(wait, "state"), "unconfirmed");
 
                         code = sure ? decide_for_start(group, name, wait, waiting->yes) : 0;
                         if (code != 0)
                                 return code;
-                } else if (clock_monotonic() >= tell && !str_equals(told ?: "", cli_text(wait, "why"))) {
+                } else if (clock_monotonic() >= tell && !str_equals(told ?: "", json_text(wait, "why"))) {
                         free(told);
-                        told = strdup(cli_text(wait, "why"));
+                        told = strdup(json_text(wait, "why"));
                         fleet_complain(group, "%s is waiting: %s; \"%s explain %s\" shows more", name,
-                                       cli_text(wait, "why"), group->program, name);
+                                       json_text(wait, "why"), group->program, name);
                 }
                 (void)usleep((told ? 10 : 1) * LOOK_MSEC * 1000);
         }
@@ -224,7 +225,7 @@ void fleet_warn_of_data(const FleetGroup *group, json_t *unit, StringList *told)
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
         _cleanup_run_mounts_ RunMounts mounts = {0};
         _cleanup_unitfile_ UnitFile file = {0};
-        const char *name = cli_text(unit, "name");
+        const char *name = json_text(unit, "name");
 
         if (fleet_read_options(unit, &file) < 0 || unit_requirements_read(&file, name, &requirements) < 0 ||
             !unit_may_move(&requirements) || run_mounts_find(&file, &mounts) < 0)
@@ -250,7 +251,7 @@ int fleet_warn_of_listed(FleetGroup *group, json_t *list, StringList *told) {
 
         json_array_foreach (list, i, entry) {
                 json_auto_t *unit = NULL;
-                int code = fleet_look_unit(&look, cli_text(entry, "unit"), &unit);
+                int code = fleet_look_unit(&look, json_text(entry, "unit"), &unit);
 
                 if (code != 0)
                         return code;

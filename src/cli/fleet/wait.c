@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/look.h"
 #include "cli/fleet/volumes.h"
 
@@ -59,12 +60,12 @@ static bool unit_is_there(json_t *unit, const char *desired, const char *action)
                 return true;
         /* one that no machine can take does not run, and neither does one that waits for its volume */
         return str_equals(action, "stop") && str_equals(current, "inactive") &&
-               (!*cli_text(unit, "machineID") || fleet_unit_has_volumes(unit));
+               (!*json_text(unit, "machineID") || fleet_unit_has_volumes(unit));
 }
 
 /* "Unit U loaded on 12345678.../1.2.3.4" */
 static int print_reached(FleetLook *look, const char *name, json_t *unit, const char *desired, const char *action) {
-        const char *machine = cli_text(unit, "machineID");
+        const char *machine = json_text(unit, "machineID");
         _cleanup_buffer_ Buffer where = BUFFER_INIT;
         json_t *machines;
         int code;
@@ -76,8 +77,8 @@ static int print_reached(FleetLook *look, const char *name, json_t *unit, const 
                         printf("Unit %s %s\n", name, look->group->old ? "" : desired);
                 return CLI_OK;
         }
-        if (!*machine || str_equals(cli_text(unit, "currentState"), "inactive")) {
-                printf("Unit %s %s\n", name, cli_text(unit, "currentState"));
+        if (!*machine || str_equals(json_text(unit, "currentState"), "inactive")) {
+                printf("Unit %s %s\n", name, json_text(unit, "currentState"));
                 return CLI_OK;
         }
         code = fleet_look_machines(look, machine, &machines);
@@ -116,13 +117,13 @@ static void tell_why(Wait *wait, json_t *unit) {
         if (!wait->tell || clock_monotonic() < wait->tell)
                 return;
         wait->tell = 0;
-        if (*cli_text(unit, "machineID") && !fleet_unit_has_key(unit, "Needs"))
+        if (*json_text(unit, "machineID") && !fleet_unit_has_key(unit, "Needs"))
                 return;
         target = fleet_unit_target("/faering/v1/explain", wait->name);
         if (target && fleet_request(group, "GET", target, NULL, &answer) == 0 && answer.status == 200 &&
-            (!*cli_text(unit, "machineID") || *cli_text(answer.json, "waitsForUnit")))
+            (!*json_text(unit, "machineID") || *json_text(answer.json, "waitsForUnit")))
                 fleet_complain(group, "%s is waiting: %s; \"%s explain %s\" shows what to change", wait->name,
-                               cli_text(answer.json, "summary"), group->program, wait->name);
+                               json_text(answer.json, "summary"), group->program, wait->name);
 }
 
 int fleet_wait_state(FleetLook *look, const char *name, const char *desired, const char *action,
@@ -174,7 +175,7 @@ bool fleet_unit_is_oneshot(json_t *unit) {
 static bool may_be_over(FleetLook *look, const char *name, json_t *state) {
         json_auto_t *unit = NULL;
 
-        return !look->group->old && str_equals(cli_text(state, "systemdActiveState"), "inactive") &&
+        return !look->group->old && str_equals(json_text(state, "systemdActiveState"), "inactive") &&
                fleet_look_unit(look, name, &unit) == 0 && unit && fleet_unit_is_oneshot(unit);
 }
 
@@ -187,7 +188,7 @@ int fleet_wait_active(FleetLook *look, const char *name) {
                 json_auto_t *state = NULL;
                 int code = fleet_look_state(look, name, &state);
 
-                active = cli_text(state, "systemdActiveState");
+                active = json_text(state, "systemdActiveState");
                 if (code != 0 || str_equals(active, "active"))
                         return code;
                 if (str_equals(active, "failed") || !wait_more(&wait)) {
@@ -206,7 +207,7 @@ int fleet_check_settled(FleetLook *look, const StringList *names) {
                 json_auto_t *state = NULL;
                 int code = fleet_look_state(look, names->items[i], &state);
 
-                if (code == 0 && str_equals(cli_text(state, "systemdActiveState"), "failed")) {
+                if (code == 0 && str_equals(json_text(state, "systemdActiveState"), "failed")) {
                         complain_not_active(look->group, names->items[i], "failed");
                         code = CLI_FAILED;
                 }
@@ -218,13 +219,13 @@ int fleet_check_settled(FleetLook *look, const StringList *names) {
 
 /* A unit that has failed is not active either. Until its agent has heard of the stop, though, a new start would change nothing. */
 static bool state_is_started(json_t *state) {
-        const char *active = cli_text(state, "active");
+        const char *active = json_text(state, "active");
 
         return json_is_true(json_object_get(state, "launched")) || (!str_equals(active, "inactive") && !str_equals(active, "failed"));
 }
 
 static bool state_is_active(json_t *state) {
-        const char *active = cli_text(state, "systemdActiveState");
+        const char *active = json_text(state, "systemdActiveState");
 
         return !str_equals(active, "inactive") && !str_equals(active, "failed");
 }
@@ -243,7 +244,7 @@ int fleet_wait_stopped(FleetGroup *group, const char *name, const FleetWaiting *
                 if (code != 0)
                         return code;
                 json_array_foreach (states, i, state)
-                        active = active || (str_equals(cli_text(state, "name"), name) && state_is_active(state));
+                        active = active || (str_equals(json_text(state, "name"), name) && state_is_active(state));
                 json_decref(states);
                 json_array_foreach (json_object_get(own, "states"), i, state)
                         active = active || (json_is_true(json_object_get(state, "present")) && state_is_started(state));

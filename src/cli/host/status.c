@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/host/host.h"
 #include "update/disk.h"
 #include "update/holders.h"
@@ -108,7 +109,7 @@ static void print_text(json_t *status) {
                 {"strategy", "Strategy:"}, {"window", "Window:"},  {"reboot", "Reboot:"},
         };
         json_t *holders = json_object_get(status, "holders"), *value;
-        bool on_trial = json_is_true(json_object_get(status, "onTrial"));
+        bool on_trial = json_flag(status, "onTrial");
         const char *key;
         size_t i;
 
@@ -125,7 +126,7 @@ static void print_text(json_t *status) {
         json_object_foreach (holders, key, value)
                 print_row("Lock:", "held by %s (%s)", json_string_value(value), key);
         json_array_foreach (json_object_get(status, "versions"), i, value)
-                print_row("History:", "version %lld is %s: %s", json_integer_value(json_object_get(value, "version")),
+                print_row("History:", "version %lld is %s: %s", json_int(value, "version"),
                           json_string_value(json_object_get(value, "outcome")),
                           json_string_value(json_object_get(value, "reason")));
         json_object_foreach (json_object_get(status, "failed"), key, value)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/json.h"
 #include "cli/install/printable.h"
 #include "cluster/rules/text.h"
 
@@ -133,7 +134,7 @@ static bool is_device_path(const char *path) {
 
 static int add_disk(Disks *disks, const json_t *node, const char *booted) {
         _cleanup_(findings_deinit) Findings found = {.booted = booted};
-        const uint64_t bytes = (uint64_t)max_of(json_integer_value(json_object_get(node, "size")), (json_int_t)0);
+        const uint64_t bytes = (uint64_t)max_of(json_int(node, "size"), (json_int_t)0);
         Disk *disk = &disks->items[disks->count++];
         char model[DISK_TEXT_MAX];
         const json_t *child;

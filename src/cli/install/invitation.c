@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/rules/admit.h"
 #include "cluster/rules/port.h"
 #include "cluster/system.h"
