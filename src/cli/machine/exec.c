@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
+#include "base/json.h"
 #include "cli/machine/machine.h"
 #include "machine/enter.h"
 #include "machine/hierarchy.h"
@@ -193,7 +194,7 @@ static int enter(Exec *exec, const json_t *machine) {
 
         if (pid <= 0) {
                 cli_complain(exec->group->program, "exec: %s is %s; \"faering local up %s\" powers it on", exec->machine,
-                             cli_text(machine, "power"), exec->machine);
+                             json_text(machine, "power"), exec->machine);
                 return CLI_FAILED;
         }
         r = open_groups(exec, machine, &error);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cli/group.h"
 
 const Verb machine_verbs[] = {
@@ -106,7 +107,7 @@ static void on_done(HttpCall *http, int r, const Error *error) {
         call->json = json_loadb(body.data ?: "", body.length, 0, NULL);
         if (call->status < 400)
                 return;
-        message = cli_text(json_object_get(call->json, "error"), "message");
+        message = json_text(json_object_get(call->json, "error"), "message");
         call->r = *message ? error_set(&call->error, -EREMOTEIO, "%s", message)
                            : error_set(&call->error, -EREMOTEIO, "HTTP status %u", call->status);
 }
@@ -168,6 +169,6 @@ json_t *machine_in(const json_t *answer, const char *name) {
         json_t *list = json_object_get(answer, "machines"), *machine;
         size_t i;
 
-        json_array_foreach(list, i, machine) if (str_equals(cli_text(machine, "name"), name)) return machine;
+        json_array_foreach(list, i, machine) if (str_equals(json_text(machine, "name"), name)) return machine;
         return NULL;
 }

@@ -1,6 +1,7 @@
 /* Whether a machine's services answer. It counts as up once its boot has asked for them; the store then still looks for its cluster. */
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/machine/machine.h"
 
 #define ASK_TIMEOUT (2 * USEC_PER_SEC)
@@ -19,13 +20,13 @@ static bool units_have_settled(const json_t *units, bool *ret_fleet, Buffer *why
         size_t i;
 
         json_array_foreach (units, i, unit) {
-                const char *name = cli_text(unit, "name"), *text = cli_text(unit, "text");
+                const char *name = json_text(unit, "name"), *text = json_text(unit, "text");
                 /* it ends when what it has started does */
-                bool boots = str_starts_with(name, "faering-boot") && str_equals(cli_text(unit, "sub"), "running");
+                bool boots = str_starts_with(name, "faering-boot") && str_equals(json_text(unit, "sub"), "running");
 
                 if (str_equals(name, "faering-fleet.service"))
-                        *ret_fleet = str_equals(cli_text(unit, "active"), "active");
-                if (!boots && !str_equals(cli_text(unit, "active"), "activating"))
+                        *ret_fleet = str_equals(json_text(unit, "active"), "active");
+                if (!boots && !str_equals(json_text(unit, "active"), "activating"))
                         continue;
                 buffer_clear(why);
                 (void)buffer_printf(why, "%s is still starting%s%s", name, *text ? ": " : "", text);

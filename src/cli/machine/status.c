@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sched.h>
 
+#include "base/json.h"
 #include "cli/machine/daemons.h"
 
 typedef struct Status {
@@ -19,7 +20,7 @@ typedef struct Probe {
 } Probe;
 
 static bool is_on(const json_t *machine) {
-        const char *power = cli_text(machine, "power");
+        const char *power = json_text(machine, "power");
 
         return str_equals(power, "on") || str_equals(power, "starting");
 }
@@ -28,7 +29,7 @@ static bool is_on(const json_t *machine) {
 
 /* From here on this process is at the switch; sockets of the file system are reached from anywhere. */
 static int go_to_switch(const json_t *answer) {
-        _cleanup_close_ int network = open(cli_text(answer, "switch"), O_RDONLY | O_CLOEXEC);
+        _cleanup_close_ int network = open(json_text(answer, "switch"), O_RDONLY | O_CLOEXEC);
 
         return network >= 0 && setns(network, CLONE_NEWNET) == 0 ? 0 : -errno;
 }
@@ -53,7 +54,7 @@ static void probe_machine(MachineGroup *group, const json_t *machine, Probe *pro
         (void)snprintf(store.host, sizeof(store.host), "/proc/%d/root" STORE_SOCKET, pid);
         if (access(store.host, F_OK) < 0) {
                 store = (Url){.scheme = URL_HTTP, .port = STORE_PORT};
-                (void)snprintf(store.host, sizeof(store.host), "%s", cli_text(machine, "address"));
+                (void)snprintf(store.host, sizeof(store.host), "%s", json_text(machine, "address"));
         }
         (void)snprintf(fleet.host, sizeof(fleet.host), "/proc/%d/root/run/faering/fleet.sock", pid);
         target = str_printf("/fleet/v1/state?machineID=%s", probe->id);
@@ -92,7 +93,7 @@ static int fleet_units(const Probe *probe) {
 
         if (!probe->fleet.done || probe->fleet.r < 0)
                 return -1;
-        json_array_foreach(states, i, state) count += str_equals(cli_text(state, "systemdActiveState"), "active");
+        json_array_foreach(states, i, state) count += str_equals(json_text(state, "systemdActiveState"), "active");
         return count;
 }
 
@@ -111,7 +112,7 @@ static void format_age(WallUsec since, char *text, size_t size) {
 
 /* The reason that matters most: the machine's, then the store's. */
 static const char *why_not(const json_t *machine, const Probe *probe) {
-        const char *why = cli_text(machine, "why");
+        const char *why = json_text(machine, "why");
 
         if (*why || !is_on(machine))
                 return why;
@@ -124,9 +125,9 @@ static int add_row(Table *table, const json_t *machine, const Probe *probe) {
         char pid[16], age[32], units[16];
         long long first = json_integer_value(json_object_get(machine, "pid"));
         int count = fleet_units(probe);
-        const char *cells[] = {cli_text(machine, "name"),
-                               cli_text(machine, "address"),
-                               cli_text(machine, "power"),
+        const char *cells[] = {json_text(machine, "name"),
+                               json_text(machine, "address"),
+                               json_text(machine, "power"),
                                pid,
                                store_word(&probe->store),
                                units,
@@ -217,7 +218,7 @@ static int print_host(const Status *status) {
         json_object_foreach(daemons, name, daemon)
                 (void)(table_add(&table, name) < 0 ||
                        table_add(&table, json_is_true(json_object_get(daemon, "up")) ? "up" : "down") < 0 ||
-                       table_add(&table, cli_text(daemon, "why")) < 0);
+                       table_add(&table, json_text(daemon, "why")) < 0);
         if (status->json)
                 print_object(json_pack("{s:[], s:O}", "machines", "host", daemons));
         else

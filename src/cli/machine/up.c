@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <signal.h>
 
+#include "base/json.h"
 #include "cli/machine/daemon.h"
 #include "cli/machine/machine.h"
 #include "machine/disk.h"
@@ -183,7 +184,7 @@ static int make_one(Up *up, size_t i, const json_t *machines) {
                 return CLI_FAILED;
         }
         up->made[i] = !known;
-        up->powered[i] = str_equals(cli_text(made.json, "power"), "off");
+        up->powered[i] = str_equals(json_text(made.json, "power"), "off");
         if (machine_ask(up->group, "POST", on, (Slice){NULL, 0}, &powered) >= 0)
                 return 0;
         cli_complain(up->group->program, "up: %s", powered.error.text);
@@ -207,7 +208,7 @@ static int add_forwards(Up *up) {
 
 /* `waits`: for what, if its services do not answer; or "". */
 static void print_outcome(const MachineCall *call, const char *name, const char *waits) {
-        const char *why = cli_text(call->json, "why"), *power = cli_text(call->json, "power");
+        const char *why = json_text(call->json, "why"), *power = json_text(call->json, "power");
 
         if (!*why)
                 why = waits;
@@ -215,9 +216,9 @@ static void print_outcome(const MachineCall *call, const char *name, const char 
         if (call->r < 0)
                 printf("%-4s %s\n", name, call->error.text);
         else if (str_equals(power, "on"))
-                printf("%-4s %-12s up%s%s\n", name, cli_text(call->json, "address"), *why ? ", but: " : "", why);
+                printf("%-4s %-12s up%s%s\n", name, json_text(call->json, "address"), *why ? ", but: " : "", why);
         else
-                printf("%-4s %-12s %s: %s\n", name, cli_text(call->json, "address"), power, why);
+                printf("%-4s %-12s %s: %s\n", name, json_text(call->json, "address"), power, why);
 }
 
 static void print_progress(const Up *up, const MachineCall *calls) {
@@ -237,7 +238,7 @@ static bool all_done(const MachineCall *calls, size_t count) {
 }
 
 static bool is_well(const MachineCall *call) {
-        return call->r >= 0 && str_equals(cli_text(call->json, "power"), "on") && !*cli_text(call->json, "why");
+        return call->r >= 0 && str_equals(json_text(call->json, "power"), "on") && !*json_text(call->json, "why");
 }
 
 /* Until their services answer; those of a cluster need each other. Whoever is not ready in time says what it waits for. */

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/random.h"
 #include "cli/machine/daemons.h"
 #include "cluster/rules/paths.h"

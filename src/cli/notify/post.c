@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/json.h"
 #include "base/version.h"
 #include "cli/notify/wake.h"
 #include "notify/fields.h"

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/files/files.h"
 #include "cli/notify/notify.h"

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "base/json.h"
 #include "cli/context/context.h"
 #include "cli/files/files.h"
 #include "cli/notify/outlet.h"
@@ -127,7 +128,7 @@ static int see_cluster(Server *server, json_t **ret, Error *error) {
         json_object_foreach (failures, unit, trouble)
                 (void)json_array_append(json_object_get(json_object_get(facts, "fleet"), "troubles"), trouble);
         report = report_make(facts);
-        server->blind_since = cli_flag(report, "unitsCurrent") ? 0 : server->blind_since ?: uptime();
+        server->blind_since = json_flag(report, "unitsCurrent") ? 0 : server->blind_since ?: uptime();
         *ret = report ? notify_sight_of_cluster(facts, report, server->name) : NULL;
         return *ret ? 0 : -ENOMEM;
 }

@@ -1,6 +1,7 @@
 /* The table of verbs, their access to the store, and the two verbs that change no setting: "list" and "test". */
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/random.h"
 #include "cli/files/files.h"
 #include "cli/group.h"
@@ -109,15 +110,15 @@ static void print_receivers(const json_t *all, bool legend) {
         json_array_foreach (json_object_get(all, "receivers"), i, row) {
                 const NotifyTime delivered = notify_time(notify_number(row, "delivered"));
 
-                (void)table_add(&table, cli_text(row, "name"));
-                (void)table_add(&table, cli_text(row, "format"));
-                (void)table_add(&table, offsite_interval(cli_number(row, "afterSec")).text);
-                (void)table_add(&table, cli_number(row, "delivered") ? delivered.text : "-");
-                (void)table_add(&table, *cli_text(row, "failure") ? cli_text(row, "failure") : "-");
+                (void)table_add(&table, json_text(row, "name"));
+                (void)table_add(&table, json_text(row, "format"));
+                (void)table_add(&table, offsite_interval(json_int(row, "afterSec")).text);
+                (void)table_add(&table, json_int(row, "delivered") ? delivered.text : "-");
+                (void)table_add(&table, *json_text(row, "failure") ? json_text(row, "failure") : "-");
         }
         table_print(&table, TABLE_SPACES, legend);
         if (legend && i > 0)
-                printf("%s sends the messages.\n", *cli_text(all, "sender") ? cli_text(all, "sender") : "No machine");
+                printf("%s sends the messages.\n", *json_text(all, "sender") ? json_text(all, "sender") : "No machine");
 }
 
 static int verb_list(void *group, int argc, char **argv) {
@@ -179,7 +180,7 @@ static void print_results(Testing *testing) {
         json_object_foreach_safe(testing->awaited, next, name, id) {
                 const json_t *result =
                         json_object_get(json_object_get(testing->store.records, "tests"), json_string_value(id));
-                const char *machine = cli_text(result, "machine"), *failure = cli_text(result, "failure");
+                const char *machine = json_text(result, "machine"), *failure = json_text(result, "failure");
 
                 if (!*machine)
                         continue;

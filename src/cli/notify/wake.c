@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 #include <sys/eventfd.h>
 
+#include "base/json.h"
 #include "cli/notify/notify.h"
 
 #define IDLE_PAUSE (3 * USEC_PER_SEC) /* fleet is away, or another voter sends */
@@ -64,7 +65,7 @@ static long long await_change(FleetGroup *group, long long number) {
 
         if (!target || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
                 return 0;
-        return cli_number(answer.json, "number");
+        return json_int(answer.json, "number");
 }
 
 /* A unit that keeps crashing is "failed" only between its attempts, which a whole look would miss. Returns the next pause. */
@@ -81,8 +82,8 @@ static Usec glimpse(FleetGroup *group) {
                 return IDLE_PAUSE;
         found = atomic_exchange(&failures, NULL) ?: json_object();
         json_array_foreach (json_object_get(answer.json, "troubles"), i, trouble)
-                if (str_equals(cli_text(trouble, "condition"), "failed"))
-                        (void)json_object_set_new(found, cli_text(trouble, "unit"), json_deep_copy(trouble));
+                if (str_equals(json_text(trouble, "condition"), "failed"))
+                        (void)json_object_set_new(found, json_text(trouble, "unit"), json_deep_copy(trouble));
         failures = found;
         return min_of((clock_monotonic() - began) * GLIMPSE_PAUSES, IDLE_PAUSE);
 }

@@ -6,11 +6,12 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/snapshots.h"
 
 static int add_images(FleetGroup *group, const char *name, const json_t *head, StringList *images, Error *error) {
-        const json_int_t number = app_number(head, "current") ?: app_number(head, "pending");
+        const json_int_t number = json_int(head, "current") ?: json_int(head, "pending");
         App app = {.group = group, .name = name};
         json_auto_t *version = NULL;
         const json_t *record;
@@ -18,7 +19,7 @@ static int add_images(FleetGroup *group, const char *name, const json_t *head, S
         const int r = number > 0 ? service_from_fleet(app_read_version(&app, number, &version), error) : 0;
 
         json_object_foreach (json_object_get(version, "services"), service, record) {
-                const char *use = app_text(json_object_get(record, "image"), "use");
+                const char *use = json_text(json_object_get(record, "image"), "use");
 
                 if (str_starts_with(use, APP_REPOSITORY ":") && !string_list_contains(images, use) &&
                     string_list_add(images, use) < 0)
@@ -65,7 +66,7 @@ int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *d
         if (r < 0 || images.length == 0)
                 return r;
         *ret_digest = strdup(digest);
-        snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", cli_text(offsite->settings, "cluster"), "kind",
+        snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"), "kind",
                              "images", "at", (json_int_t)offsite_now(), "images", digest);
         if (!*ret_digest || !snapshot || string_list_add(&words, "containers") < 0 ||
             string_list_add(&words, "save") < 0 ||
@@ -122,7 +123,7 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char
         snapshot = snapshots_find(snapshots, "images", digest, INT64_MAX)
                            ?: snapshots_find(snapshots, "images", NULL, INT64_MAX);
         if (snapshot) {
-                r = restic_restore(&offsite->restic, cli_text(snapshot, "id"), directory, error)
+                r = restic_restore(&offsite->restic, json_text(snapshot, "id"), directory, error)
                             ?: restic_run_faering(&offsite->restic,
                                                   (const char *const[]){"containers", "load", "--input", path, NULL},
                                                   NULL, error);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cli/fleet/copies.h"
 #include "cli/offsite/settings.h"
 #include "cluster/rules/keys.h"
@@ -13,7 +14,7 @@ enum { RETRY_SEC = 600, GRACE_SEC = 900 };
 
 /* Numbers are cut to a range in which sums do not overflow. */
 static int64_t number(const json_t *object, const char *key) {
-        return min_of(max_of((int64_t)json_integer_value(json_object_get(object, key)), (int64_t)0), INT64_MAX / 4);
+        return json_int_up_to(object, key, INT64_MAX / 4);
 }
 
 /* ---- reading ---- */

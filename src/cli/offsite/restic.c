@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"
 #include "cluster/rules/text.h"
@@ -32,7 +33,7 @@ static int list_variables(const Restic *restic, StringList *variables) {
         const char *name;
 
         json_object_foreach ((json_t *)restic->variables, name, value)
-                if (string_list_take(variables, str_printf("%s=%s", name, json_string_value(value) ?: "")) < 0)
+                if (string_list_take(variables, str_printf("%s=%s", name, json_as_text(value))) < 0)
                         return -ENOMEM;
         return 0;
 }

@@ -6,6 +6,7 @@
 
 #include "app/names.h"
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/backup/target.h"
 #include "cli/context/context.h"
 #include "cli/files/files.h"
@@ -98,7 +99,7 @@ static int parse(Reading *reading, const FilesUsage *usage, int argc, char **arg
 static int read_snapshots(Reading *reading, Error *error) {
         Offsite *offsite = &reading->offsite;
         const int r = offsite_load_settings(offsite, reading->env_file, reading->image, error);
-        const char *own = cli_text(json_object_get(offsite->notes, "settings"), "cluster");
+        const char *own = json_text(json_object_get(offsite->notes, "settings"), "cluster");
 
         return r
                        ?: restic_snapshots(&offsite->restic,
@@ -113,7 +114,7 @@ static int check_one_cluster(const Reading *reading, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         for (size_t i = 0; i < json_array_size(reading->snapshots); i++)
-                if (app_list_add(names, cli_text(json_array_get(reading->snapshots, i), "cluster")) < 0)
+                if (app_list_add(names, json_text(json_array_get(reading->snapshots, i), "cluster")) < 0)
                         return -ENOMEM;
         if (json_array_size(names) <= 1)
                 return 0;
@@ -125,13 +126,13 @@ static int check_one_cluster(const Reading *reading, Error *error) {
 }
 
 static CopiesText time_of(const json_t *snapshot) {
-        json_auto_t *copy = json_pack("{s:I}", "at", app_number(snapshot, "at") * 1000);
+        json_auto_t *copy = json_pack("{s:I}", "at", json_int(snapshot, "at") * 1000);
 
         return copies_time(copy);
 }
 
 static CopiesText age_of(const json_t *snapshot) {
-        return copies_span((uint64_t)max_of(offsite_now() - app_number(snapshot, "at"), 0));
+        return copies_span((uint64_t)max_of(offsite_now() - json_int(snapshot, "at"), 0));
 }
 
 /* ---- list ---- */
@@ -149,12 +150,12 @@ static int print_list(const json_t *snapshots, bool legend) {
                 _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
                 char id[sizeof("01234567")];
 
-                TEXT_COPY(id, cli_text(snapshot, "id"));
+                TEXT_COPY(id, json_text(snapshot, "id"));
                 copies_join(json_object_get(snapshot, "volumes"), &volumes);
                 if (table_add(&table, id) < 0 || table_add(&table, time_of(snapshot).text) < 0 ||
                     table_add(&table, age_of(snapshot).text) < 0 ||
-                    table_add(&table, cli_text(snapshot, "cluster")) < 0 ||
-                    table_add(&table, cli_text(snapshot, "kind")) < 0 ||
+                    table_add(&table, json_text(snapshot, "cluster")) < 0 ||
+                    table_add(&table, json_text(snapshot, "kind")) < 0 ||
                     table_add(&table, buffer_length(&volumes) > 0 ? text_of(&volumes) : "-") < 0)
                         return -ENOMEM;
         }
@@ -179,7 +180,7 @@ int offsite_verb_list(void *group, int argc, char **argv) {
         if (r < 0)
                 return service_end(group, r, &error);
         while (json_array_size(reading.snapshots) > 0 &&
-               app_number(json_array_get(reading.snapshots, 0), "at") > reading.at)
+               json_int(json_array_get(reading.snapshots, 0), "at") > reading.at)
                 (void)json_array_remove(reading.snapshots, 0);
         return as_json ? cli_print_json(json_incref(reading.snapshots))
                        : service_end(group, print_list(reading.snapshots, !no_legend), &error);
@@ -203,7 +204,7 @@ static int fetch(Reading *reading, const char *path, Error *error) {
         if (r < 0)
                 return r;
         r = restic_run(&reading->offsite.restic,
-                       (const char *const[]){"dump", "--no-lock", "--quiet", cli_text(snapshot, "id"),
+                       (const char *const[]){"dump", "--no-lock", "--quiet", json_text(snapshot, "id"),
                                              OFFSITE_BACKUP_FILE, NULL},
                        NULL, (ResticOutput){.fd = &target.fd}, error)
                     ?: backup_target_finish(&target, error);
@@ -230,7 +231,7 @@ static int choose(const Reading *reading, const char *volume, json_t *chosen, bo
         json_t *snapshot = snapshots_find(reading->snapshots, "copy", volume, reading->at);
 
         *ret_found = snapshot;
-        return snapshot && json_object_set(chosen, cli_text(snapshot, "copy"), snapshot) < 0 ? -ENOMEM : 0;
+        return snapshot && json_object_set(chosen, json_text(snapshot, "copy"), snapshot) < 0 ? -ENOMEM : 0;
 }
 
 /* Without names, it takes the volumes whose data the cluster lacks. */
@@ -249,13 +250,13 @@ static int choose_copies(const Reading *reading, const json_t *all, json_t *chos
                                 reading->when ? "such " : "", reading->arguments.items[i]);
         }
         json_array_foreach (reading->arguments.length > 0 ? NULL : json_object_get(all, "volumes"), i, volume) {
-                if (str_equals(cli_text(volume, "state"), "ready"))
+                if (str_equals(json_text(volume, "state"), "ready"))
                         continue;
-                if (choose(reading, cli_text(volume, "name"), chosen, &found) < 0)
+                if (choose(reading, json_text(volume, "name"), chosen, &found) < 0)
                         return -ENOMEM;
                 if (!found)
                         fleet_complain(reading->offsite.group, "warning: the repository has no %scopy of %s",
-                                       reading->when ? "such " : "", cli_text(volume, "name"));
+                                       reading->when ? "such " : "", json_text(volume, "name"));
         }
         return 0;
 }
@@ -274,7 +275,7 @@ static json_t *find_volume(json_t *all, const json_t *snapshot) {
 static bool is_listed(json_t *all, const json_t *snapshot, const char *id) {
         const json_t *volume = find_volume(all, snapshot);
 
-        return cli_flag(
+        return json_flag(
                 copies_find(volume ? json_object_get(volume, "copies") : json_object_get(all, "loneCopies"), id),
                 "present");
 }
@@ -283,8 +284,8 @@ static bool is_listed(json_t *all, const json_t *snapshot, const char *id) {
 static bool continues_history(json_t *all, const json_t *snapshot) {
         const json_t *volume = find_volume(all, snapshot);
 
-        return volume && !str_equals(cli_text(volume, "state"), "ready") &&
-               app_number(offsite_copy_of(volume), "at") / 1000 <= app_number(snapshot, "at");
+        return volume && !str_equals(json_text(volume, "state"), "ready") &&
+               json_int(offsite_copy_of(volume), "at") / 1000 <= json_int(snapshot, "at");
 }
 
 /* Marks the copy as set aside. The removal of a volume deletes the copies of earlier generations, so it gets a later one. */
@@ -309,17 +310,17 @@ static int clear_stage(Error *error) {
 /* The copy gets the name `id` when it is whole and on the disk. `copies` is the descriptor of its directory. */
 static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, const char *id, int copies,
                         Error *error) {
-        const char *original = cli_text(snapshot, "copy");
+        const char *original = json_text(snapshot, "copy");
         json_auto_t *manifest = NULL;
         int r;
 
-        r = clear_stage(error) ?: restic_restore(&reading->offsite.restic, cli_text(snapshot, "id"), STAGE, error);
+        r = clear_stage(error) ?: restic_restore(&reading->offsite.restic, json_text(snapshot, "id"), STAGE, error);
         if (r < 0)
                 return error_prefix(error, r, "cannot restore the copy %s", original);
         manifest = json_load_file(STAGE "/copy.json", 0, NULL);
-        if (!str_equals(cli_text(manifest, "id"), original))
+        if (!str_equals(json_text(manifest, "id"), original))
                 return error_set(error, -EBADMSG, "the snapshot %.8s does not hold the copy %s",
-                                 cli_text(snapshot, "id"), original);
+                                 json_text(snapshot, "id"), original);
         r = str_equals(id, original) ? 0 : set_aside(manifest, all, id, error);
         if (r < 0)
                 return r;
@@ -330,14 +331,14 @@ static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, c
 
 /* Reads all data of a snapshot and keeps none, so it needs no room. restic checks each piece against its digest. */
 static int read_through(const Reading *reading, const json_t *snapshot, Error *error) {
-        const char *const words[] = {"dump", "--no-lock", "--quiet", cli_text(snapshot, "id"), "/", NULL};
+        const char *const words[] = {"dump", "--no-lock", "--quiet", json_text(snapshot, "id"), "/", NULL};
         const int r = restic_run(&reading->offsite.restic, words, NULL, (ResticOutput){0}, error);
 
         if (r < 0)
                 return error_prefix(error, r,
                                     "the cluster still has the copy %s, but it cannot be read from the repository "
                                     "(\"restic check --read-data\" finds what is damaged)",
-                                    cli_text(snapshot, "copy"));
+                                    json_text(snapshot, "copy"));
         return 0;
 }
 
@@ -361,7 +362,7 @@ static int wait_until_listed(FleetGroup *group, const json_t *snapshot, const ch
 }
 
 static int print_command(const json_t *volume, const char *name, const char *id) {
-        const bool is_lost = volume && !str_equals(cli_text(volume, "state"), "ready");
+        const bool is_lost = volume && !str_equals(json_text(volume, "state"), "ready");
         _cleanup_buffer_ Buffer word = BUFFER_INIT;
 
         if (shell_quote_if_needed(name, &word) < 0)
@@ -406,7 +407,7 @@ static int announce(const Reading *reading, json_t *all, const json_t *snapshot,
 
 /* A copy that is set aside gets an ID of its own, since a machine may still have the original and be about to delete it. */
 static int bring_back(Reading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
-        const char *original = cli_text(snapshot, "copy");
+        const char *original = json_text(snapshot, "copy");
         const bool is_same =
                 continues_history(all, snapshot) || (find_volume(all, snapshot) && is_listed(all, snapshot, original));
         _cleanup_free_ char *id = str_printf("%.55s%s", original, is_same ? "" : "-offsite");

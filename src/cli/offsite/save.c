@@ -4,6 +4,7 @@
 #include <sys/file.h>
 
 #include "app/names.h"
+#include "base/json.h"
 #include "cli/backup/backup.h"
 #include "cli/fleet/copies.h"
 #include "cli/fleet/volumes.h"
@@ -22,7 +23,7 @@ json_t *offsite_copy_of(const json_t *volume) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
-                if (cli_flag(copy, "present") && snapshot_copy_is_valid(cli_text(copy, "id")) &&
+                if (json_flag(copy, "present") && snapshot_copy_is_valid(json_text(copy, "id")) &&
                     copies_is_regular(copy))
                         return copy;
         return NULL;
@@ -41,13 +42,13 @@ static int forget_unfinished(Offsite *offsite, Error *error) {
 
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
-        r = restic_snapshots(&offsite->restic, cli_text(offsite->settings, "cluster"), &snapshots, error);
+        r = restic_snapshots(&offsite->restic, json_text(offsite->settings, "cluster"), &snapshots, error);
         if (r < 0)
                 return r;
         json_array_foreach (snapshots, i, snapshot)
-                if (str_equals(cli_text(snapshot, "kind"), "copy") &&
-                    str_equals(cli_text(snapshot, "copy"), text_of(&mark)) &&
-                    string_list_add(&ids, cli_text(snapshot, "id")) < 0)
+                if (str_equals(json_text(snapshot, "kind"), "copy") &&
+                    str_equals(json_text(snapshot, "copy"), text_of(&mark)) &&
+                    string_list_add(&ids, json_text(snapshot, "id")) < 0)
                         return -ENOMEM;
         r = ids.length > 0 ? restic_forget(&offsite->restic, &ids, false, error) : 0;
         if (r < 0)
@@ -63,7 +64,7 @@ static int open_repository(Offsite *offsite, json_t **ret_snapshots, Error *erro
         if (r < 0)
                 return r;
         return forget_unfinished(offsite, error)
-                       ?: restic_snapshots(&offsite->restic, cli_text(offsite->settings, "cluster"), ret_snapshots,
+                       ?: restic_snapshots(&offsite->restic, json_text(offsite->settings, "cluster"), ret_snapshots,
                                            error);
 }
 
@@ -89,34 +90,27 @@ static const json_t *find_parent(const json_t *snapshots, const char *volume, in
         size_t i;
 
         json_array_foreach (snapshots, i, snapshot) {
-                if (!str_equals(cli_text(snapshot, "kind"), "copy") ||
+                if (!str_equals(json_text(snapshot, "kind"), "copy") ||
                     !json_object_get(json_object_get(snapshot, "volumes"), volume))
                         continue;
-                *ret_held = hold_copy(cli_text(snapshot, "copy"), NULL);
+                *ret_held = hold_copy(json_text(snapshot, "copy"), NULL);
                 if (*ret_held >= 0)
                         return snapshot;
         }
         return NULL;
 }
 
-static bool is_saved(const json_t *snapshots, const char *id) {
-        for (size_t i = 0; i < json_array_size(snapshots); i++)
-                if (str_equals(cli_text(json_array_get(snapshots, i), "copy"), id))
-                        return true;
-        return false;
-}
-
 static int save_copy(Offsite *offsite, const json_t *snapshots, const json_t *copy, Error *error) {
-        const char *id = cli_text(copy, "id");
+        const char *id = json_text(copy, "id");
         json_t *volumes = json_object_get(copy, "volumes");
         json_auto_t *snapshot =
-                json_pack("{s:s, s:s, s:I, s:s, s:O}", "cluster", cli_text(offsite->settings, "cluster"), "kind",
-                          "copy", "at", app_number(copy, "at") / 1000, "copy", id, "volumes", volumes);
+                json_pack("{s:s, s:s, s:I, s:s, s:O}", "cluster", json_text(offsite->settings, "cluster"), "kind",
+                          "copy", "at", json_int(copy, "at") / 1000, "copy", id, "volumes", volumes);
         _cleanup_close_ int parent_held = -1;
         const json_t *parent =
                 find_parent(snapshots, json_object_iter_key(json_object_iter(volumes)) ?: "", &parent_held);
         _cleanup_free_ char *directory = str_printf(OFFSITE_COPIES "/%s", id);
-        _cleanup_free_ char *since = parent ? str_printf("--parent=%s", cli_text(parent, "id")) : strdup("--force");
+        _cleanup_free_ char *since = parent ? str_printf("--parent=%s", json_text(parent, "id")) : strdup("--force");
         int r = snapshot && directory && since ? file_replace(UNFINISHED, 0600, slice_from(id), true, error) : -ENOMEM;
 
         if (r < 0)
@@ -157,14 +151,14 @@ static int hold_copies(Offsite *offsite, const char *machine, json_t *copies, He
                 json_t *copy = offsite_copy_of(volume);
                 int fd;
 
-                if (!copy || !str_equals(cli_text(copy, "machine"), machine) ||
-                    json_object_get(copies, cli_text(copy, "id")))
+                if (!copy || !str_equals(json_text(copy, "machine"), machine) ||
+                    json_object_get(copies, json_text(copy, "id")))
                         continue;
-                fd = hold_copy(cli_text(copy, "id"), error);
+                fd = hold_copy(json_text(copy, "id"), error);
                 if (fd < 0)
                         return fd;
                 held->fds[held->count++] = fd;
-                if (json_object_set(copies, cli_text(copy, "id"), copy) < 0)
+                if (json_object_set(copies, json_text(copy, "id"), copy) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -185,8 +179,9 @@ int offsite_save_copies(Offsite *offsite, const char *machine, json_t *note, Err
                 return r;
         /* One copy that cannot be read does not keep the others from the repository. */
         json_object_foreach (copies, id, copy) {
-                const int result =
-                        is_saved(snapshots, id) ? 0 : save_copy(offsite, snapshots, copy, r < 0 ? NULL : error);
+                const int result = json_find(snapshots, "copy", id)
+                                           ? 0
+                                           : save_copy(offsite, snapshots, copy, r < 0 ? NULL : error);
 
                 r = r ?: result;
                 if (result < 0 && forget_unfinished(offsite, NULL) < 0)
@@ -200,26 +195,19 @@ int offsite_save_copies(Offsite *offsite, const char *machine, json_t *note, Err
 
 /* ---- the cluster ---- */
 
-static bool has_secrets(const json_t *machines, const char *id) {
-        for (size_t i = 0; i < json_array_size(machines); i++)
-                if (str_equals(cli_text(json_array_get(machines, i), "id"), id))
-                        return cli_flag(json_array_get(machines, i), "secrets");
-        return false;
-}
-
 static int survey_volume(const json_t *volume, const json_t *machines, json_t *note) {
         const json_t *copy = offsite_copy_of(volume);
-        const char *id = cli_text(copy, "machine"),
-                   *holder = *cli_text(copy, "hostname") ? cli_text(copy, "hostname") : id;
+        const char *id = json_text(copy, "machine"),
+                   *holder = *json_text(copy, "hostname") ? json_text(copy, "hostname") : id;
         json_t *untrusted = json_object_get(note, "untrusted");
 
         if (!copy)
-                return app_list_add(json_object_get(note, "uncopied"), cli_text(volume, "name"));
-        if (has_secrets(machines, id))
+                return app_list_add(json_object_get(note, "uncopied"), json_text(volume, "name"));
+        if (json_flag(json_find(machines, "id", id), "secrets"))
                 return json_object_set_new(json_object_get(note, "holders"), id, json_string(holder)) < 0 ? -ENOMEM : 0;
         if (!json_object_get(untrusted, holder) && json_object_set_new(untrusted, holder, json_array()) < 0)
                 return -ENOMEM;
-        return app_list_add(json_object_get(untrusted, holder), cli_text(volume, "name"));
+        return app_list_add(json_object_get(untrusted, holder), json_text(volume, "name"));
 }
 
 int offsite_survey(Offsite *offsite, json_t *note, Error *error) {
@@ -243,11 +231,11 @@ int offsite_survey(Offsite *offsite, json_t *note, Error *error) {
 
 /* It goes through a file, since restic would save what a pipe gives it even if the writer fails halfway. */
 static int save_backup(Offsite *offsite, const char *images, Error *error) {
-        json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", cli_text(offsite->settings, "cluster"),
+        json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
                                           "kind", "backup", "at", (json_int_t)offsite_now(), "images", images);
         const char *path = WORK "/" OFFSITE_BACKUP_FILE;
         _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT;
-        int r = snapshot ? offsite_unseal(offsite->group, cli_text(offsite->settings, "passphrase"),
+        int r = snapshot ? offsite_unseal(offsite->group, json_text(offsite->settings, "passphrase"),
                                           OFFSITE_PASSPHRASE_FILE, &passphrase, error)
                          : -ENOMEM;
 

@@ -11,6 +11,7 @@
 
 #include "app/names.h"
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"
@@ -86,12 +87,13 @@ static void renew(void *userdata) {
 /* A note for the run that begins now. It keeps what the last one with these settings knew. */
 static json_t *begin_note(const Server *server, const json_t *last) {
         const json_t *request = json_object_get(server->offsite.notes, "request");
-        json_auto_t *note = str_equals(cli_text(last, "settings"), cli_text(request, "settings")) ? json_deep_copy(last)
-                                                                                                  : json_object();
+        json_auto_t *note = str_equals(json_text(last, "settings"), json_text(request, "settings"))
+                                    ? json_deep_copy(last)
+                                    : json_object();
 
         (void)json_object_del(note, "failure");
-        if (json_object_update_new(note, json_pack("{s:s, s:I, s:I, s:s}", "settings", cli_text(request, "settings"),
-                                                   "request", app_number(request, "request"), "began",
+        if (json_object_update_new(note, json_pack("{s:s, s:I, s:I, s:s}", "settings", json_text(request, "settings"),
+                                                   "request", json_int(request, "request"), "began",
                                                    (json_int_t)offsite_now(), "machine", server->name)) < 0)
                 return NULL;
         return take_ptr(note);
@@ -127,7 +129,7 @@ static int note_result(const Server *server, json_t *note, int r, const Error *e
 
 static int run_copies(Server *server, Error *error) {
         Offsite *offsite = &server->offsite;
-        const json_int_t ttl = NOTE_SEC + 2 * app_number(offsite->settings, "every");
+        const json_int_t ttl = NOTE_SEC + 2 * json_int(offsite->settings, "every");
         json_auto_t *note =
                 begin_note(server, json_object_get(json_object_get(offsite->notes, "machines"), server->id));
         Error failure = ERROR_NONE;
@@ -168,10 +170,10 @@ static int prune(Server *server, json_t *note, Error *error) {
         const int64_t now = offsite_now();
         int r;
 
-        if (llabs(now - app_number(note, "pruned")) < PRUNE_EVERY_SEC)
+        if (llabs(now - json_int(note, "pruned")) < PRUNE_EVERY_SEC)
                 return 0;
-        r = restic_snapshots(&offsite->restic, cli_text(offsite->settings, "cluster"), &snapshots, error)
-                    ?: snapshots_expired(snapshots, now, app_number(offsite->settings, "keep"), &ids);
+        r = restic_snapshots(&offsite->restic, json_text(offsite->settings, "cluster"), &snapshots, error)
+                    ?: snapshots_expired(snapshots, now, json_int(offsite->settings, "keep"), &ids);
         if (r < 0 || ids.length == 0)
                 return r;
         while (ids.length > PRUNE_MAX) {
@@ -192,13 +194,13 @@ static int prune(Server *server, json_t *note, Error *error) {
 
 static int64_t due(const Server *server, const json_t *note) {
         return offsite_due(json_object_get(server->offsite.notes, "request"), note,
-                           app_number(server->offsite.settings, "every"), offsite_now());
+                           json_int(server->offsite.settings, "every"), offsite_now());
 }
 
 /* After "set", the service with the earlier settings runs until fleet has replaced it. After a restore there is no request. */
 static bool is_wanted(const Server *server) {
-        return str_equals(cli_text(json_object_get(server->offsite.notes, "request"), "settings"),
-                          cli_text(server->offsite.settings, "id"));
+        return str_equals(json_text(json_object_get(server->offsite.notes, "request"), "settings"),
+                          json_text(server->offsite.settings, "id"));
 }
 
 static int run_cluster(Server *server, Error *error) {

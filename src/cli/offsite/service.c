@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/context/context.h"
 #include "cli/files/files.h"
@@ -63,7 +64,7 @@ int service_seal(FleetGroup *group, const char *name, const char *path, Slice co
         r = service_from_fleet(files_request(group, &(FilesRequest){"POST", "files", name, bundle}, &answer), error);
         if (r < 0)
                 return r;
-        *ret = str_printf("%s@%s", name, cli_text(answer.json, "version"));
+        *ret = str_printf("%s@%s", name, json_text(answer.json, "version"));
         return *ret ? 0 : -ENOMEM;
 }
 
@@ -74,11 +75,11 @@ int service_remove_bundles(FleetGroup *group, const char *name, const char *kept
         size_t i;
 
         json_array_foreach (json_object_get(answer.json, "files"), i, bundle) {
-                _cleanup_free_ char *whole = str_printf("%s@%s", name, cli_text(bundle, "version"));
+                _cleanup_free_ char *whole = str_printf("%s@%s", name, json_text(bundle, "version"));
 
                 if (!whole)
                         return -ENOMEM;
-                if (str_equals(cli_text(bundle, "name"), name) && !str_equals(whole, kept))
+                if (str_equals(json_text(bundle, "name"), name) && !str_equals(whole, kept))
                         code |= files_request(group, &(FilesRequest){"DELETE", "files", whole, NULL}, NULL);
         }
         return service_from_fleet(code, error);

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "base/random.h"
 #include "cli/app/app.h"
 #include "cli/backup/backup.h"
@@ -31,8 +32,8 @@ enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX
 
 /* Removes our bundles that the settings do not name. `settings` may be NULL. */
 static int remove_bundles(FleetGroup *group, const json_t *settings, Error *error) {
-        return service_remove_bundles(group, OFFSITE_BUNDLE, cli_text(settings, "bundle"), error)
-                       ?: service_remove_bundles(group, OFFSITE_PASSPHRASE_BUNDLE, cli_text(settings, "passphrase"),
+        return service_remove_bundles(group, OFFSITE_BUNDLE, json_text(settings, "bundle"), error)
+                       ?: service_remove_bundles(group, OFFSITE_PASSPHRASE_BUNDLE, json_text(settings, "passphrase"),
                                                  error);
 }
 
@@ -56,7 +57,7 @@ static void setting_deinit(Setting *setting) {
 
 /* The name under which restic lists the snapshots. It outlasts a restore, which may give the cluster another one. */
 static int name_cluster(Offsite *offsite, char **ret, Error *error) {
-        const char *name = cli_text(json_object_get(offsite->notes, "settings"), "cluster");
+        const char *name = json_text(json_object_get(offsite->notes, "settings"), "cluster");
         char id[MACHINE_ID_MAX] = "";
         _cleanup_self_ Self self = {0};
         Context *context;
@@ -81,7 +82,7 @@ static int name_cluster(Offsite *offsite, char **ret, Error *error) {
 /* `record` is the part of the settings that is no secret. The machines begin when the request names its ID. */
 static int store_settings(Setting *setting, json_t *record, Error *error) {
         Offsite *offsite = &setting->offsite;
-        const char *earlier = cli_text(json_object_get(offsite->notes, "settings"), "passphrase");
+        const char *earlier = json_text(json_object_get(offsite->notes, "settings"), "passphrase");
         _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL, *unit = NULL;
         int r = buffer_length(&setting->passphrase) == 0
                         ? 0
@@ -151,16 +152,16 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
                 return r;
         before = json_object_get(offsite->notes, "settings");
         setting->is_paused = before && !json_object_get(offsite->notes, "request");
-        every = every ?: app_number(before, "every") ?: HOUR;
-        keep = keep ?: app_number(before, "keep") ?: 30 * DAY;
-        if (!setting->image && *cli_text(before, "image") &&
+        every = every ?: json_int(before, "every") ?: HOUR;
+        keep = keep ?: json_int(before, "keep") ?: 30 * DAY;
+        if (!setting->image && *json_text(before, "image") &&
             json_object_set(offsite->settings, "image", json_object_get(before, "image")) < 0)
                 return -ENOMEM;
         offsite_prepare_restic(offsite);
         r = name_cluster(offsite, &cluster, error);
         if (r < 0)
                 return r;
-        r = check_passphrase(setting, cli_text(before, "passphrase"), error);
+        r = check_passphrase(setting, json_text(before, "passphrase"), error);
         if (r == -ENOENT)
                 r = passphrase_get(setting->passphrase_file, true, &setting->passphrase, error);
         if (r < 0)
@@ -171,13 +172,13 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
         random_secret(&random, sizeof(random));
         id = str_printf("%016llx", (unsigned long long)random);
         repository =
-                offsite_redact(offsite->restic.variables, cli_text(offsite->restic.variables, "RESTIC_REPOSITORY"));
+                offsite_redact(offsite->restic.variables, json_text(offsite->restic.variables, "RESTIC_REPOSITORY"));
         if (!id || !repository)
                 return -ENOMEM;
         printf("%s the repository %s.\n", r > 0 ? "Created" : "Opened", repository);
         warn_of_own_disk(offsite);
         record = json_pack("{s:i, s:s, s:s, s:I, s:I, s:s}", "format", OFFSITE_FORMAT, "id", id, "cluster", cluster,
-                           "every", every, "keep", keep, "image", cli_text(offsite->settings, "image"));
+                           "every", every, "keep", keep, "image", json_text(offsite->settings, "image"));
         r = store_settings(setting, record, error);
         if (r < 0)
                 return r;

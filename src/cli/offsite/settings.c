@@ -4,8 +4,8 @@
 #include <errno.h>
 
 #include "base/buffer.h"
+#include "base/json.h"
 #include "cli/containers/env-file.h"
-#include "cluster/rules/text.h"
 
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
 #define REPOSITORY "RESTIC_REPOSITORY"
@@ -98,7 +98,7 @@ static size_t secret_at(const json_t *variables, const char *text, bool after_co
         const char *name;
 
         json_object_foreach ((json_t *)variables, name, value) {
-                Slice secret = slice_from(json_string_value(value) ?: "");
+                Slice secret = slice_from(json_as_text(value));
 
                 if (str_equals(name, REPOSITORY) || strcasestr(name, "PROXY"))
                         secret = password_in(secret.data);

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "app/names.h"
+#include "base/json.h"
 #include "cli/confirm.h"
 #include "cli/files/files.h"
 #include "cli/fleet/copies.h"
@@ -24,7 +25,7 @@ static int print_verdict(const Offsite *offsite) {
                 printf("%s\n", json_string_value(item));
         cli_flush();
         json_array_foreach (problems, i, item)
-                (void)fprintf(stderr, "%s %s\n", cli_text(item, "text"), cli_text(item, "next"));
+                (void)fprintf(stderr, "%s %s\n", json_text(item, "text"), json_text(item, "next"));
         return (int)json_array_size(problems);
 }
 
@@ -32,13 +33,13 @@ static int print_verdict(const Offsite *offsite) {
 
 static int add_row(const Offsite *offsite, Table *table, const json_t *note, const char *what, bool is_busy) {
         const bool is_current =
-                str_equals(cli_text(note, "settings"), cli_text(json_object_get(offsite->notes, "settings"), "id"));
-        const json_int_t time = app_number(note, "time");
+                str_equals(json_text(note, "settings"), json_text(json_object_get(offsite->notes, "settings"), "id"));
+        const json_int_t time = json_int(note, "time");
         _cleanup_free_ char *age = str_printf("%s ago", copies_span((uint64_t)max_of(offsite_now() - time, 0)).text);
-        const char *cells[] = {cli_text(note, "machine"), time > 0 ? age : "never",
-                               is_busy                      ? "saving"
-                               : *cli_text(note, "failure") ? "failed"
-                                                            : "ok",
+        const char *cells[] = {json_text(note, "machine"), time > 0 ? age : "never",
+                               is_busy                       ? "saving"
+                               : *json_text(note, "failure") ? "failed"
+                                                             : "ok",
                                what};
 
         for (size_t i = 0; is_current && i < ARRAY_SIZE(cells); i++)
@@ -64,7 +65,7 @@ static int print_machines(const Offsite *offsite) {
                 _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
 
                 copies_join(json_object_get(note, "volumes"), &volumes);
-                if ((buffer_length(&volumes) > 0 || *cli_text(note, "failure")) &&
+                if ((buffer_length(&volumes) > 0 || *json_text(note, "failure")) &&
                     add_row(offsite, &table, note, buffer_length(&volumes) > 0 ? text_of(&volumes) : "-",
                             json_object_get(json_object_get(offsite->notes, "busy"), id)) < 0)
                         return -ENOMEM;
@@ -80,7 +81,7 @@ static int print_machines(const Offsite *offsite) {
 static char *name_repository(Offsite *offsite) {
         if (!json_object_get(offsite->notes, "settings") || offsite_load_settings(offsite, NULL, NULL, NULL) < 0)
                 return NULL;
-        return offsite_redact(offsite->restic.variables, cli_text(offsite->restic.variables, "RESTIC_REPOSITORY"));
+        return offsite_redact(offsite->restic.variables, json_text(offsite->restic.variables, "RESTIC_REPOSITORY"));
 }
 
 static int print_json(const Offsite *offsite, const char *repository) {
@@ -114,8 +115,8 @@ static int show(Offsite *offsite, bool as_json, Error *error) {
                 return 0;
         }
         printf("The cluster saves to %s every %s, and keeps a snapshot of each day for %s.\n",
-               repository ?: "its repository", offsite_interval(app_number(settings, "every")).text,
-               offsite_interval(app_number(settings, "keep")).text);
+               repository ?: "its repository", offsite_interval(json_int(settings, "every")).text,
+               offsite_interval(json_int(settings, "keep")).text);
         return print_machines(offsite) ?: min_of(print_verdict(offsite), 0);
 }
 
@@ -157,8 +158,8 @@ static int wait_for_machines(Offsite *offsite, Error *error) {
 
                 if (!awaited)
                         return 0;
-                if (!str_equals(cli_text(json_object_get(offsite->notes, "settings"), "id"),
-                                cli_text(request, "settings")))
+                if (!str_equals(json_text(json_object_get(offsite->notes, "settings"), "id"),
+                                json_text(request, "settings")))
                         return error_set(error, -ECANCELED, "somebody has changed the settings meanwhile");
                 if (is_at_work)
                         heard = clock_monotonic();

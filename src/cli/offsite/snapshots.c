@@ -7,7 +7,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
-#include "cluster/rules/text.h"
+#include "base/json.h"
 #include "net/url.h"
 
 #define HEX_DIGITS "0123456789abcdef"
@@ -16,7 +16,7 @@
 enum { HOUR = 3600, DAY = 24 * HOUR, NEWEST_KEPT = 3, ID_MAX = 64 };
 
 static int64_t time_of(const json_t *snapshot) {
-        return json_integer_value(json_object_get(snapshot, "at"));
+        return json_int(snapshot, "at");
 }
 
 bool snapshot_copy_is_valid(const char *id) {
@@ -111,7 +111,7 @@ int snapshots_parse(Slice text, json_t **ret, Error *error) {
                 if (!snapshot || !snapshots)
                         return -ENOMEM;
                 json_array_foreach (json_object_get(entry, "tags"), k, tag)
-                        if (read_tag(json_string_value(tag) ?: "", snapshot) < 0)
+                        if (read_tag(json_as_text(tag), snapshot) < 0)
                                 return -ENOMEM;
                 if (!is_complete(snapshot))
                         continue;

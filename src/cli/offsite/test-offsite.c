@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "cli/offsite/notes.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"

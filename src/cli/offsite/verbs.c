@@ -3,6 +3,7 @@
 
 #include "app/names.h"
 #include "base/encode.h"
+#include "base/json.h"
 #include "cli/files/files.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
@@ -47,10 +48,10 @@ int offsite_read_notes(Offsite *offsite, Freshness freshness, bool must_be_on, E
         if (r < 0)
                 return r;
         settings = json_object_get(offsite->notes, "settings");
-        if (app_number(settings, "format") > OFFSITE_FORMAT)
+        if (json_int(settings, "format") > OFFSITE_FORMAT)
                 return error_set(error, -ENOTSUP,
                                  OFFSITE_SETTINGS_KEY " has format %lld, and this release reads format %d",
-                                 (long long)app_number(settings, "format"), OFFSITE_FORMAT);
+                                 (long long)json_int(settings, "format"), OFFSITE_FORMAT);
         if (must_be_on && !settings)
                 return error_set(error, -ENOENT,
                                  "this cluster has no off-site repository; \"faering offsite set\" gives it one");
@@ -59,10 +60,10 @@ int offsite_read_notes(Offsite *offsite, Freshness freshness, bool must_be_on, E
 
 int offsite_request_run(Offsite *offsite, Error *error) {
         const json_t *before = json_object_get(offsite->notes, "request");
-        const char *id = cli_text(json_object_get(offsite->notes, "settings"), "id");
+        const char *id = json_text(json_object_get(offsite->notes, "settings"), "id");
         const json_int_t since =
-                str_equals(cli_text(before, "settings"), id) ? app_number(before, "since") : offsite_now();
-        const json_int_t number = max_of(app_number(before, "request") + 1, (json_int_t)clock_wall());
+                str_equals(json_text(before, "settings"), id) ? json_int(before, "since") : offsite_now();
+        const json_int_t number = max_of(json_int(before, "request") + 1, (json_int_t)clock_wall());
 
         return service_put(offsite->system, OFFSITE_REQUEST_KEY,
                            json_pack("{s:s, s:I, s:I}", "settings", id, "request", number, "since", since), 0, error)
@@ -83,16 +84,16 @@ int offsite_unseal(FleetGroup *group, const char *bundle, const char *path, Buff
         if (answer.status == 404)
                 return error_set(error, -ENOENT, "the bundle %s was removed; run \"faering offsite set\" again",
                                  bundle);
-        if (!str_equals(cli_text(file, "path"), path) ||
-            decode_base64(to, BASE64_STANDARD, slice_from(cli_text(file, "data"))) < 0)
+        if (!str_equals(json_text(file, "path"), path) ||
+            decode_base64(to, BASE64_STANDARD, slice_from(json_text(file, "data"))) < 0)
                 return error_set(error, -EACCES, "cannot open the bundle %s: %s", bundle,
                                  answer.status == 200 ? "it has other content"
-                                                      : cli_text(json_object_get(answer.json, "error"), "message"));
+                                                      : json_text(json_object_get(answer.json, "error"), "message"));
         return 0;
 }
 
 void offsite_prepare_restic(Offsite *offsite) {
-        const char *image = cli_text(offsite->settings, "image");
+        const char *image = json_text(offsite->settings, "image");
 
         offsite->restic.variables = json_object_get(offsite->settings, "variables");
         offsite->restic.image = *image ? image : OFFSITE_IMAGE_DEFAULT;
@@ -118,7 +119,7 @@ static int unseal_settings(Offsite *offsite, Error *error) {
 
         if (r < 0)
                 return error_prefix(error, r, "give --env-file, since the cluster's settings cannot be had");
-        r = offsite_unseal(offsite->group, cli_text(json_object_get(offsite->notes, "settings"), "bundle"),
+        r = offsite_unseal(offsite->group, json_text(json_object_get(offsite->notes, "settings"), "bundle"),
                            OFFSITE_SETTINGS_FILE, &text, error);
         return r ?: offsite_settings_parse(buffer_text(&text), &offsite->settings, error);
 }

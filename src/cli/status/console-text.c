@@ -1,6 +1,7 @@
 /* Reasons come from other machines and from users. agetty would act on their backslashes, and the terminal on their controls. */
 #include "cli/status/console-text.h"
 
+#include "base/json.h"
 #include "cli/request.h"
 
 enum { LABEL_WIDTH = 11, TEXT_WIDTH = 68, LINES_MAX = 7 };
@@ -41,7 +42,7 @@ void console_text_add(Buffer *screen, const char *label, const char *text) {
 
 /* Errors quote the cloud-config and its URL, which may hold passwords. So only the number of the line is shown. */
 void console_text_add_boot(Buffer *screen, const json_t *state, const char *late) {
-        const char *outcome = cli_text(state, "outcome"), *error = cli_text(state, "error");
+        const char *outcome = json_text(state, "outcome"), *error = json_text(state, "error");
         const char *line = str_starts_with(error, "line ") ? error + strlen("line ") : "";
         const int digits = (int)strspn(line, "0123456789");
         _cleanup_buffer_ Buffer text = BUFFER_INIT;

@@ -1,4 +1,5 @@
 /* What the report says of volumes: which copies need attention, and what a lost machine would cost. */
+#include "base/json.h"
 #include "cli/fleet/copies.h"
 #include "cli/fleet/transfers.h"
 #include "cli/request.h"
@@ -13,7 +14,7 @@ static const json_t *volumes_of(const json_t *facts) {
 /* A group has its copies in common, so one volume speaks for it: the first that has something to say. */
 static bool speaks_for_group(const json_t *volume, json_t *spoken) {
         const char *first =
-                json_string_value(json_array_get(json_object_get(volume, "group"), 0)) ?: cli_text(volume, "name");
+                json_string_value(json_array_get(json_object_get(volume, "group"), 0)) ?: json_text(volume, "name");
 
         return !json_object_get(spoken, first) && json_object_set(spoken, first, json_true()) == 0;
 }
@@ -22,9 +23,9 @@ static char *name_group(const json_t *volume) {
         const size_t count = json_array_size(json_object_get(volume, "group"));
 
         if (count > 1)
-                return str_printf("%s and %zu more volume%s", cli_text(volume, "name"), count - 1,
+                return str_printf("%s and %zu more volume%s", json_text(volume, "name"), count - 1,
                                   count > 2 ? "s" : "");
-        return str_printf("volume %s", cli_text(volume, "name"));
+        return str_printf("volume %s", json_text(volume, "name"));
 }
 
 static MachineLabel label_of(const Judge *judge, const json_t *place) {
@@ -36,15 +37,15 @@ static bool is_down(const Judge *judge, const char *id) {
         size_t i;
 
         json_array_foreach (judge->machines, i, machine)
-                if (str_equals(cli_text(machine, "id"), id))
-                        return str_equals(cli_text(machine, "state"), "down") ||
-                               str_equals(cli_text(machine, "state"), "no-fleet");
+                if (str_equals(json_text(machine, "id"), id))
+                        return str_equals(json_text(machine, "state"), "down") ||
+                               str_equals(json_text(machine, "state"), "no-fleet");
         return *id;
 }
 
 static void judge_lost_home(Judge *judge, const json_t *volume, const char *group, json_t *spoken) {
         const json_t *copy = copies_spare(volume, &(StringList){0});
-        const char *name = cli_text(volume, "name");
+        const char *name = json_text(volume, "name");
 
         if (!copy || !speaks_for_group(volume, spoken)) /* its waiting units are reported */
                 return;
@@ -57,14 +58,13 @@ static void judge_lost_home(Judge *judge, const json_t *volume, const char *grou
 }
 
 static void judge_copy(Judge *judge, const json_t *volume, const char *group) {
-        const char *name = cli_text(volume, "name"), *problem = cli_text(volume, "copyProblem");
+        const char *name = json_text(volume, "name"), *problem = json_text(volume, "copyProblem");
         const json_t *copy = json_object_get(volume, "copy");
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        if (str_equals(cli_text(volume, "copyState"), "overdue")) {
-                (void)buffer_printf(
-                        &text, "The copy of %s is overdue: one is due every %s, and ", group,
-                        copies_span((uint64_t)json_integer_value(json_object_get(volume, "copyEverySec"))).text);
+        if (str_equals(json_text(volume, "copyState"), "overdue")) {
+                (void)buffer_printf(&text, "The copy of %s is overdue: one is due every %s, and ", group,
+                                    copies_span((uint64_t)json_int(volume, "copyEverySec")).text);
                 if (json_is_object(copy))
                         (void)buffer_printf(&text, "the last is %s old.", copies_age(copy).text);
                 else
@@ -86,15 +86,15 @@ static bool has_troubled_user(const Judge *judge, const json_t *volume) {
 
         json_array_foreach (json_object_get(volume, "users"), i, user)
                 json_array_foreach (json_object_get(judge->fleet, "troubles"), k, trouble)
-                        if (str_equals(cli_text(trouble, "unit"), json_string_value(user) ?: "") &&
-                            !str_equals(cli_text(trouble, "condition"), "waiting"))
+                        if (str_equals(json_text(trouble, "unit"), json_as_text(user)) &&
+                            !str_equals(json_text(trouble, "condition"), "waiting"))
                                 return true;
         return false;
 }
 
 static void judge_transfer(Judge *judge, const json_t *volume, const json_t *transfer) {
-        const char *problem = cli_text(transfer, "problem"), *name = cli_text(volume, "name");
-        const bool proves = str_equals(cli_text(transfer, "step"), "proving");
+        const char *problem = json_text(transfer, "problem"), *name = json_text(volume, "name");
+        const bool proves = str_equals(json_text(transfer, "step"), "proving");
         _cleanup_buffer_ Buffer what = BUFFER_INIT, progress = BUFFER_INIT;
 
         fleet_transfer_name_with(&judge->names, transfer, &what);
@@ -106,8 +106,8 @@ static void judge_transfer(Judge *judge, const json_t *volume, const json_t *tra
         *buffer_data(&what) = 'T';
         if (*problem && !strstr(buffer_string(&progress), problem))
                 (void)buffer_printf(&progress, "; %s", problem);
-        if (*problem || is_down(judge, cli_text(transfer, "from")) || is_down(judge, cli_text(transfer, "to")) ||
-            cli_flag(transfer, "needsUpgrade") || (proves && has_troubled_user(judge, volume)))
+        if (*problem || is_down(judge, json_text(transfer, "from")) || is_down(judge, json_text(transfer, "to")) ||
+            json_flag(transfer, "needsUpgrade") || (proves && has_troubled_user(judge, volume)))
                 judge_add_problem(judge, "transfer", name,
                                   str_printf("%s is stuck: %s.", buffer_string(&what), buffer_string(&progress) ?: ""),
                                   str_printf("It goes on when that is settled. \"faering volume cancel %s\" ends it%s.",
@@ -123,22 +123,22 @@ static void judge_volume(Judge *judge, const json_t *volume, json_t *told, json_
 
         judge->lacks_memory |= !group;
         json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
-                if (!fleet_transfer_is_finished(transfer) && !json_object_get(told, cli_text(transfer, "id"))) {
-                        (void)json_object_set(told, cli_text(transfer, "id"), json_true());
+                if (!fleet_transfer_is_finished(transfer) && !json_object_get(told, json_text(transfer, "id"))) {
+                        (void)json_object_set(told, json_text(transfer, "id"), json_true());
                         judge_transfer(judge, volume, transfer);
                 }
         if (!group || fleet_transfer_of(volume, "recover"))
                 return;
-        if (*cli_text(volume, "machine") && !cli_flag(volume, "present"))
+        if (*json_text(volume, "machine") && !json_flag(volume, "present"))
                 judge_lost_home(judge, volume, group, spoken);
-        else if (!str_equals(cli_text(volume, "copyState"), "none") && speaks_for_group(volume, spoken))
+        else if (!str_equals(json_text(volume, "copyState"), "none") && speaks_for_group(volume, spoken))
                 judge_copy(judge, volume, group);
 }
 
 /* ---- what a lost machine would cost ---- */
 
 static json_int_t age_of(const json_t *row) {
-        return json_integer_value(json_object_get(json_object_get(row, "copy"), "ageSec"));
+        return json_int(json_object_get(row, "copy"), "ageSec");
 }
 
 json_t *judge_list_volumes(const Judge *judge) {
@@ -148,18 +148,18 @@ json_t *judge_list_volumes(const Judge *judge) {
 
         json_array_foreach (volumes_of(judge->facts), i, volume) {
                 const json_t *copy = copies_spare(volume, &(StringList){0});
-                json_t *spare = copy ? json_pack("{s:s, s:s, s:O}", "id", cli_text(copy, "id"), "machine",
+                json_t *spare = copy ? json_pack("{s:s, s:s, s:O}", "id", json_text(copy, "id"), "machine",
                                                  label_of(judge, copy).text, "ageSec", json_object_get(copy, "ageSec"))
                                      : NULL;
 
-                if (!*cli_text(volume, "machine"))
+                if (!*json_text(volume, "machine"))
                         json_decref(spare);
                 else if (json_array_append_new(
                                  rows,
-                                 json_pack("{s:s, s:s, s:s, s:s, s:o?}", "name", cli_text(volume, "name"), "machine",
-                                           label_of(judge, volume).text, "state", cli_text(volume, "state"),
+                                 json_pack("{s:s, s:s, s:s, s:s, s:o?}", "name", json_text(volume, "name"), "machine",
+                                           label_of(judge, volume).text, "state", json_text(volume, "state"),
                                            "copyState",
-                                           *cli_text(volume, "copyState") ? cli_text(volume, "copyState") : "none",
+                                           *json_text(volume, "copyState") ? json_text(volume, "copyState") : "none",
                                            "copy", spare)) < 0)
                         return NULL;
         }
@@ -175,12 +175,12 @@ static void note_costs(Judge *judge, const json_t *rows) {
         json_t *row;
 
         json_array_foreach (rows, i, row) {
-                machine = cli_text(row, "machine");
+                machine = json_text(row, "machine");
                 if (!json_is_object(json_object_get(row, "copy"))) {
                         if (count++ < NAMED_MAX)
-                                (void)buffer_printf(&bare, "%s%s on %s", count > 1 ? ", " : "", cli_text(row, "name"),
+                                (void)buffer_printf(&bare, "%s%s on %s", count > 1 ? ", " : "", json_text(row, "name"),
                                                     machine);
-                } else if (!str_equals(cli_text(row, "state"), "away") &&
+                } else if (!str_equals(json_text(row, "state"), "away") &&
                            (!json_object_get(oldest, machine) ||
                             age_of(row) > age_of(json_object_get(oldest, machine)))) {
                         (void)json_object_set(oldest, machine, row);
@@ -192,8 +192,8 @@ static void note_costs(Judge *judge, const json_t *rows) {
                 judge_add_note(judge, "Data without a copy on another machine: %s.", buffer_string(&bare) ?: "");
         json_object_foreach (oldest, machine, row)
                 judge_add_note(judge, "Losing %s would cost the last %s of %s, whose copy is on %s.", machine,
-                               copies_span((uint64_t)age_of(row)).text, cli_text(row, "name"),
-                               cli_text(json_object_get(row, "copy"), "machine"));
+                               copies_span((uint64_t)age_of(row)).text, json_text(row, "name"),
+                               json_text(json_object_get(row, "copy"), "machine"));
 }
 
 void judge_data(Judge *judge) {

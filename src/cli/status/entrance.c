@@ -1,4 +1,5 @@
 /* The entrance's part of the report: machines that cannot run it, and certificates that need attention. */
+#include "base/json.h"
 #include "cli/request.h"
 #include "cli/status/amounts.h"
 #include "cli/status/judge.h"
@@ -6,23 +7,23 @@
 #include "entrance/settings.h"
 
 static void judge_machines(Judge *judge, const json_t *entrance) {
-        const char *chosen = cli_text(json_object_get(entrance, "settings"), "machines");
+        const char *chosen = json_text(json_object_get(entrance, "settings"), "machines");
         size_t i, working = 0, failed = 0, stopped = 0;
         const json_t *machine;
 
         json_array_foreach (json_object_get(entrance, "machines"), i, machine) {
-                const char *state = cli_text(machine, "state"), *name = cli_text(machine, "name");
+                const char *state = json_text(machine, "state"), *name = json_text(machine, "name");
 
                 working += str_equals(state, "serving") || str_equals(state, "starting");
                 stopped += str_equals(state, "stopped");
                 failed += str_equals(state, "failed");
                 if (str_equals(state, "displaced"))
                         judge_add_note(judge, "%s does not answer for published names: %s.", name,
-                                       cli_text(machine, "why"));
+                                       json_text(machine, "why"));
                 else if (str_equals(state, "failed"))
                         judge_add_problem(
                                 judge, "entrance", name,
-                                str_printf("The entrance has a problem on %s: %s.", name, cli_text(machine, "why")),
+                                str_printf("The entrance has a problem on %s: %s.", name, json_text(machine, "why")),
                                 strdup("It tries again by itself. To run it only on other machines, use "
                                        "\"faering entrance set --machines\"."));
         }
@@ -38,20 +39,20 @@ static void judge_machines(Judge *judge, const json_t *entrance) {
 }
 
 static void judge_certificate(Judge *judge, const char *host, const json_t *certificate) {
-        const json_int_t now = json_integer_value(json_object_get(judge->facts, "now"));
-        const json_int_t pause = json_integer_value(json_object_get(certificate, "retry")) - now;
-        const json_int_t left = json_integer_value(json_object_get(certificate, "expires")) - now;
-        const char *problem = cli_text(certificate, "problem");
+        const json_int_t now = json_int(judge->facts, "now");
+        const json_int_t pause = json_int(certificate, "retry") - now;
+        const json_int_t left = json_int(certificate, "expires") - now;
+        const char *problem = json_text(certificate, "problem");
 
         if (!*problem)
                 return;
-        if (!str_equals(cli_text(certificate, "order"), "failed")) {
+        if (!str_equals(json_text(certificate, "order"), "failed")) {
                 judge_add_problem(judge, "certificate", host, str_printf("%s: %s.", host, problem),
                                   strdup("Add a newer one with \"faering entrance add-cert\", or remove it."));
                 return;
         }
         judge_add_problem(judge, "certificate", host,
-                          str_equals(cli_text(certificate, "source"), "acme")
+                          str_equals(json_text(certificate, "source"), "acme")
                                   ? str_printf("The certificate of %s expires in %s, and cannot be renewed: %s.", host,
                                                amount_of_seconds((uint64_t)max_of(left, (json_int_t)0)).text, problem)
                                   : str_printf("The order of a certificate for %s has failed: %s.", host, problem),
@@ -67,20 +68,20 @@ void judge_entrance(Judge *judge) {
 
         if (json_object_size(certificates) == 0)
                 return;
-        if (*cli_text(entrance, "problem")) {
+        if (*json_text(entrance, "problem")) {
                 judge_add_problem(judge, "entrance", "",
-                                  str_printf("The entrance does not work: %s.", cli_text(entrance, "problem")),
+                                  str_printf("The entrance does not work: %s.", json_text(entrance, "problem")),
                                   strdup(""));
                 return;
         }
         judge_machines(judge, entrance);
         json_object_foreach (certificates, host, certificate) {
-                const char *source = cli_text(certificate, "source");
+                const char *source = json_text(certificate, "source");
 
                 judge_certificate(judge, host, certificate);
                 acme += str_equals(source, "acme");
                 own += str_equals(source, "own");
-                due += str_equals(cli_text(certificate, "order"), "due");
+                due += str_equals(json_text(certificate, "order"), "due");
                 public += str_equals(source, "local") && entrance_host_is_public(host);
         }
         judge_add_note(judge,

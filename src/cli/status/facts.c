@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/backup/record.h"
 #include "cli/context/context.h"
 #include "cli/entrance/entrance.h"
@@ -147,7 +148,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         r = cli_request(&group.loop, group.http, &spec, &answer, error);
         if (r < 0)
                 return r;
-        message = cli_text(json_object_get(answer.json, "error"), "message");
+        message = json_text(json_object_get(answer.json, "error"), "message");
         if (answer.status == 404 || answer.status == 503)
                 return error_set(error, -ENOTSUP, "faering-fleet is of an earlier release; upgrade or restart it");
         if (answer.status != 200 || !json_is_boolean(json_object_get(answer.json, "current")))
@@ -159,10 +160,10 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
                     ?: add_resource(&group, "/faering/v1/network", facts, error);
         if (r < 0)
                 return r;
-        if (probes & FACTS_TUNNELS && cli_number(json_object_get(facts, "network"), "units") > 0)
+        if (probes & FACTS_TUNNELS && json_int(json_object_get(facts, "network"), "units") > 0)
                 add_tunnels(&group, json_object_get(answer.json, "machines"), facts);
         group.request_timeout = OVERVIEW_TIMEOUT;
-        if (report_has_majority(facts) && cli_flag(answer.json, "current"))
+        if (report_has_majority(facts) && json_flag(answer.json, "current"))
                 (void)json_object_set_new(facts, "entrance", entrance_read(&group));
         if (!(probes & FACTS_USAGE))
                 return 0;
@@ -175,7 +176,7 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
 /* ---- all ---- */
 
 static bool has_daemon(const json_t *host, const char *name, const char *property) {
-        return json_is_true(json_object_get(json_object_get(host, name), property));
+        return json_flag(json_object_get(host, name), property);
 }
 
 int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error) {

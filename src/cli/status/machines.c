@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/machine-names.h"
 #include "cli/request.h"
 #include "cli/status/report.h"
@@ -11,19 +12,19 @@
 bool report_has_majority(const json_t *facts) {
         const json_t *cluster = json_object_get(facts, "cluster");
 
-        return cluster ? cli_flag(cluster, "majority") : cli_flag(json_object_get(facts, "fleet"), "current");
+        return cluster ? json_flag(cluster, "majority") : json_flag(json_object_get(facts, "fleet"), "current");
 }
 
 /* An older cluster has not recorded the IDs of its machines. Of several registrations at one address, the present one counts. */
 static const json_t *find_registration(const json_t *registrations, const json_t *member) {
         const json_t *registration, *found = NULL;
-        const bool has_id = *cli_text(member, "id");
+        const bool has_id = *json_text(member, "id");
         size_t i;
 
         json_array_foreach (registrations, i, registration)
-                if (str_equals(cli_text(registration, has_id ? "id" : "ip"),
-                               cli_text(member, has_id ? "id" : "address")) &&
-                    (!found || cli_flag(registration, "present")))
+                if (str_equals(json_text(registration, has_id ? "id" : "ip"),
+                               json_text(member, has_id ? "id" : "address")) &&
+                    (!found || json_flag(registration, "present")))
                         found = registration;
         return found;
 }
@@ -31,21 +32,21 @@ static const json_t *find_registration(const json_t *registrations, const json_t
 static const char *find_state(const json_t *facts, const json_t *member, const json_t *registration,
                               const json_t *usage) {
         const json_t *fleet = json_object_get(facts, "fleet");
-        const bool is_current = cli_flag(fleet, "current") && report_has_majority(facts);
-        const bool is_registered = is_current && cli_flag(registration, "present");
-        const bool has_store = member && !str_equals(cli_text(member, "role"), "worker");
+        const bool is_current = json_flag(fleet, "current") && report_has_majority(facts);
+        const bool is_registered = is_current && json_flag(registration, "present");
+        const bool has_store = member && !str_equals(json_text(member, "role"), "worker");
 
-        if (has_store && !cli_flag(member, "answers"))
+        if (has_store && !json_flag(member, "answers"))
                 return usage ? "no-store" : "down";
         /* A worker behind NAT answers nobody, and neither does a machine without --serve-logs. */
-        if (!is_registered && !usage && !cli_flag(member, "answers"))
+        if (!is_registered && !usage && !json_flag(member, "answers"))
                 return member || is_current ? "down" : "unknown";
         if (is_current && !is_registered)
                 return "no-fleet";
-        if (cli_flag(registration, "rebooting"))
+        if (json_flag(registration, "rebooting"))
                 return "rebooting";
-        if (registration && !str_equals(cli_text(registration, "state"), "active"))
-                return cli_text(registration, "state");
+        if (registration && !str_equals(json_text(registration, "state"), "active"))
+                return json_text(registration, "state");
         return "up";
 }
 
@@ -55,10 +56,9 @@ static const json_t *find_fullest_disk(const json_t *usage) {
         size_t i;
 
         json_array_foreach (json_object_get(usage, "disks"), i, disk)
-                if (!found || cli_flag(disk, "nearlyFull") > cli_flag(found, "nearlyFull") ||
-                    (cli_flag(disk, "nearlyFull") == cli_flag(found, "nearlyFull") &&
-                     json_integer_value(json_object_get(disk, "free")) <
-                             json_integer_value(json_object_get(found, "free"))))
+                if (!found || json_flag(disk, "nearlyFull") > json_flag(found, "nearlyFull") ||
+                    (json_flag(disk, "nearlyFull") == json_flag(found, "nearlyFull") &&
+                     json_int(disk, "free") < json_int(found, "free")))
                         found = disk;
         return found;
 }
@@ -66,29 +66,29 @@ static const json_t *find_fullest_disk(const json_t *usage) {
 /* Either of `member` and `registration` may be NULL. */
 static json_t *make_row(const json_t *facts, const MachineNames *names, const json_t *member,
                         const json_t *registration) {
-        const char *id = cli_text(registration ?: member, "id");
-        const char *address = member ? cli_text(member, "address") : cli_text(registration, "ip");
+        const char *id = json_text(registration ?: member, "id");
+        const char *address = member ? json_text(member, "address") : json_text(registration, "ip");
         const json_t *usage = json_object_get(json_object_get(facts, "usage"), id);
         const char *state = find_state(facts, member, registration, usage);
         const bool runs = !str_equals(state, "down") && !str_equals(state, "unknown") && !str_equals(state, "no-fleet");
         const MachineLabel label = machine_names_label(names, id);
         const char *name = machine_names_find(names, id)
-                                   ?: *cli_text(member, "name") ? cli_text(member, "name")
-                              : *id                             ? label.text
-                                                                : address;
-        const char *role = member ? cli_text(member, "role") : json_object_get(facts, "cluster") ? "worker" : "";
+                                   ?: *json_text(member, "name") ? json_text(member, "name")
+                              : *id                              ? label.text
+                                                                 : address;
+        const char *role = member ? json_text(member, "role") : json_object_get(facts, "cluster") ? "worker" : "";
 
         if (str_equals(state, "down") && str_equals(role, "leader")) /* the others have not noticed it yet */
                 role = "voter";
-        return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?, s:O?, s:O?, s:O?, s:O?, s:s, s:b, s:O?, s:O?}", "name", name,
-                         "id", id, "address", address, "role", role, "state", state, "version",
-                         runs && *cli_text(registration, "version") ? cli_text(registration, "version") : NULL, "units",
-                         runs ? json_object_get(registration, "units") : NULL, "load", json_object_get(usage, "load"),
-                         "cpus", json_object_get(usage, "cpus"), "disk", find_fullest_disk(usage), "why",
-                         member && !cli_flag(member, "answers") && !str_equals(state, "up") ? cli_text(member, "state")
-                                                                                            : "",
-                         "listed", member != NULL, "metadata", json_object_get(registration, "metadata"), "diskFull",
-                         runs ? json_object_get(registration, "diskFull") : NULL);
+        return json_pack(
+                "{s:s, s:s, s:s, s:s, s:s, s:s?, s:O?, s:O?, s:O?, s:O?, s:s, s:b, s:O?, s:O?}", "name", name, "id", id,
+                "address", address, "role", role, "state", state, "version",
+                runs && *json_text(registration, "version") ? json_text(registration, "version") : NULL, "units",
+                runs ? json_object_get(registration, "units") : NULL, "load", json_object_get(usage, "load"), "cpus",
+                json_object_get(usage, "cpus"), "disk", find_fullest_disk(usage), "why",
+                member && !json_flag(member, "answers") && !str_equals(state, "up") ? json_text(member, "state") : "",
+                "listed", member != NULL, "metadata", json_object_get(registration, "metadata"), "diskFull",
+                runs ? json_object_get(registration, "diskFull") : NULL);
 }
 
 static int collect_names(const json_t *facts, MachineNames *names) {
@@ -96,12 +96,12 @@ static int collect_names(const json_t *facts, MachineNames *names) {
         size_t i;
 
         /* the members of a store that was set up by hand are often named after their IDs or addresses */
-        if (cli_flag(cluster, "certificates"))
+        if (json_flag(cluster, "certificates"))
                 json_array_foreach (json_object_get(cluster, "machines"), i, machine)
-                        if (machine_names_add(names, cli_text(machine, "id"), cli_text(machine, "name")) < 0)
+                        if (machine_names_add(names, json_text(machine, "id"), json_text(machine, "name")) < 0)
                                 return -ENOMEM;
         json_array_foreach (json_object_get(json_object_get(facts, "fleet"), "machines"), i, machine)
-                if (machine_names_add(names, cli_text(machine, "id"), cli_text(machine, "hostname")) < 0)
+                if (machine_names_add(names, json_text(machine, "id"), json_text(machine, "hostname")) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -110,19 +110,9 @@ static int collect_names(const json_t *facts, MachineNames *names) {
 static int insert_row(json_t *rows, json_t *row) {
         size_t at = json_array_size(rows);
 
-        while (at > 0 && strverscmp(cli_text(json_array_get(rows, at - 1), "name"), cli_text(row, "name")) > 0)
+        while (at > 0 && strverscmp(json_text(json_array_get(rows, at - 1), "name"), json_text(row, "name")) > 0)
                 at--;
         return json_array_insert_new(rows, at, row);
-}
-
-static bool has_row(const json_t *rows, const char *id) {
-        const json_t *row;
-        size_t i;
-
-        json_array_foreach (rows, i, row)
-                if (str_equals(cli_text(row, "id"), id))
-                        return true;
-        return false;
 }
 
 json_t *report_list_machines(const json_t *facts) {
@@ -137,7 +127,7 @@ json_t *report_list_machines(const json_t *facts) {
                 if (insert_row(rows, make_row(facts, &names, machine, find_registration(registrations, machine))) < 0)
                         return NULL;
         json_array_foreach (registrations, i, machine)
-                if (!has_row(rows, cli_text(machine, "id")) &&
+                if (!json_find(rows, "id", json_text(machine, "id")) &&
                     insert_row(rows, make_row(facts, &names, NULL, machine)) < 0)
                         return NULL;
         return take_ptr(rows);

@@ -1,4 +1,5 @@
 /* What the report says of the cluster network: machines where it does not work, and pairs whose tunnel is blocked. */
+#include "base/json.h"
 #include "cli/request.h"
 #include "cli/status/judge.h"
 #include "cli/status/report.h"
@@ -9,14 +10,14 @@ static const json_t *tunnel_of(const Judge *judge, const char *id) {
 }
 
 static const char *problem_of(const Judge *judge, const json_t *machine) {
-        return *cli_text(machine, "problem") ? cli_text(machine, "problem")
-                                             : cli_text(tunnel_of(judge, cli_text(machine, "id")), "problem");
+        return *json_text(machine, "problem") ? json_text(machine, "problem")
+                                              : json_text(tunnel_of(judge, json_text(machine, "id")), "problem");
 }
 
 static void judge_member(Judge *judge, const json_t *network, const json_t *machine) {
-        const char *id = cli_text(machine, "id");
+        const char *id = json_text(machine, "id");
 
-        if (!cli_flag(machine, "present") || !cli_flag(machine, "able"))
+        if (!json_flag(machine, "present") || !json_flag(machine, "able"))
                 return;
         if (*problem_of(judge, machine))
                 judge_add_problem(
@@ -24,10 +25,10 @@ static void judge_member(Judge *judge, const json_t *network, const json_t *mach
                         str_printf("The cluster network does not work on %s: %s.", id, problem_of(judge, machine)),
                         strdup("Units with Network= wait there, and start by themselves when it works."));
         else if (json_array_size(json_object_get(machine, "blocks")) == 0 &&
-                 cli_number(network, "blocks") >= cli_number(network, "blocksMax"))
+                 json_int(network, "blocks") >= json_int(network, "blocksMax"))
                 judge_add_problem(
                         judge, "network", id,
-                        str_printf("The range %s has no addresses left for %s.", cli_text(network, "range"), id),
+                        str_printf("The range %s has no addresses left for %s.", json_text(network, "range"), id),
                         strdup("Choose a larger one with \"faering cluster network --range\"."));
 }
 
@@ -36,14 +37,14 @@ static bool finds_silent(const Judge *judge, const char *id, const char *other) 
         size_t i;
 
         json_array_foreach (json_object_get(tunnel_of(judge, id), "silent"), i, name)
-                if (str_equals(json_string_value(name) ?: "", other))
+                if (str_equals(json_as_text(name), other))
                         return true;
         return false;
 }
 
 /* A machine that is down, or has a problem of its own, has been reported. */
 static bool are_cut_off(const Judge *judge, const json_t *a, const json_t *b) {
-        const char *one = cli_text(a, "id"), *other = cli_text(b, "id");
+        const char *one = json_text(a, "id"), *other = json_text(b, "id");
 
         return a != b && !*problem_of(judge, a) && !*problem_of(judge, b) && finds_silent(judge, one, other) &&
                finds_silent(judge, other, one);
@@ -76,7 +77,7 @@ static size_t list_unreached(const Judge *judge, const json_t *machines, const j
                 if (!are_cut_off(judge, machine, other))
                         continue;
                 if (names)
-                        (void)buffer_printf(names, "%s%s", count ? ", " : "", cli_text(other, "id"));
+                        (void)buffer_printf(names, "%s%s", count ? ", " : "", json_text(other, "id"));
                 count++;
         }
         return count;
@@ -99,12 +100,12 @@ static bool judge_worst(Judge *judge, const json_t *network, json_t *machines) {
         machine = json_array_get(machines, worst);
         (void)list_unreached(judge, machines, machine, &names);
         judge_add_problem(
-                judge, "tunnel", cli_text(machine, "id"),
+                judge, "tunnel", json_text(machine, "id"),
                 str_printf("The tunnel between %s and %s is blocked, so their containers cannot reach each other.",
-                           cli_text(machine, "id"), buffer_string(&names) ?: ""),
+                           json_text(machine, "id"), buffer_string(&names) ?: ""),
                 str_printf("Open UDP port %lld between these machines, in their firewalls and in that of "
                            "your provider.",
-                           cli_number(network, "port")));
+                           json_int(network, "port")));
         return json_array_remove(machines, worst) == 0;
 }
 
@@ -113,21 +114,21 @@ void judge_network(Judge *judge) {
         json_auto_t *machines = json_copy(json_object_get(network, "machines"));
         size_t i;
 
-        if (cli_number(network, "units") == 0)
+        if (json_int(network, "units") == 0)
                 return;
-        if (*cli_text(network, "problem") || cli_number(network, "unreadable") > 0)
+        if (*json_text(network, "problem") || json_int(network, "unreadable") > 0)
                 judge_add_problem(judge, "network", "",
                                   str_printf("The cluster network cannot change: %s.",
-                                             *cli_text(network, "problem")
-                                                     ? cli_text(network, "problem")
+                                             *json_text(network, "problem")
+                                                     ? json_text(network, "problem")
                                                      : "some keys below network/ are of a later release"),
                                   strdup("Bring all machines to the release that has written them."));
         json_array_foreach (machines, i, machine)
                 judge_member(judge, network, machine);
-        if (cli_number(network, "names") >= cli_number(network, "namesMax"))
+        if (json_int(network, "names") >= json_int(network, "namesMax"))
                 judge_add_problem(
                         judge, "network", "",
-                        str_printf("The range %s has no addresses left for names.", cli_text(network, "range")),
+                        str_printf("The range %s has no addresses left for names.", json_text(network, "range")),
                         strdup("Choose a larger one with \"faering cluster network --range\"."));
         while (judge_worst(judge, network, machines))
                 ;

@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cli/events/line.h"
 #include "cli/request.h"
 #include "cli/status/amounts.h"
@@ -55,14 +56,14 @@ static void print_problems(const json_t *problems, const ReportStyle *style) {
         size_t i;
 
         json_array_foreach (problems, i, problem) {
-                const json_int_t before = json_integer_value(json_object_get(counts, cli_text(problem, "kind")));
+                const json_int_t before = json_int(counts, json_text(problem, "kind"));
 
-                (void)json_object_set_new(counts, cli_text(problem, "kind"), json_integer(before + 1));
+                (void)json_object_set_new(counts, json_text(problem, "kind"), json_integer(before + 1));
                 if (before >= SHOWN_OF_A_KIND && !style->all)
                         continue;
-                print_wrapped("! ", cli_text(problem, "text"), style->width);
-                if (*cli_text(problem, "next"))
-                        print_wrapped("  ", cli_text(problem, "next"), style->width);
+                print_wrapped("! ", json_text(problem, "text"), style->width);
+                if (*json_text(problem, "next"))
+                        print_wrapped("  ", json_text(problem, "next"), style->width);
         }
         json_object_foreach (counts, kind, count)
                 if (json_integer_value(count) > SHOWN_OF_A_KIND)
@@ -87,8 +88,7 @@ static void add_metadata(Table *table, json_t *metadata) {
         json_t *value;
 
         json_object_foreach (metadata, key, value)
-                (void)buffer_printf(&text, "%s%s=%s", buffer_length(&text) > 0 ? "," : "", key,
-                                    json_string_value(value) ?: "");
+                (void)buffer_printf(&text, "%s%s=%s", buffer_length(&text) > 0 ? "," : "", key, json_as_text(value));
         add_cell(table, buffer_string(&text) ?: "");
 }
 
@@ -109,7 +109,7 @@ void report_print_machines(const json_t *machines, bool legend, bool is_wide) {
                 char text[NUMBER_MAX];
 
                 for (size_t k = 0; k < ARRAY_SIZE(texts); k++)
-                        add_cell(&table, cli_text(machine, texts[k]));
+                        add_cell(&table, json_text(machine, texts[k]));
                 (void)snprintf(text, sizeof(text), "%lld", json_integer_value(units));
                 add_cell(&table, json_is_integer(units) ? text : "");
                 (void)snprintf(text, sizeof(text), "%.2f", json_number_value(load));
@@ -117,7 +117,7 @@ void report_print_machines(const json_t *machines, bool legend, bool is_wide) {
                 add_cell(&table, room ? amount_of_bytes((uint64_t)json_integer_value(room)).text : "");
                 if (!is_wide)
                         continue;
-                (void)snprintf(text, sizeof(text), "%.8s", cli_text(machine, "id"));
+                (void)snprintf(text, sizeof(text), "%.8s", json_text(machine, "id"));
                 add_cell(&table, text);
                 add_metadata(&table, json_object_get(machine, "metadata"));
         }
@@ -134,9 +134,9 @@ static void print_units(const json_t *report) {
                 printf("Units: not known.\n");
                 return;
         }
-        printf(json_is_true(json_object_get(report, "unitsCurrent")) ? "Units:" : "Units, as last known:");
+        printf(json_flag(report, "unitsCurrent") ? "Units:" : "Units, as last known:");
         for (size_t i = 0; i < ARRAY_SIZE(order); i++) {
-                const json_int_t count = json_integer_value(json_object_get(units, order[i]));
+                const json_int_t count = json_int(units, order[i]);
 
                 if (count > 0)
                         printf("%s %lld %s", printed++ > 0 ? "," : "", count, order[i]);
@@ -155,7 +155,7 @@ static void print_events(const json_t *events, size_t width) {
 }
 
 void report_print(const json_t *report, const ReportStyle *style) {
-        const char *name = cli_text(json_object_get(report, "cluster"), "name");
+        const char *name = json_text(json_object_get(report, "cluster"), "name");
         const json_t *problems = json_object_get(report, "problems"), *note;
         const size_t count = json_array_size(problems);
         size_t i;

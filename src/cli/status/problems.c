@@ -1,6 +1,7 @@
 /* Finds what needs attention, the worst first, and says for each problem why it is one and what to do next. */
 #include <stdarg.h>
 
+#include "base/json.h"
 #include "cli/backup/record.h"
 #include "cli/fleet/memory-limits.h"
 #include "cli/offsite/notes.h"
@@ -82,8 +83,8 @@ static void judge_unfinished(Judge *judge) {
                         judge_add_problem(judge, "unfinished", "", strdup(json_string_value(item)), strdup(""));
         json_array_foreach (json_object_get(judge->fleet, "updating"), i, item)
                 judge_add_problem(
-                        judge, "unfinished", json_string_value(item) ?: "",
-                        str_printf("The update of %s has not finished.", json_string_value(item) ?: ""),
+                        judge, "unfinished", json_as_text(item),
+                        str_printf("The update of %s has not finished.", json_as_text(item)),
                         strdup("Unless that \"faering fleet update\" is still running, run it again to finish it, or "
                                "with --back to roll it back."));
 }
@@ -95,43 +96,43 @@ static void judge_daemons(Judge *judge) {
         json_t *daemon;
 
         json_object_foreach (json_object_get(judge->facts, "host"), name, daemon)
-                if (!cli_flag(daemon, "answers") && cli_flag(daemon, "wanted"))
+                if (!json_flag(daemon, "answers") && json_flag(daemon, "wanted"))
                         judge_add_problem(judge, "daemon", name,
                                           str_printf("faering-%s does not answer on this machine: %s.", name,
-                                                     cli_text(daemon, "why")),
+                                                     json_text(daemon, "why")),
                                           str_printf("\"systemctl status faering-%s\" says why.", name));
-        if (*cli_text(judge->facts, "fleetTrouble"))
+        if (*json_text(judge->facts, "fleetTrouble"))
                 judge_add_problem(judge, "daemon", "fleet",
-                                  str_printf("The units are not known: %s.", cli_text(judge->facts, "fleetTrouble")),
+                                  str_printf("The units are not known: %s.", json_text(judge->facts, "fleetTrouble")),
                                   strdup(""));
-        else if (judge->fleet && (judge->has_majority || !judge->cluster) && !cli_flag(judge->fleet, "current"))
+        else if (judge->fleet && (judge->has_majority || !judge->cluster) && !json_flag(judge->fleet, "current"))
                 judge_add_problem(
                         judge, "daemon", "fleet",
                         str_printf("fleet on %s is not in touch with the store, so what it says of units may be old.",
-                                   machine_names_label(&judge->names, cli_text(judge->fleet, "machine")).text),
+                                   machine_names_label(&judge->names, json_text(judge->fleet, "machine")).text),
                         strdup("If that lasts, \"journalctl -u faering-fleet\" there says why."));
 }
 
 static char *advise_on_absence(const Judge *judge, const json_t *machine) {
-        const char *name = *cli_text(machine, "id") && str_ends_with(cli_text(machine, "name"), "...")
-                                   ? cli_text(machine, "id")
-                                   : cli_text(machine, "name");
+        const char *name = *json_text(machine, "id") && str_ends_with(json_text(machine, "name"), "...")
+                                   ? json_text(machine, "id")
+                                   : json_text(machine, "name");
 
         if (!judge->has_majority)
                 return strdup("Switch it on, or check its network.");
-        if (cli_flag(machine, "listed") && cli_flag(judge->cluster, "certificates"))
+        if (json_flag(machine, "listed") && json_flag(judge->cluster, "certificates"))
                 return str_printf("Switch it on, or check its network. If it is gone for good, run \"faering machine "
                                   "remove %s\".",
                                   name);
         return str_printf(
                 "Switch it on, or check its network. If it is gone for good, run %s\"faering volume forget %s\".",
-                cli_flag(machine, "listed") ? "\"faering store member remove\" and " : "", name);
+                json_flag(machine, "listed") ? "\"faering store member remove\" and " : "", name);
 }
 
 static void judge_machine(Judge *judge, const json_t *machine) {
-        const char *name = cli_text(machine, "name"), *state = cli_text(machine, "state");
-        const char *address = cli_text(machine, "address"), *why = cli_text(machine, "why");
-        const bool is_explained = !judge->has_majority && !str_equals(cli_text(machine, "role"), "worker");
+        const char *name = json_text(machine, "name"), *state = json_text(machine, "state");
+        const char *address = json_text(machine, "address"), *why = json_text(machine, "why");
+        const bool is_explained = !judge->has_majority && !str_equals(json_text(machine, "role"), "worker");
 
         if (str_equals(state, "down") && !is_explained)
                 judge_add_problem(judge, "machine-down", name,
@@ -158,19 +159,19 @@ static void judge_machine(Judge *judge, const json_t *machine) {
 
 static void judge_disk(Judge *judge, const json_t *machine) {
         const json_t *disk = json_object_get(machine, "disk");
-        const char *name = cli_text(machine, "name");
+        const char *name = json_text(machine, "name");
 
-        if (!json_is_object(disk) && *cli_text(machine, "diskFull")) /* it cannot be asked, but has told the store */
+        if (!json_is_object(disk) && *json_text(machine, "diskFull")) /* it cannot be asked, but has told the store */
                 judge_add_problem(judge, "disk-full", name,
-                                  str_printf("On %s, %s.", name, cli_text(machine, "diskFull")),
+                                  str_printf("On %s, %s.", name, json_text(machine, "diskFull")),
                                   strdup("Make room there."));
-        if (!cli_flag(disk, "nearlyFull"))
+        if (!json_flag(disk, "nearlyFull"))
                 return;
         judge_add_problem(
                 judge, "disk-full", name,
                 str_printf("A disk of %s is nearly full: %s of %s are free for %s. The machine gets no new units.",
-                           name, amount_of_bytes((uint64_t)cli_number(disk, "free")).text,
-                           amount_of_bytes((uint64_t)cli_number(disk, "size")).text, cli_text(disk, "path")),
+                           name, amount_of_bytes((uint64_t)json_int(disk, "free")).text,
+                           amount_of_bytes((uint64_t)json_int(disk, "size")).text, json_text(disk, "path")),
                 str_printf("Make room there. \"docker image prune -a\" on %s removes the images that no container and "
                            "no kept version of an application uses.",
                            name));
@@ -183,8 +184,8 @@ static void judge_memory_limits(Judge *judge) {
         size_t i;
 
         json_array_foreach (judge->machines, i, machine)
-                if (json_is_false(json_object_get(json_object_get(usage, cli_text(machine, "id")), "memoryLimits")))
-                        text_list(&names, cli_text(machine, "name"));
+                if (json_is_false(json_object_get(json_object_get(usage, json_text(machine, "id")), "memoryLimits")))
+                        text_list(&names, json_text(machine, "name"));
         if (buffer_length(&names) > 0)
                 judge_add_note(judge, "Memory limits are not enforced on %s: " MEMORY_LIMITS_REASON ".",
                                text_of(&names));
@@ -199,12 +200,12 @@ static void judge_versions(Judge *judge) {
         size_t i;
 
         json_array_foreach (judge->machines, i, machine) {
-                const char *own = cli_text(machine, "version"), *others = cli_text(versions, own);
+                const char *own = json_text(machine, "version"), *others = json_text(versions, own);
 
                 if (*own)
                         judge->lacks_memory |= json_object_set_new(versions, own,
                                                                    json_sprintf("%s%s%s", others, *others ? ", " : "",
-                                                                                cli_text(machine, "name"))) < 0;
+                                                                                json_text(machine, "name"))) < 0;
         }
         if (json_object_size(versions) < 2)
                 return;
@@ -229,15 +230,15 @@ static void judge_unit(Judge *judge, const json_t *trouble) {
                 {"waiting", "waits for its data", "\"faering fleet status %s\" and \"faering volume list\" say more."},
                 {"held", "has not been started", "\"faering fleet status %s\" shows what it needs."},
         };
-        const char *unit = cli_text(trouble, "unit"), *machine = cli_text(trouble, "machine"),
-                   *why = cli_text(trouble, "why");
-        const long long others = cli_number(trouble, "machines") - 1;
-        const bool is_current = judge->has_majority && cli_flag(judge->fleet, "current");
+        const char *unit = json_text(trouble, "unit"), *machine = json_text(trouble, "machine"),
+                   *why = json_text(trouble, "why");
+        const long long others = json_int(trouble, "machines") - 1;
+        const bool is_current = judge->has_majority && json_flag(judge->fleet, "current");
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         const char *mark;
         size_t i = 0;
 
-        while (i < ARRAY_SIZE(words) && !str_equals(words[i].condition, cli_text(trouble, "condition")))
+        while (i < ARRAY_SIZE(words) && !str_equals(words[i].condition, json_text(trouble, "condition")))
                 i++;
         if (i == ARRAY_SIZE(words)) /* a later release may know more conditions */
                 i = 0;
@@ -263,25 +264,25 @@ static bool is_overdue(long long age, long long every) {
 
 static void judge_backup(Judge *judge) {
         const json_t *backup = json_object_get(judge->facts, "backup");
-        const long long age = max_of(cli_number(judge->facts, "now") - cli_number(backup, "time"), 0LL);
-        const char *machine = cli_text(backup, "machine"), *failure = cli_text(backup, "failure");
+        const long long age = max_of(json_int(judge->facts, "now") - json_int(backup, "time"), 0LL);
+        const char *machine = json_text(backup, "machine"), *failure = json_text(backup, "failure");
 
-        if (*cli_text(judge->facts, "backupTrouble"))
+        if (*json_text(judge->facts, "backupTrouble"))
                 judge_add_note(judge, "The time of the last backup is not known: %s.",
-                               cli_text(judge->facts, "backupTrouble"));
+                               json_text(judge->facts, "backupTrouble"));
         if (!backup)
                 return;
         if (*failure)
-                judge_add_problem(judge, "backup", cli_text(backup, "failedOn"),
+                judge_add_problem(judge, "backup", json_text(backup, "failedOn"),
                                   str_printf("The last regular backup has failed on %s: %s.",
-                                             cli_text(backup, "failedOn"), failure),
+                                             json_text(backup, "failedOn"), failure),
                                   strdup("Correct that, and run \"systemctl start faering-backup\" there."));
-        else if (is_overdue(age, cli_number(backup, "every")))
+        else if (is_overdue(age, json_int(backup, "every")))
                 judge_add_problem(
                         judge, "backup", machine,
                         str_printf("The backup is overdue: %s made the last one %s ago, and one is due every %s.",
                                    machine, amount_of_seconds((uint64_t)age).text,
-                                   amount_of_seconds((uint64_t)cli_number(backup, "every")).text),
+                                   amount_of_seconds((uint64_t)json_int(backup, "every")).text),
                         str_printf("\"systemctl status faering-backup.timer\" on %s says why. If you want no regular "
                                    "backups, run \"faering store rm " BACKUP_RECORD_KEY "\".",
                                    machine));
@@ -297,12 +298,12 @@ static void judge_all(Judge *judge) {
         size_t i;
 
         json_array_foreach (json_object_get(judge->cluster, "machines"), i, item) {
-                judge->voters += cli_flag(item, "votes");
-                judge->answering += cli_flag(item, "votes") && cli_flag(item, "answers");
+                judge->voters += json_flag(item, "votes");
+                judge->answering += json_flag(item, "votes") && json_flag(item, "answers");
         }
         json_array_foreach (judge->machines, i, item)
                 judge->lacks_memory |=
-                        machine_names_add(&judge->names, cli_text(item, "id"), cli_text(item, "name")) < 0;
+                        machine_names_add(&judge->names, json_text(item, "id"), json_text(item, "name")) < 0;
 
         judge_majority(judge);
         judge_daemons(judge);
@@ -320,7 +321,7 @@ static void judge_all(Judge *judge) {
         judge_unfinished(judge);
         judge_versions(judge);
         judge_backup(judge);
-        judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), cli_number(judge->facts, "now"),
+        judge->lacks_memory |= offsite_judge(json_object_get(judge->facts, "offsite"), json_int(judge->facts, "now"),
                                              judge->problems, judge->notes) < 0;
         judge->lacks_memory |= notify_records_judge(json_object_get(judge->facts, "notify"), judge->problems) < 0;
 }
@@ -346,11 +347,11 @@ json_t *report_make(const json_t *facts) {
         if (judge.lacks_memory)
                 return NULL;
         return json_pack("{s:b, s:{s:s, s:b, s:I, s:I}, s:O, s:O, s:O, s:O?, s:b, s:O?, s:O, s:o, s:O*}", "ok",
-                         json_array_size(problems) == 0, "cluster", "name", cli_text(cluster, "name"), "majority",
+                         json_array_size(problems) == 0, "cluster", "name", json_text(cluster, "name"), "majority",
                          judge.has_majority, "voters", (json_int_t)judge.voters, "votersAnswering",
                          (json_int_t)judge.answering, "problems", problems, "notes", notes, "machines", machines,
                          "units", json_object_get(fleet, "units"), "unitsCurrent",
-                         judge.has_majority && cli_flag(fleet, "current"), "backup", json_object_get(facts, "backup"),
+                         judge.has_majority && json_flag(fleet, "current"), "backup", json_object_get(facts, "backup"),
                          "volumes", volumes, "events", json_is_array(events) ? json_incref(events) : json_array(),
                          "host", json_object_get(facts, "host"));
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <sys/ioctl.h>
 
+#include "base/json.h"
 #include "cli/context/context.h"
 #include "cli/machine/daemons.h"
 #include "cli/status/facts.h"
@@ -87,7 +88,7 @@ int status_main(const char *program, int argc, char **argv) {
                 print_json(report);
         else
                 report_print(report, &(ReportStyle){.legend = !no_legend, .all = all, .width = terminal_width()});
-        return check && !json_is_true(json_object_get(report, "ok")) ? CLI_FAILED : CLI_OK;
+        return check && !json_flag(report, "ok") ? CLI_FAILED : CLI_OK;
 }
 
 int status_list_machines(const char *program, const Verb *verb, int argc, char **argv) {

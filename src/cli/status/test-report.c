@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "cli/backup/record.h"
 #include "cli/request.h"
 #include "cli/status/report.h"
@@ -72,8 +73,8 @@ static json_t *expect(const json_t *facts, const char *wanted) {
 
         assert_non_null(report);
         json_array_foreach (json_object_get(report, "problems"), i, problem)
-                (void)buffer_printf(&found, "%s%s(%s)", i ? " " : "", cli_text(problem, "kind"),
-                                    cli_text(problem, "subject"));
+                (void)buffer_printf(&found, "%s%s(%s)", i ? " " : "", json_text(problem, "kind"),
+                                    json_text(problem, "subject"));
         assert_string_equal(buffer_string(&found), wanted);
         assert_int_equal(json_is_true(json_object_get(report, "ok")), !*wanted);
         return report;
@@ -93,7 +94,7 @@ static void test_a_healthy_cluster_of_any_size_has_no_problem(void **state) {
                 json_auto_t *facts = healthy(count), *report = expect(facts, "");
 
                 assert_int_equal(json_array_size(json_object_get(report, "machines")), count);
-                assert_string_equal(cli_text(item(report, "machines", 0), "name"), "m1");
+                assert_string_equal(json_text(item(report, "machines", 0), "name"), "m1");
                 assert_int_equal(json_array_size(json_object_get(report, "notes")), count < 3);
         }
 }
@@ -106,11 +107,11 @@ static void test_nothing_stale_is_said_of_a_machine_that_is_off(void **state) {
         unplug(facts, 0);
         report = expect(facts, "machine-down(m1) no-margin()");
         row = item(report, "machines", 0);
-        assert_string_equal(cli_text(row, "state"), "down");
-        assert_string_equal(cli_text(row, "role"), "voter");
+        assert_string_equal(json_text(row, "state"), "down");
+        assert_string_equal(json_text(row, "role"), "voter");
         assert_true(json_is_null(json_object_get(row, "version")) && json_is_null(json_object_get(row, "units")) &&
                     json_is_null(json_object_get(row, "load")));
-        assert_non_null(strstr(cli_text(item(report, "problems", 0), "next"), "\"faering machine remove m1\""));
+        assert_non_null(strstr(json_text(item(report, "problems", 0), "next"), "\"faering machine remove m1\""));
 }
 
 static void test_five_voters_have_a_margin_after_one_failure(void **state) {
@@ -136,8 +137,8 @@ static void test_without_a_majority_nobody_is_told_to_remove_a_machine(void **st
         assert_non_null(strstr(text, "1 of its 3 voters answer, and it needs 2"));
         assert_null(strstr(text, "remove"));
         assert_true(json_is_false(json_object_get(report, "unitsCurrent")));
-        assert_string_equal(cli_text(item(report, "machines", 0), "state"), "up");
-        assert_string_equal(cli_text(item(report, "machines", 2), "state"), "down");
+        assert_string_equal(json_text(item(report, "machines", 0), "state"), "up");
+        assert_string_equal(json_text(item(report, "machines", 2), "state"), "down");
 }
 
 static void test_one_daemon_that_is_down_is_not_a_machine_that_is_off(void **state) {
@@ -147,8 +148,8 @@ static void test_one_daemon_that_is_down_is_not_a_machine_that_is_off(void **sta
         set(member(facts, 1), "answers", json_false());
         set(registration(facts, 2), "present", json_false());
         report = expect(facts, "daemon(m2) daemon(m3)");
-        assert_string_equal(cli_text(item(report, "machines", 1), "state"), "no-store");
-        assert_string_equal(cli_text(item(report, "machines", 2), "state"), "no-fleet");
+        assert_string_equal(json_text(item(report, "machines", 1), "state"), "no-store");
+        assert_string_equal(json_text(item(report, "machines", 2), "state"), "no-fleet");
 }
 
 static void test_a_worker_behind_nat_is_up_while_it_is_registered(void **state) {
@@ -171,7 +172,7 @@ static void test_members_without_recorded_ids_are_found_by_address(void **state)
                 set(member(facts, i), "id", json_string(""));
         report = expect(facts, "");
         assert_int_equal(json_array_size(json_object_get(report, "machines")), 3);
-        assert_string_equal(cli_text(item(report, "machines", 1), "id"), ids[1]);
+        assert_string_equal(json_text(item(report, "machines", 1), "id"), ids[1]);
 }
 
 static void test_a_fleet_on_a_foreign_store_is_judged_by_its_registration(void **state) {
@@ -205,12 +206,12 @@ static void test_units_disks_updates_and_versions(void **state) {
         set(registration(facts, 2), "version", json_string("0.3.0"));
         report = expect(facts,
                         "disk-full(m1) failed(a%s.service) unplaced(b.service) unfinished(c.service) mixed-versions()");
-        assert_non_null(strstr(cli_text(item(report, "problems", 0), "text"), "2G of 1T are free for /srv"));
-        assert_string_equal(cli_text(item(report, "problems", 1), "text"),
+        assert_non_null(strstr(json_text(item(report, "problems", 0), "text"), "2G of 1T are free for /srv"));
+        assert_string_equal(json_text(item(report, "problems", 1), "text"),
                             "a%s.service has failed on m2 and 1 more machine: exited with status 1.");
-        assert_string_equal(cli_text(item(report, "problems", 2), "text"),
+        assert_string_equal(json_text(item(report, "problems", 2), "text"),
                             "b.service is not placed: it conflicts on m3.");
-        assert_non_null(strstr(cli_text(item(report, "problems", 4), "text"), "0.2.0 on m1, m2; 0.3.0 on m3"));
+        assert_non_null(strstr(json_text(item(report, "problems", 4), "text"), "0.2.0 on m1, m2; 0.3.0 on m3"));
 }
 
 static void test_a_backup_is_overdue_once_the_timer_cannot_explain_it(void **state) {
@@ -288,7 +289,7 @@ static void test_only_a_copy_that_was_asked_for_can_need_attention(void **state)
         set(volume, "present", json_false());
         unplug(facts, 1);
         report = expect(facts, "machine-down(m2) no-margin() home-away(db)");
-        assert_non_null(strstr(cli_text(item(report, "problems", 2), "next"), "\"faering volume recover db\""));
+        assert_non_null(strstr(json_text(item(report, "problems", 2), "next"), "\"faering volume recover db\""));
 }
 
 static void test_a_transfer_is_a_problem_only_while_it_is_stuck(void **state) {

@@ -1,6 +1,7 @@
 /* auth enable, auth disable; and the requests of user and role. */
 #include "cli/store/auth.h"
 
+#include "base/json.h"
 #include "cli/request.h"
 #include "cli/store/target.h"
 
@@ -71,7 +72,7 @@ int store_auth_list(StoreGroup *group, const StoreArguments *arguments, const St
                 code = store_auth_ask(group, &(StoreAuthQuestion){.method = "GET", .kind = kind->plural}, &answer);
         if (code == 0 && !print_json(group, answer))
                 json_array_foreach (json_object_get(answer, kind->plural), i, one)
-                        printf("%s\n", cli_text(one, kind->singular));
+                        printf("%s\n", json_text(one, kind->singular));
         json_decref(answer);
         return code;
 }

@@ -4,6 +4,7 @@
 
 #include "base/fleet-keys.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "cli/store/new-member.h"
 #include "cli/store/store.h"
 #include "store/import/etcd-answer.h"
@@ -65,7 +66,7 @@ static int take_fleet_prefixes(StoreGroup *group, const char *url, Tree *tree, E
                 return r;
         json = json_loadb(answer.body, answer.length, 0, NULL);
         json_array_foreach (json_object_get(json_object_get(json, "node"), "nodes"), i, node) {
-                const char *prefix = json_string_value(json_object_get(node, "value")) ?: "";
+                const char *prefix = json_text(node, "value");
                 _cleanup_free_ char *key = str_printf("/%s", prefix + strspn(prefix, "/"));
 
                 if (!key)

@@ -1,5 +1,6 @@
 /* member list, add, remove and update. */
 #include "base/json-write.h"
+#include "base/json.h"
 #include "cli/request.h"
 #include "cli/store/store.h"
 #include "cli/store/target.h"
@@ -44,7 +45,7 @@ static void print_old(json_t *members, const char *leader) {
 
         json_array_foreach (members, i, member) {
                 _cleanup_buffer_ Buffer peers = BUFFER_INIT, clients = BUFFER_INIT;
-                const char *id = cli_text(member, "id"), *name = cli_text(member, "name");
+                const char *id = json_text(member, "id"), *name = json_text(member, "name");
 
                 join_urls(json_object_get(member, "peerURLs"), &peers);
                 join_urls(json_object_get(member, "clientURLs"), &clients);
@@ -68,7 +69,7 @@ static void print_table(const StoreGroup *group, json_t *members, const char *le
                 (void)table_add(&table, headings[i]);
         json_array_foreach (members, i, member) {
                 _cleanup_buffer_ Buffer peers = BUFFER_INIT, clients = BUFFER_INIT;
-                const char *id = cli_text(member, "id"), *name = cli_text(member, "name");
+                const char *id = json_text(member, "id"), *name = json_text(member, "name");
 
                 join_urls(json_object_get(member, "peerURLs"), &peers);
                 join_urls(json_object_get(member, "clientURLs"), &clients);
@@ -100,9 +101,9 @@ static int run_list(StoreGroup *group, const StoreArguments *arguments) {
         else if (code == 0 && !group->old && group->output == STORE_OUTPUT_JSON)
                 printf("%s%s", text.body, str_ends_with(text.body, "\n") ? "" : "\n");
         else if (code == 0 && group->old)
-                print_old(json_object_get(members, "members"), cli_text(leader, "id"));
+                print_old(json_object_get(members, "members"), json_text(leader, "id"));
         else if (code == 0)
-                print_table(group, json_object_get(members, "members"), cli_text(leader, "id"));
+                print_table(group, json_object_get(members, "members"), json_text(leader, "id"));
         json_decref(members);
         json_decref(leader);
         return code;
@@ -151,7 +152,7 @@ static void print_environment(const char *name, const char *id, json_t *members)
 
         printf("\nETCD_NAME=\"%s\"\nETCD_INITIAL_CLUSTER=\"", name);
         json_array_foreach (members, i, member) {
-                const char *its_name = str_equals(cli_text(member, "id"), id) ? name : cli_text(member, "name");
+                const char *its_name = str_equals(json_text(member, "id"), id) ? name : json_text(member, "name");
 
                 json_array_foreach (json_object_get(member, "peerURLs"), k, url) {
                         printf("%s%s=%s", first ? "" : ",", its_name, json_string_value(url) ?: "");
@@ -166,10 +167,10 @@ static int print_added(StoreGroup *group, const char *name, const StoreAnswer *a
         json_t *added = json_loads(added_text->body ?: "", 0, NULL), *members;
         int code;
 
-        printf("Added member named %s with ID %s to cluster\n", name, cli_text(added, "id"));
+        printf("Added member named %s with ID %s to cluster\n", name, json_text(added, "id"));
         code = fetch_members(group, "", &members, &text);
         if (code == 0) {
-                print_environment(name, cli_text(added, "id"), json_object_get(members, "members"));
+                print_environment(name, json_text(added, "id"), json_object_get(members, "members"));
                 json_decref(members);
         }
         json_decref(added);
@@ -210,13 +211,13 @@ static int check_id(StoreGroup *group, const char *id) {
         if (code != 0)
                 return code;
         json_array_foreach (json_object_get(answer, "members"), i, member) {
-                found = found || str_equals(cli_text(member, "id"), id);
-                if (!str_equals(cli_text(member, "name"), id))
+                found = found || str_equals(json_text(member, "id"), id);
+                if (!str_equals(json_text(member, "name"), id))
                         continue;
                 (void)fprintf(
                         stderr,
                         "Found a member named %s; if this is correct, please use its ID, eg:\n\t%s member remove %s\n",
-                        id, group->program, cli_text(member, "id"));
+                        id, group->program, json_text(member, "id"));
                 if (group->old)
                         (void)fprintf(stderr, "For more details, read the documentation at "
                                               "https://github.com/etcd-io/etcd/blob/master/"

@@ -1,5 +1,6 @@
 /* role add, get, list, remove, grant, revoke. */
 #include "base/json-write.h"
+#include "base/json.h"
 #include "cli/request.h"
 #include "cli/store/auth.h"
 #include "cli/store/target.h"
@@ -94,7 +95,7 @@ static void print_role(const StoreGroup *group, const json_t *role) {
         json_t *rights = json_object_get(json_object_get(role, "permissions"), "kv");
 
         (void)group;
-        printf("Role: %s\n", cli_text(role, "role"));
+        printf("Role: %s\n", json_text(role, "role"));
         print_paths("KV Read:", json_object_get(rights, "read"));
         print_paths("KV Write:", json_object_get(rights, "write"));
 }

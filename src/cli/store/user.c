@@ -1,5 +1,6 @@
 /* user add, get, list, remove, grant, revoke, passwd. */
 #include "base/json-write.h"
+#include "base/json.h"
 #include "cli/request.h"
 #include "cli/store/auth.h"
 
@@ -85,14 +86,14 @@ static int run_passwd(StoreGroup *group, const StoreArguments *arguments) {
 
 /* A role of the answer is a name or a role with all its rights: etcd answers with either. */
 static const char *role_name(json_t *role) {
-        return json_is_string(role) ? json_string_value(role) : cli_text(role, "role");
+        return json_is_string(role) ? json_string_value(role) : json_text(role, "role");
 }
 
 static void print_user(const StoreGroup *group, const json_t *user) {
         json_t *role;
         size_t i;
 
-        printf("User: %s\nRoles: ", cli_text(user, "user"));
+        printf("User: %s\nRoles: ", json_text(user, "user"));
         /* etcdctl reads the list twice when its roles are objects, the first time as names that are all empty */
         json_array_foreach (json_object_get(user, "roles"), i, role)
                 printf("%s", group->old && json_is_object(role) ? " " : "");
