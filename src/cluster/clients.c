@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/pem.h"
 #include "cluster/rules/keys.h"
 #include "net/client.h"

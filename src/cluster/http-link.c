@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "cluster/rules/text.h"
+#include "base/json.h"
 
 #define CONNECT_TIMEOUT (3 * USEC_PER_SEC)
 #define ANSWER_TIMEOUT (10 * USEC_PER_SEC) /* a change may have to wait for an election */

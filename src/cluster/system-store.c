@@ -2,9 +2,9 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cluster/http-link.h"
 #include "cluster/rules/paths.h"
-#include "cluster/rules/text.h"
 #include "cluster/system-internal.h"
 #include "storeclient/node-walk.h"
 #include "storeclient/store-link.h"
@@ -191,7 +191,7 @@ static int read_members(const json_t *list, Members *ret, Error *error) {
                 *member = (Member){.id = store_member_id(one), .votes = json_is_false(json_object_get(one, "standby"))};
                 (void)snprintf(member->name, sizeof(member->name), "%s", json_text(one, "name"));
                 (void)snprintf(member->peer_url, sizeof(member->peer_url), "%s",
-                               json_string_value(json_array_get(json_object_get(one, "peerURLs"), 0)) ?: "");
+                               json_item(json_object_get(one, "peerURLs"), 0));
         }
         return 0;
 }

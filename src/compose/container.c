@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "base/json.h"
 #include "compose/support.h"
 
 #define LABEL "com.docker.compose."
@@ -147,12 +148,12 @@ static json_t *convert(Loader *l, Conversion conversion, const json_t *value) {
 
         switch (conversion) {
         case FROM_BYTES:
-                return json_integer(strtoll(text_of(value), NULL, 10));
+                return json_integer(strtoll(json_as_text(value), NULL, 10));
         case TO_NANO_CPUS:
                 return json_integer((json_int_t)((float)json_number_value(value) * 1e9F));
         case TO_NANOSECONDS:
         case TO_SECONDS:
-                (void)value_parse_duration(text_of(value), &time);
+                (void)value_parse_duration(json_as_text(value), &time);
                 if (time > 0 && time < 1000000)
                         loader_fail(l, value, "this time must be at least 1ms");
                 return json_integer(conversion == TO_SECONDS ? time / 1000000000 : time);
@@ -229,7 +230,7 @@ static void add_environment(Loader *l, const json_t *service, json_t *body) {
 
         json_object_foreach (json_object_get(service, "environment"), name, value)
                 add(l, body, "Env",
-                    json_is_null(value) ? json_string(name) : json_sprintf("%s=%s", name, text_of(value)));
+                    json_is_null(value) ? json_string(name) : json_sprintf("%s=%s", name, json_as_text(value)));
         loader_check(l, value_sort(json_object_get(body, "Env")));
 }
 
@@ -246,7 +247,7 @@ static void add_ports(Loader *l, const json_t *service, json_t *body, json_t *ho
                     json_pack("{ssss}", "HostIp", text_at(item, "host_ip"), "HostPort", text_at(item, "published")));
         }
         json_array_foreach (json_object_get(service, "expose"), i, item) {
-                Slice rest = slice_from(text_of(item)), range;
+                Slice rest = slice_from(json_as_text(item)), range;
                 uint64_t first, last;
 
                 (void)slice_split(&rest, '/', &range);
@@ -268,7 +269,7 @@ static void add_mount(Loader *l, const json_t *mount, json_t *host) {
         const char *type = text_at(mount, "type"), *source = text_at(mount, "source"),
                    *target = text_at(mount, "target");
         const json_t *options = json_object_get(mount, type);
-        const char *recursive = text_at(options, "recursive"), *selinux = text_of(model_at(mount, "bind.selinux"));
+        const char *recursive = text_at(options, "recursive"), *selinux = json_as_text(model_at(mount, "bind.selinux"));
         const bool creates = !json_is_false(json_object_get(options, "create_host_path")),
                    bind = str_equals(type, "bind");
         const bool simple =
@@ -310,9 +311,9 @@ static const char *container_of_reference(Loader *l, const char *reference) {
 
         if (container && !service)
                 return container;
-        return text_of(model_printf(l, NULL, "%s.%.*s.1%s", l->project->name,
-                                    container ? (int)strlen(service) : (int)length, container ? service : name,
-                                    name + length));
+        return json_as_text(model_printf(l, NULL, "%s.%.*s.1%s", l->project->name,
+                                         container ? (int)strlen(service) : (int)length, container ? service : name,
+                                         name + length));
 }
 
 static void add_sharing(Loader *l, const json_t *service, json_t *host) {
@@ -329,11 +330,11 @@ static void add_sharing(Loader *l, const json_t *service, json_t *host) {
                         set(l, host, modes[i][1], json_string(mode));
         }
         json_array_foreach (json_object_get(service, "volumes_from"), i, item)
-                add(l, host, "VolumesFrom", json_string(container_of_reference(l, text_of(item))));
+                add(l, host, "VolumesFrom", json_string(container_of_reference(l, json_as_text(item))));
         json_array_foreach (json_object_get(service, "external_links"), i, item)
                 add(l, host, "Links",
-                    json_sprintf("%s%s%s", text_of(item), strchr(text_of(item), ':') ? "" : ":",
-                                 strchr(text_of(item), ':') ? "" : text_of(item)));
+                    json_sprintf("%s%s%s", json_as_text(item), strchr(json_as_text(item), ':') ? "" : ":",
+                                 strchr(json_as_text(item), ':') ? "" : json_as_text(item)));
 }
 
 static json_t *make_endpoint(Loader *l, const char *name, const json_t *service, const json_t *settings,
@@ -346,7 +347,7 @@ static json_t *make_endpoint(Loader *l, const char *name, const json_t *service,
         if (json_object_get(service, "container_name"))
                 set(l, names, text_at(service, "container_name"), json_true());
         json_array_foreach (json_object_get(settings, "aliases"), i, item)
-                set(l, names, text_of(item), json_true());
+                set(l, names, json_as_text(item), json_true());
         json_object_foreach (json_object_get(l->project->link_aliases, name), alias, item)
                 set(l, names, alias, json_true());
         json_object_foreach (names, alias, item)
@@ -371,7 +372,7 @@ static void add_networks(Loader *l, const char *name, const json_t *service, jso
         endpoints = member(l, member(l, body, "NetworkingConfig", json_object), "EndpointsConfig", json_object);
         json_object_foreach (used, key, settings) {
                 const char *network = text_at(json_object_get(declared, key), "name");
-                const json_int_t priority = json_integer_value(json_object_get(settings, "priority"));
+                const json_int_t priority = json_int(settings, "priority");
                 json_t *endpoint =
                         make_endpoint(l, name, service, settings, member(l, endpoints, network, json_object));
 
@@ -411,8 +412,8 @@ static void add_security(Loader *l, const json_t *service, json_t *host) {
         size_t i;
 
         json_array_foreach (json_object_get(service, "security_opt"), i, option) {
-                const char *text = text_of(option), *value = text + strcspn(text, "=:");
-                const char *kind = text_of(model_text(l, option, (Slice){text, (size_t)(value - text)}));
+                const char *text = json_as_text(option), *value = text + strcspn(text, "=:");
+                const char *kind = json_as_text(model_text(l, option, (Slice){text, (size_t)(value - text)}));
 
                 value += *value != '\0';
                 if (str_equals(text, "systempaths=unconfined")) {
@@ -474,22 +475,22 @@ static void add_lists(Loader *l, const json_t *service, json_t *host) {
                 translate_list(l, of_rate, model_at(service, rates[i][0]), host, rates[i][1]);
         translate_list(l, of_device, json_object_get(service, "devices"), host, "Devices");
         json_array_foreach (json_object_get(service, "extra_hosts"), i, item) {
-                const char *text = text_of(item), *equals = strchr(text, '=');
+                const char *text = json_as_text(item), *equals = strchr(text, '=');
 
                 add(l, host, "ExtraHosts", json_sprintf("%.*s:%s", (int)(equals - text), text, equals + 1));
         }
         json_array_foreach (json_object_get(service, "tmpfs"), i, item) {
-                Slice options = slice_from(text_of(item)), path;
+                Slice options = slice_from(json_as_text(item)), path;
 
                 (void)slice_split(&options, ':', &path);
-                set(l, member(l, host, "Tmpfs", json_object), text_of(model_text(l, item, path)),
+                set(l, member(l, host, "Tmpfs", json_object), json_as_text(model_text(l, item, path)),
                     json_string(options.data ?: ""));
         }
         json_object_foreach (limits, key, item)
                 model_append(l, names, model_text(l, item, slice_from(key)));
         loader_check(l, value_sort(names));
         json_array_foreach (names, i, item) {
-                const json_t *limit = json_object_get(limits, text_of(item));
+                const json_t *limit = json_object_get(limits, json_as_text(item));
 
                 add(l, host, "Ulimits",
                     json_pack("{sOsIsI}", "Name", item, "Soft", json_integer_value(model_at(limit, "soft") ?: limit),

@@ -2,20 +2,21 @@
 #include <ctype.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "base/utf16.h"
 #include "compose/loader.h"
 
 json_t *file_load(Loader *l, const json_t *path, bool optional, Buffer *content) {
         _cleanup_buffer_ Buffer file = BUFFER_INIT_LIMIT(COMPOSE_FILE_MAX);
-        const char *name = text_after(text_of(path), l->request ? l->request->directory : l->directory);
+        const char *name = text_after(json_as_text(path), l->request ? l->request->directory : l->directory);
         StringList *files = &l->project->places->files;
         Error why = ERROR_NONE;
         int r;
 
         if (l->r < 0)
                 return NULL;
-        name = name && name[0] == '/' ? name + 1 : text_of(path);
-        r = l->disk->read(l->disk->userdata, text_of(path), &file);
+        name = name && name[0] == '/' ? name + 1 : json_as_text(path);
+        r = l->disk->read(l->disk->userdata, json_as_text(path), &file);
         if (optional && (r == -ENOENT || r == -EISDIR || r == -ENOTDIR))
                 return NULL;
         if (r == -EMSGSIZE || buffer_failed(&file) == -EMSGSIZE)

@@ -2,6 +2,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 
+#include "base/json.h"
 #include "compose/loader.h"
 #include "containers/dockerfile/path.h"
 
@@ -23,7 +24,7 @@ static bool is_drive(const char *text) {
 }
 
 json_t *form_path(Loader *l, json_t *value) {
-        const char *path = text_of(value), *home = text_at(l->variables, "HOME");
+        const char *path = json_as_text(value), *home = text_at(l->variables, "HOME");
         const bool in_home = path[0] == '~';
         _cleanup_free_ char *whole = NULL;
 
@@ -42,7 +43,7 @@ json_t *form_path(Loader *l, json_t *value) {
 }
 
 json_t *form_context(Loader *l, json_t *value) {
-        const char *text = text_of(value);
+        const char *text = json_as_text(value);
 
         if (strstr(text, "://") || text_after(text, "service:") || text_after(text, "github.com/") ||
             text_after(text, "git@"))
@@ -71,16 +72,16 @@ json_t *form_test(Loader *l, json_t *value) {
 }
 
 json_t *form_gpus(Loader *l, json_t *value) {
-        return str_equals(text_of(value), "all") ? list_of(l, wrap(l, "count", value)) : value;
+        return str_equals(json_as_text(value), "all") ? list_of(l, wrap(l, "count", value)) : value;
 }
 
 json_t *form_count(Loader *l, json_t *value) {
-        return strcasecmp(text_of(value), "all") == 0 ? model_printf(l, value, "-1") : value;
+        return strcasecmp(json_as_text(value), "all") == 0 ? model_printf(l, value, "-1") : value;
 }
 
 /* Empty entries are left out, so that a variable may be unset. */
 json_t *form_dns(Loader *l, json_t *value) {
-        return json_is_string(value) && !text_of(value)[0] ? model_new(l, value, json_array()) : value;
+        return json_is_string(value) && !json_as_text(value)[0] ? model_new(l, value, json_array()) : value;
 }
 
 /* The model has a list of ID or ID=PATH. */
@@ -89,7 +90,8 @@ json_t *form_ssh(Loader *l, json_t *value) {
         const char *id;
 
         json_object_foreach (value, id, path)
-                model_append(l, list, model_printf(l, path, "%s%s%s", id, text_of(path)[0] ? "=" : "", text_of(path)));
+                model_append(l, list,
+                             model_printf(l, path, "%s%s%s", id, json_as_text(path)[0] ? "=" : "", json_as_text(path)));
         return list;
 }
 
@@ -98,9 +100,9 @@ json_t *form_names(Loader *l, json_t *value) {
         size_t i;
 
         json_array_foreach (value, i, item) {
-                if (!text_of(item)[0] || json_object_get(names, text_of(item)))
+                if (!json_as_text(item)[0] || json_object_get(names, json_as_text(item)))
                         return loader_fail(l, item, "this list must have names, and each of them once");
-                model_put(l, names, text_of(item), model_null(l, item));
+                model_put(l, names, json_as_text(item), model_null(l, item));
         }
         return names;
 }
@@ -120,7 +122,7 @@ json_t *form_depends_on(Loader *l, json_t *value) {
 }
 
 json_t *form_device(Loader *l, json_t *value) {
-        Slice rest = slice_from(text_of(value)), source, target = {0}, permissions = slice_from("rwm");
+        Slice rest = slice_from(json_as_text(value)), source, target = {0}, permissions = slice_from("rwm");
         json_t *device;
 
         if (!json_is_string(value))
@@ -156,10 +158,10 @@ json_t *form_hosts(Loader *l, json_t *value) {
                 json_t *addresses = json_is_array(item) ? item : list_of(l, item);
 
                 json_array_foreach (addresses, i, one)
-                        add_host(l, list, one, slice_from(host), slice_from(text_of(one)));
+                        add_host(l, list, one, slice_from(host), slice_from(json_as_text(one)));
         }
         json_array_foreach (value, i, item) {
-                Slice rest = slice_from(text_of(item)), name, address;
+                Slice rest = slice_from(json_as_text(item)), name, address;
 
                 (void)slice_split(&rest, strchr(rest.data, '=') ? '=' : ':', &name);
                 if (!rest.data)
@@ -178,7 +180,7 @@ json_t *form_resource(Loader *l, json_t *value) {
                 return value;
         if (json_object_size(external) > (name != NULL))
                 return loader_fail(l, external, "external must be true or false");
-        if (name && json_object_get(value, "name") && !str_equals(text_at(value, "name"), text_of(name)))
+        if (name && json_object_get(value, "name") && !str_equals(text_at(value, "name"), json_as_text(name)))
                 return loader_fail(l, name, "name and external.name differ: write only name, and \"external: true\"");
         if (name)
                 model_put(l, value, "name", name);
@@ -195,7 +197,7 @@ static Slice cut_last(Slice *text) {
 }
 
 json_t *form_port(Loader *l, json_t *value) {
-        Slice address = slice_from(text_of(value)), protocol = cut_last(&address), published = cut_last(&address),
+        Slice address = slice_from(json_as_text(value)), protocol = cut_last(&address), published = cut_last(&address),
               target;
         uint64_t first, last, host_first = 0, host_last = 0;
         json_t *ports, *targets, *item;
@@ -227,7 +229,7 @@ json_t *form_port(Loader *l, json_t *value) {
         loader_check(l, value_sort(targets));
         ports = model_new(l, value, json_array());
         json_array_foreach (targets, i, item) {
-                const uint64_t host = host_first + strtoull(text_of(item), NULL, 10) - first;
+                const uint64_t host = host_first + strtoull(json_as_text(item), NULL, 10) - first;
                 json_t *port = put_text(l, wrap(l, "target", item), "protocol", slice_from(lower));
 
                 if (first == last && host_first != host_last)
@@ -245,7 +247,7 @@ static void take_volume_options(Loader *l, json_t *volume, Slice options) {
 
         while (l->r == 0 && options.data && slice_split(&options, ',', &option)) {
                 json_t *node = model_text(l, volume, option);
-                const char *word = text_of(node);
+                const char *word = json_as_text(node);
 
                 if (is_one_of(word, "ro rw"))
                         put_text(l, volume, "read_only", slice_from(word[1] == 'o' ? "true" : "false"));
@@ -263,7 +265,7 @@ static void take_volume_options(Loader *l, json_t *volume, Slice options) {
 
 static json_t *split_volume(Loader *l, const json_t *value) {
         json_t *volume = model_new(l, value, json_object());
-        const char *text = text_of(value), *at = text;
+        const char *text = json_as_text(value), *at = text;
         Slice parts[3] = {0};
         size_t n = 0;
         bool bind;
@@ -294,25 +296,25 @@ json_t *form_volume(Loader *l, json_t *value) {
         json_t *volume = json_is_string(value) ? split_volume(l, value) : value;
         json_t *source = json_object_get(volume, "source"), *target = json_object_get(volume, "target");
 
-        if (text_of(target)[0] == '/') {
-                _cleanup_free_ char *clean = path_resolve("/", text_of(target));
+        if (json_as_text(target)[0] == '/') {
+                _cleanup_free_ char *clean = path_resolve("/", json_as_text(target));
 
                 loader_check(l, clean ? 0 : -ENOMEM);
                 model_put(l, volume, "target", model_text(l, target, slice_from(clean ?: "")));
         }
         if (!str_equals(text_at(volume, "type"), "bind"))
                 return volume;
-        if (!text_of(source)[0])
+        if (!json_as_text(source)[0])
                 return loader_fail(l, volume, "a volume of type bind needs a source");
         return model_put(l, volume, "source", form_path(l, source));
 }
 
 void identify_text(const json_t *item, Buffer *identity) {
-        (void)buffer_append_string(identity, text_of(item));
+        (void)buffer_append_string(identity, json_as_text(item));
 }
 
 void identify_name(const json_t *item, Buffer *identity) {
-        (void)buffer_append(identity, text_of(item), strcspn(text_of(item), "="));
+        (void)buffer_append(identity, json_as_text(item), strcspn(json_as_text(item), "="));
 }
 
 void identify_path(const json_t *item, Buffer *identity) {
@@ -328,7 +330,8 @@ void identify_port(const json_t *item, Buffer *identity) {
 void identify_target(const json_t *item, Buffer *identity) {
         const json_t *target = json_object_get(item, "target");
 
-        (void)buffer_printf(identity, "%s%s", target ? "" : "/", text_of(target ?: json_object_get(item, "source")));
+        (void)buffer_printf(identity, "%s%s", target ? "" : "/",
+                            json_as_text(target ?: json_object_get(item, "source")));
 }
 
 void identify_secret(const json_t *item, Buffer *identity) {

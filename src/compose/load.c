@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <ctype.h>
 
+#include "base/json.h"
 #include "compose/loader.h"
 #include "containers/dockerfile/path.h"
 
@@ -26,7 +27,7 @@ static json_t *path_in(Loader *l, const json_t *from, const char *directory, con
 }
 
 static const char *directory_of(Loader *l, const json_t *path) {
-        return text_of(path_in(l, path, text_of(path), ".."));
+        return json_as_text(path_in(l, path, json_as_text(path), ".."));
 }
 
 /* Copies the containers. Scalars never change, and are shared. */
@@ -67,7 +68,7 @@ static json_t *convert_document(Loader *l, const Source *source, size_t number, 
 
 /* A file that services extend: {"services": …, "resets": …}. `files` keeps it for the next service. */
 static json_t *load_extended(Loader *l, const json_t *path, json_t *files) {
-        json_t *file = json_object_get(files, text_of(path)), *resets = NULL, *services = NULL;
+        json_t *file = json_object_get(files, json_as_text(path)), *resets = NULL, *services = NULL;
         Source source = {0};
 
         if (file)
@@ -95,7 +96,7 @@ static json_t *load_extended(Loader *l, const json_t *path, json_t *files) {
                 model_put(l, file, "services", services);
         if (resets)
                 model_put(l, file, "resets", resets);
-        model_put(l, files, text_of(path), file);
+        model_put(l, files, json_as_text(path), file);
         return file;
 }
 
@@ -123,13 +124,13 @@ static json_t *extend(Loader *l, json_t *services, const json_t *resets, const c
                 others = json_object_get(file, "services");
                 other_resets = json_object_get(file, "resets");
         }
-        base = json_object_get(others, text_of(target));
+        base = json_object_get(others, json_as_text(target));
         if (!base)
                 return loader_fail(l, target, "there is no service \"%s\" to extend in %s",
                                    model_shown(l->project, target), path ? "that file" : "this file");
         if (!json_object_get(json_object_get(base, "extends"), "busy"))
-                (void)shape_expand(l, &schema_service, text_of(target), base);
-        base = copy(l, extend(l, others, other_resets, text_of(target), files));
+                (void)shape_expand(l, &schema_service, json_as_text(target), base);
+        base = copy(l, extend(l, others, other_resets, json_as_text(target), files));
         l->directory = directory;
         l->nesting--;
 
@@ -166,10 +167,10 @@ static json_t *load_included(Loader *l, const json_t *include, const Chain *chai
         const char *directory = l->directory, *own = text_at(include, "project_directory");
         json_t *variables = l->variables, *model;
 
-        if (text_of(first)[0] != '/')
+        if (json_as_text(first)[0] != '/')
                 return loader_fail(l, first ?: include, "include needs the path of a local file");
         for (const Chain *link = chain; link; link = link->outer)
-                if (str_equals(link->path, text_of(first)))
+                if (str_equals(link->path, json_as_text(first)))
                         return loader_fail(l, first, "this file includes itself, directly or through others");
         if (!descend(l, first))
                 return NULL;
@@ -242,7 +243,7 @@ static void set_name(Loader *l, const Source *sources, size_t n) {
                         json_t *resets;
 
                         if (entry && entry->value->text.length > 0)
-                                text = text_of(where = document_convert(l, sources[i].start, entry, &resets));
+                                text = json_as_text(where = document_convert(l, sources[i].start, entry, &resets));
                 }
         name = l->project->name = calloc(strlen(text) + 1, 1);
         if (!name) {
@@ -277,7 +278,7 @@ static json_t *load_model(Loader *l, const json_t *paths, const Chain *outer) {
         if (!outer && l->r == 0)
                 set_name(l, sources, n);
         for (size_t i = 0; i < n; i++) {
-                const Chain chain = {text_of(json_array_get(paths, i)), outer};
+                const Chain chain = {json_as_text(json_array_get(paths, i)), outer};
 
                 for (size_t k = 0; l->r == 0 && k < sources[i].tree.root->length; k++)
                         model = merge_document(l, model, &sources[i], k, &chain);
@@ -292,7 +293,7 @@ static json_t *load_model(Loader *l, const json_t *paths, const Chain *outer) {
 /* ---- finding the files ---- */
 
 static json_t *add_path(Loader *l, json_t *paths, Slice name) {
-        const char *text = text_of(model_new(l, NULL, json_stringn_nocheck(name.data, name.length)));
+        const char *text = json_as_text(model_new(l, NULL, json_stringn_nocheck(name.data, name.length)));
 
         return model_append(l, paths,
                             path_in(l, NULL, l->request->directory, str_equals(text, "-") ? "/dev/stdin" : text));
@@ -322,7 +323,7 @@ static bool add_first(Loader *l, json_t *paths, const char *directory, const cha
                 _cleanup_buffer_ Buffer content = BUFFER_INIT_LIMIT(COMPOSE_FILE_MAX);
                 json_t *path = path_in(l, NULL, directory, names[i]);
 
-                if (!path || l->disk->read(l->disk->userdata, text_of(path), &content) == -ENOENT)
+                if (!path || l->disk->read(l->disk->userdata, json_as_text(path), &content) == -ENOENT)
                         continue;
                 if (found)
                         loader_warn(l,
@@ -347,7 +348,7 @@ static void search_files(Loader *l, json_t *paths) {
                                     "there is no compose.yaml or docker-compose.yml in %s or above it: name the file "
                                     "with -f",
                                     l->request->directory);
-                directory = text_of(path_in(l, NULL, directory, ".."));
+                directory = json_as_text(path_in(l, NULL, directory, ".."));
         }
         (void)add_first(l, paths, directory, overrides);
 }
@@ -358,7 +359,7 @@ static void enter_directory(Loader *l, const json_t *paths, const json_t *env_fi
 
         l->directory = l->request->directory;
         for (size_t i = json_array_size(paths); i-- > 0;)
-                if (!str_equals(text_of(json_array_get(paths, i)), "/dev/stdin"))
+                if (!str_equals(json_as_text(json_array_get(paths, i)), "/dev/stdin"))
                         l->directory = directory_of(l, json_array_get(paths, i));
         if (json_array_size(env_files) > 0 ? !before : with_default && !(before && str_equals(before, l->directory)))
                 add_variables(l, env_files, NULL);

@@ -1,5 +1,6 @@
 /* The table that owns the nodes of a project and knows where each was written, and the messages that name these places. */
 #include "base/encode.h"
+#include "base/json.h"
 #include "compose/loader.h"
 
 static Place *find_place(const ComposeProject *project, const json_t *node) {
@@ -94,7 +95,7 @@ bool compose_bind_is_in_home(const ComposeProject *project, const json_t *volume
 const char *model_shown(const ComposeProject *project, const json_t *node) {
         const Place *place = find_place(project, node);
 
-        return place && place->substituted ? "${...}" : text_of(node);
+        return place && place->substituted ? "${...}" : json_as_text(node);
 }
 
 void loader_check(Loader *l, int r) {
@@ -179,7 +180,7 @@ json_t *model_null(Loader *l, const json_t *from) {
 }
 
 bool model_is_null(Loader *l, const json_t *node) {
-        return !node || (json_is_string(node) && !text_of(node)[0] && model_place(l, node)->type == SCALAR_NULL);
+        return !node || (json_is_string(node) && !json_as_text(node)[0] && model_place(l, node)->type == SCALAR_NULL);
 }
 
 json_t *model_put(Loader *l, json_t *object, const char *key, json_t *value) {

@@ -1,4 +1,5 @@
 /* What Compose adds to the merged files, and what it checks across services: profiles, names, references and cycles. */
+#include "base/json.h"
 #include "compose/loader.h"
 
 static const char *const resource_kinds[] = {"networks", "volumes", "secrets", "configs", "models"};
@@ -98,14 +99,14 @@ static bool is_enabled(Loader *l, const json_t *service) {
         size_t i;
 
         json_array_foreach (profiles, i, profile)
-                if (has_profile(l, text_of(profile)))
+                if (has_profile(l, json_as_text(profile)))
                         return true;
         return !profiles || has_profile(l, "*");
 }
 
 /* The name of the other service ends at a colon. */
 static void imply_dependency(Loader *l, json_t *service, const json_t *from, const char *reference, bool restart) {
-        const char *name = text_of(model_text(l, from, (Slice){reference, strcspn(reference, ":")}));
+        const char *name = json_as_text(model_text(l, from, (Slice){reference, strcspn(reference, ":")}));
         json_t *needs = model_member(l, service, "depends_on"), *need;
 
         if (json_object_get(needs, name))
@@ -123,30 +124,31 @@ static void imply_dependencies(Loader *l, const char *name, json_t *service) {
         size_t i;
 
         json_array_foreach (json_object_get(service, "links"), i, item) {
-                const char *link = text_of(item), *colon = strchr(link, ':');
+                const char *link = json_as_text(item), *colon = strchr(link, ':');
 
                 imply_dependency(l, service, item, link, true);
                 if (colon)
-                        model_put(l,
-                                  model_member(l, project->link_aliases,
-                                               text_of(model_text(l, item, (Slice){link, (size_t)(colon - link)}))),
-                                  colon + 1, item);
+                        model_put(
+                                l,
+                                model_member(l, project->link_aliases,
+                                             json_as_text(model_text(l, item, (Slice){link, (size_t)(colon - link)}))),
+                                colon + 1, item);
         }
         for (i = 0; i < ARRAY_SIZE(namespaces); i++) {
                 item = json_object_get(service, namespaces[i]);
-                if (text_after(text_of(item), "service:"))
-                        imply_dependency(l, service, item, text_after(text_of(item), "service:"), true);
+                if (text_after(json_as_text(item), "service:"))
+                        imply_dependency(l, service, item, text_after(json_as_text(item), "service:"), true);
         }
         json_array_foreach (json_object_get(service, "volumes_from"), i, item)
-                if (!text_after(text_of(item), "container:"))
-                        imply_dependency(l, service, item, text_of(item), false);
+                if (!text_after(json_as_text(item), "container:"))
+                        imply_dependency(l, service, item, json_as_text(item), false);
 
         item = json_object_get(service, "container_name");
-        if (item && json_object_get(project->container_names, text_of(item)))
+        if (item && json_object_get(project->container_names, json_as_text(item)))
                 loader_fail(l, item, "the service %s has the same container_name",
-                            text_at(project->container_names, text_of(item)));
+                            text_at(project->container_names, json_as_text(item)));
         if (item)
-                model_put(l, project->container_names, text_of(item), model_text(l, item, slice_from(name)));
+                model_put(l, project->container_names, json_as_text(item), model_text(l, item, slice_from(name)));
 }
 
 /* Gives the variables without a value that of the shell or of .env. */
@@ -221,7 +223,7 @@ static void complete_service(Loader *l, json_t *model, const char *name, json_t 
                 (void)model_member(l, model_member(l, model_member(l, model, "networks"), "default"), "ipam");
         if (!text_at(service, "network_mode")[0])
                 (void)json_object_del(service, "network_mode");
-        if (str_equals(text_of(policy), "if_not_present"))
+        if (str_equals(json_as_text(policy), "if_not_present"))
                 model_put(l, service, "pull_policy", model_printf(l, policy, "missing"));
         if (json_object_get(service, "pull_refresh_after"))
                 loader_warn(l, json_object_get(service, "pull_refresh_after"), "pull_refresh_after has no effect");
@@ -279,7 +281,7 @@ static void check_references(Loader *l, const json_t *model, json_t *used, const
                         use(l, model, used, mappings[k], key, model_of_key(l->project, mapping, key));
         }
         json_object_foreach (model_at(service, "build.additional_contexts"), key, item) {
-                const char *other = text_after(text_of(item), "service:");
+                const char *other = text_after(json_as_text(item), "service:");
 
                 if (other && !json_object_get(json_object_get(json_object_get(model, "services"), other), "build"))
                         loader_fail(l, item, "this context must name a service that has the key \"build\"");
@@ -295,8 +297,9 @@ static void check_mounts(Loader *l, const json_t *service) {
                 json_array_foreach (json_object_get(service, lists[k]), i, item) {
                         const char *target =
                                 k > 0 ? text_at(item, "target")
-                                      : text_of(model_text(l, item,
-                                                           (Slice){text_of(item), strcspn(text_of(item), ":")}));
+                                      : json_as_text(model_text(
+                                                l, item,
+                                                (Slice){json_as_text(item), strcspn(json_as_text(item), ":")}));
 
                         if (json_object_get(targets, target))
                                 loader_fail(l, item, "line %u mounts something at the same target",
@@ -339,10 +342,10 @@ static void check_service(Loader *l, const char *name, const json_t *service) {
                 loader_fail(l, platforms, "platforms must include the platform of the service");
         if (model_at(service, "network_mode") && model_at(service, "networks"))
                 loader_fail(l, model_at(service, "network_mode"), "network_mode and networks exclude each other");
-        if (test && !is_one_of(text_of(test), "CMD CMD-SHELL NONE"))
+        if (test && !is_one_of(json_as_text(test), "CMD CMD-SHELL NONE"))
                 loader_fail(l, test, "a test that is a list must begin with CMD, CMD-SHELL or NONE");
-        if (policy && !is_one_of(text_of(policy), "always never build missing refresh daily weekly") &&
-            value_parse_duration(text_after(text_of(policy), "every_") ?: "", &(int64_t){0}) < 0)
+        if (policy && !is_one_of(json_as_text(policy), "always never build missing refresh daily weekly") &&
+            value_parse_duration(text_after(json_as_text(policy), "every_") ?: "", &(int64_t){0}) < 0)
                 loader_fail(l, policy,
                             "pull_policy must be always, never, build, missing, daily, weekly, or like every_12h");
         if (json_integer_value(score) < -1000 || json_integer_value(score) > 1000)
@@ -396,7 +399,7 @@ static void check_dependencies(Loader *l, json_t *services, const json_t *disabl
                         if (!json_object_get(disabled, name))
                                 loader_fail(l, need, "%s depends on \"%s\", which is not a service", top->name,
                                             model_place(l, need)->substituted ? "${...}" : name);
-                        else if (json_is_true(json_object_get(need, "required")))
+                        else if (json_flag(need, "required"))
                                 loader_fail(l, need, "%s depends on %s, whose profile is not active: add --profile",
                                             top->name, name);
                 } else if (json_is_false(json_object_get(finished, name))) {

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <ctype.h>
 
+#include "base/json.h"
 #include "base/suggest.h"
 #include "compose/loader.h"
 
@@ -143,7 +144,7 @@ static json_t *expand_pairs(Loader *l, const Field *field, const char *name, jso
                 model_place(l, pairs)->listed = true;
         }
         json_array_foreach (written, i, item) {
-                Slice value = slice_from(text_of(item)), variable;
+                Slice value = slice_from(json_as_text(item)), variable;
 
                 (void)slice_split(&value, '=', &variable);
                 if (!json_is_string(item) || model_place(l, item)->type != SCALAR_STRING)
@@ -153,7 +154,7 @@ static json_t *expand_pairs(Loader *l, const Field *field, const char *name, jso
                     isspace((unsigned char)variable.data[variable.length - 1]))
                         return loader_fail(l, item, "the name of this variable ends in a blank");
                 model_place(l, item)->plain = false;
-                model_put(l, pairs, text_of(model_text(l, item, variable)),
+                model_put(l, pairs, json_as_text(model_text(l, item, variable)),
                           value.data ? model_text(l, item, value) : model_null(l, item));
         }
         json_object_foreach (pairs, key, item) {
@@ -272,9 +273,9 @@ static bool is_left_out(const Field *field, const json_t *value) {
         case JSON_ARRAY:
                 return json_array_size(value) == 0;
         case JSON_STRING:
-                return str_equals(text_of(value), field->kind == FIELD_BYTES      ? "0"
-                                                  : field->kind == FIELD_DURATION ? "0s"
-                                                                                  : "");
+                return str_equals(json_as_text(value), field->kind == FIELD_BYTES      ? "0"
+                                                       : field->kind == FIELD_DURATION ? "0s"
+                                                                                       : "");
         default:
                 return !json_is_true(value) && json_number_value(value) == 0;
         }
@@ -334,10 +335,10 @@ static json_t *finish_list(Loader *l, const Field *field, const char *name, json
         size_t i;
 
         json_array_foreach (list, i, item) {
-                if (json_object_get(seen, text_of(item)))
+                if (json_object_get(seen, json_as_text(item)))
                         return loader_fail(l, item, "%s has this item twice", name);
                 if (seen)
-                        model_put(l, seen, text_of(item), item);
+                        model_put(l, seen, json_as_text(item), item);
                 (void)json_array_set(list, i,
                                      shape_finish(l, field->kind == FIELD_ANY ? &any : field->below, name, item));
         }
@@ -352,9 +353,9 @@ static json_t *finish_any(Loader *l, json_t *value) {
         case SCALAR_BOOL:
                 return json_boolean(value_is_true(value));
         case SCALAR_INT:
-                return model_new(l, value, json_integer(strtoll(text_of(value), NULL, 10)));
+                return model_new(l, value, json_integer(strtoll(json_as_text(value), NULL, 10)));
         case SCALAR_FLOAT:
-                return model_new(l, value, json_real(strtod(text_of(value), NULL)));
+                return model_new(l, value, json_real(strtod(json_as_text(value), NULL)));
         default:
                 return value;
         }

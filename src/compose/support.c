@@ -5,6 +5,8 @@
 #include <fnmatch.h>
 #include <limits.h>
 
+#include "base/json.h"
+
 #define SWARM "it is for Swarm"
 #define WINDOWS "it is for Windows"
 #define HOOK "Faering runs no hooks: use the entrypoint, or a service that others depend on"
@@ -105,7 +107,7 @@ static void apply(Loader *l, const json_t *object, const Limitation *rows) {
                 const json_t *value = model_at(object, row->path);
                 const json_t *where = json_is_boolean(value) ? model_of_key(l->project, object, row->path) : value;
 
-                if (!value || (row->allowed && is_one_of(text_of(value), row->allowed)))
+                if (!value || (row->allowed && is_one_of(json_as_text(value), row->allowed)))
                         continue;
                 if (row->refused)
                         loader_fail(l, where, "%s%s is not supported: %s", row->allowed ? "this " : "", row->path,
@@ -123,11 +125,11 @@ static void require(Loader *l, bool holds, const json_t *where, const char *text
 /* The pattern is a shell's, with extglob. A long value would take long, and is left to the engine. */
 static bool matches(const json_t *value, const char *pattern) {
         return !value || json_string_length(value) > 64 ||
-               fnmatch(pattern, text_of(value), FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+               fnmatch(pattern, json_as_text(value), FNM_EXTMATCH | FNM_CASEFOLD) == 0;
 }
 
 static void check_address(Loader *l, const json_t *value) {
-        require(l, !value || value_is_address(text_of(value)), value, "this is not an IP address");
+        require(l, !value || value_is_address(json_as_text(value)), value, "this is not an IP address");
 }
 
 static void check_ports(Loader *l, const json_t *service) {
@@ -137,11 +139,11 @@ static void check_ports(Loader *l, const json_t *service) {
 
         json_array_foreach (json_object_get(service, "ports"), i, port) {
                 const json_t *published = json_object_get(port, "published");
-                const json_int_t target = json_integer_value(json_object_get(port, "target"));
+                const json_int_t target = json_int(port, "target");
 
                 apply(l, port, of_port);
                 require(l, target > 0 && target <= UINT16_MAX, port, "the target must be a port from 1 to 65535");
-                require(l, !published || value_parse_ports(slice_from(text_of(published)), &first, &last) >= 0,
+                require(l, !published || value_parse_ports(slice_from(json_as_text(published)), &first, &last) >= 0,
                         published, "published must be a port or a range of ports, up to 65535");
         }
         if (model_at(service, "ports") && is_one_of(text_at(service, "network_mode"), "host none"))
@@ -167,7 +169,7 @@ static void check_mounts(Loader *l, const json_t *service) {
                         "the source is a path of Windows: write it relative to the project");
                 require(l, !str_equals(type, "tmpfs") || !source[0], mount, "a tmpfs has no source");
                 require(l,
-                        !str_equals(text_of(model_at(mount, "bind.recursive")), "readonly") ||
+                        !str_equals(json_as_text(model_at(mount, "bind.recursive")), "readonly") ||
                                 model_at(mount, "read_only"),
                         mount, "\"recursive: readonly\" needs read_only");
                 for (size_t k = 0; k < ARRAY_SIZE(types); k++)
@@ -177,7 +179,7 @@ static void check_mounts(Loader *l, const json_t *service) {
                                             "options of a %s have no effect on a %s", types[k], type);
         }
         json_array_foreach (json_object_get(service, "tmpfs"), i, mount)
-                require(l, text_of(mount)[0] == '/', mount, "a tmpfs must be at an absolute path");
+                require(l, json_as_text(mount)[0] == '/', mount, "a tmpfs must be at an absolute path");
         json_array_foreach (json_object_get(service, "devices"), i, mount)
                 require(l, text_at(mount, "source")[0] == '/', mount,
                         "a device must be an absolute path: CDI names are not supported");
@@ -216,7 +218,7 @@ static void check_networking(Loader *l, const json_t *service) {
         json_array_foreach (json_object_get(service, "dns"), i, item)
                 check_address(l, item);
         json_array_foreach (json_object_get(service, "extra_hosts"), i, item) {
-                const char *address = strchr(text_of(item), '=') + 1;
+                const char *address = strchr(json_as_text(item), '=') + 1;
 
                 require(l, str_equals(address, "host-gateway") || value_is_address(address), item,
                         "an extra host needs an IP address, or host-gateway");
@@ -228,8 +230,8 @@ static void check_networking(Loader *l, const json_t *service) {
                 check_address(l, json_object_get(item, "ipv4_address"));
                 check_address(l, json_object_get(item, "ipv6_address"));
                 json_array_foreach (json_object_get(item, "link_local_ips"), i, value)
-                        require(l, text_after(text_of(value), "169.254.") && value_is_address(text_of(value)), value,
-                                "a link-local address must begin with 169.254.");
+                        require(l, text_after(json_as_text(value), "169.254.") && value_is_address(json_as_text(value)),
+                                value, "a link-local address must begin with 169.254.");
                 json_object_foreach (json_object_get(item, "driver_opts"), option, value)
                         require(l, !text_after(option, "com.docker.network."), value,
                                 "this option is not supported by Faering's engine");
@@ -240,13 +242,13 @@ const char *support_name_capability(Loader *l, const json_t *written) {
         char upper[32] = "";
         const char *name;
 
-        for (size_t n = 0; text_of(written)[n] && n + 1 < sizeof(upper); n++)
-                upper[n] = (char)toupper((unsigned char)text_of(written)[n]);
+        for (size_t n = 0; json_as_text(written)[n] && n + 1 < sizeof(upper); n++)
+                upper[n] = (char)toupper((unsigned char)json_as_text(written)[n]);
         if (str_equals(upper, "ALL"))
                 return "ALL";
         name = text_after(upper, "CAP_") ?: upper;
         require(l, is_one_of(name, capabilities), written, "this is not a capability of Linux");
-        return text_of(model_printf(l, written, "CAP_%s", name));
+        return json_as_text(model_printf(l, written, "CAP_%s", name));
 }
 
 static void check_names(Loader *l, const json_t *service) {
@@ -279,7 +281,7 @@ static void check_formats(Loader *l, const json_t *service) {
         require(l, !item || (json_integer_value(item) >= 10 && json_integer_value(item) <= 1000), item,
                 "weight must be from 10 to 1000");
         item = json_object_get(service, "working_dir");
-        require(l, !item || text_of(item)[0] == '/', item, "working_dir must be an absolute path");
+        require(l, !item || json_as_text(item)[0] == '/', item, "working_dir must be an absolute path");
         item = json_object_get(service, "hostname");
         require(l, json_string_length(item) <= HOST_NAME_MAX, item, "hostname is longer than 64 bytes");
         for (i = 0; i < ARRAY_SIZE(formats); i++)
@@ -328,7 +330,7 @@ void support_check_limits(Loader *l, const json_t *service, const json_t *host) 
 }
 
 bool support_has_log_driver(Loader *l, const json_t *driver) {
-        if (!driver || is_one_of(text_of(driver), "json-file local journald syslog none"))
+        if (!driver || is_one_of(json_as_text(driver), "json-file local journald syslog none"))
                 return true;
         loader_warn(l, driver,
                     "Faering's engine lacks this logging driver, so the default one is used, without the options");
@@ -354,20 +356,20 @@ bool support_has_network_option(Loader *l, const char *key, const json_t *value)
                 is_one_of(option,
                           "bridge.name container_iface_prefix driver.mtu bridge.enable_icc bridge.enable_ip_masquerade "
                           "host_ipv4 bridge.host_binding_ipv4 enable_ipv6 bridge.default_bridge") ||
-                        (str_equals(option, "bridge.gateway_mode_ipv4") && str_equals(text_of(value), "nat")) ||
-                        (str_equals(option, "bridge.inhibit_ipv4") && str_equals(text_of(value), "false")),
+                        (str_equals(option, "bridge.gateway_mode_ipv4") && str_equals(json_as_text(value), "nat")) ||
+                        (str_equals(option, "bridge.inhibit_ipv4") && str_equals(json_as_text(value), "false")),
                 value, "this option is not supported by Faering's engine");
         return true;
 }
 
 static void check_subnet(Loader *l, const json_t *value) {
-        Slice bits = slice_from(text_of(value)), address;
+        Slice bits = slice_from(json_as_text(value)), address;
 
         (void)slice_split(&bits, '/', &address);
         require(l,
                 !value ||
                         (bits.data && str_parse_u64(bits, strchr(address.data, ':') ? 128 : 32, &(uint64_t){0}) >= 0 &&
-                         value_is_address(text_of(model_text(l, value, address)))),
+                         value_is_address(json_as_text(model_text(l, value, address)))),
                 value, "this must be an address with a prefix length, such as 172.20.0.0/24");
 }
 

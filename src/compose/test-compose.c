@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "compose/loader.h"
 #include "compose/test-disk.h"
 #include "compose/test-requests.h"
@@ -184,7 +185,7 @@ static void test_thousands_of_services_and_variables_are_read(void **state) {
         load(buffer_text(&text), &chain);
         assert_int_equal(json_object_size(model_at(chain.model, "services")), 5001);
         load(repeat(&text, "services:\n a:\n  image: x\n  environment:\n", "   V@: ${U:-@}\n", 20000), &variables);
-        assert_string_equal(text_of(model_at(variables.model, "services.a.environment.V20000")), "20000");
+        assert_string_equal(json_as_text(model_at(variables.model, "services.a.environment.V20000")), "20000");
 }
 
 static void test_other_services_are_named_as_faering_names_them(void **state) {

@@ -5,6 +5,7 @@
 #include <math.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "compose/loader.h"
 
 enum { NUMBER_TEXT = 40, MILLION = 1000000, BILLION = 1000000000 };
@@ -41,7 +42,7 @@ void value_spell(const ConfigNode *scalar, Buffer *to) {
 }
 
 json_t *value_spell_date(Loader *l, json_t *text) {
-        const char *at = text_of(text), *fraction = "";
+        const char *at = json_as_text(text), *fraction = "";
         struct tm time = {0}, checked;
         char day[NUMBER_TEXT], zone[8] = "+0000";
         int digits = 0;
@@ -82,7 +83,7 @@ static bool is_word(const char *text, const char *words) {
 }
 
 bool value_is_true(const json_t *text) {
-        return is_word(text_of(text), "true y yes on");
+        return is_word(json_as_text(text), "true y yes on");
 }
 
 bool value_is_address(const char *text) {
@@ -102,7 +103,7 @@ int value_parse_ports(Slice text, uint64_t *ret_first, uint64_t *ret_last) {
 }
 
 static int compare_strings(const void *a, const void *b) {
-        return strcmp(text_of(*(json_t *const *)a), text_of(*(json_t *const *)b));
+        return strcmp(json_as_text(*(json_t *const *)a), json_as_text(*(json_t *const *)b));
 }
 
 int value_sort(json_t *strings) {
@@ -209,7 +210,7 @@ static json_t *split_command(Loader *l, const char *name, const json_t *text) {
         char quote = 0, group = 0; /* `group` closes a `...` or $(...), which stays in one word */
         bool begun = false;
 
-        for (const char *at = text_of(text); l->r == 0; at++) {
+        for (const char *at = json_as_text(text); l->r == 0; at++) {
                 char c = *at;
 
                 if (c == '\\' && quote != '\'' && at[1]) {
@@ -254,7 +255,7 @@ static json_t *split_command(Loader *l, const char *name, const json_t *text) {
 }
 
 json_t *value_convert(Loader *l, const Field *field, const char *name, json_t *text) {
-        const char *written = text_of(text);
+        const char *written = json_as_text(text);
         char digits[NUMBER_TEXT];
         int64_t whole;
         double number;

@@ -1,6 +1,7 @@
 /* Variables: their replacement in text, and the files that set them. No message shows any part of a value. */
 #include <ctype.h>
 
+#include "base/json.h"
 #include "compose/loader.h"
 
 #define BLANKS " \t\v\f\r"
@@ -128,11 +129,11 @@ static void substitute(Substitution *s, const char *at, const char *end, size_t 
 json_t *variables_substitute(Loader *l, json_t *text, const Lookup *lookup) {
         Substitution s = {l, text, lookup, BUFFER_INIT_LIMIT(COMPOSE_FILE_MAX)};
 
-        if (!strchr(text_of(text), '$'))
+        if (!strchr(json_as_text(text), '$'))
                 return text;
         model_place(l, text)->substituted = true;
         model_place(l, text)->plain = false;
-        substitute(&s, text_of(text), text_of(text) + json_string_length(text), 0);
+        substitute(&s, json_as_text(text), json_as_text(text) + json_string_length(text), 0);
         if (buffer_failed(&s.result) == -EMSGSIZE)
                 loader_fail(l, text, "this value grows to more than %d MiB", COMPOSE_FILE_MAX >> 20);
         loader_check(l, buffer_failed(&s.result));
@@ -235,7 +236,7 @@ static const char *read_statement(Loader *l, const json_t *where, const char *at
                 value = read_value(l, where, &end, &own);
         }
         if (value)
-                model_put(l, into, text_of(model_text(l, where, name)), value);
+                model_put(l, into, json_as_text(model_text(l, where, name)), value);
         return end;
 }
 

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <linux/if_ether.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "containers/image/registry-config.h"
 #include "containers/network/docker-ranges.h"

@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/names.h"
 #include "net/stream.h"
 
@@ -46,15 +47,15 @@ static int write_all(int fd, const char *bytes, size_t length) {
 
 static void take_line(Link *link) {
         json_auto_t *json = json_loadb(buffer_text(&link->line).data, buffer_length(&link->line), 0, NULL);
-        const json_int_t piece = json_integer_value(json_object_get(json, "piece"));
+        const json_int_t piece = json_int(json, "piece");
 
         buffer_clear(&link->line);
         if (piece > 0 && link->to >= 0)
                 link->left = (uint64_t)piece;
-        else if (*cli_text(json, "problem"))
+        else if (*json_text(json, "problem"))
                 (void)error_set(&link->error, 0, "%s: %s", fleet_machine_label(link->machine).text,
-                                cli_text(json, "problem"));
-        else if (cli_flag(json, "done"))
+                                json_text(json, "problem"));
+        else if (json_flag(json, "done"))
                 link->result = json_incref(json);
         else
                 (void)error_set(&link->error, 0, "the answer of %s is not understood",
@@ -114,7 +115,7 @@ static void on_refused(HttpCall *call, int r, const Error *error) {
         const char *message;
 
         fleet_names_apply(answer);
-        message = cli_text(json_object_get(answer, "error"), "message");
+        message = json_text(json_object_get(answer, "error"), "message");
         link->over = true;
         (void)error_set(&link->error, r, "%s",
                         r < 0                           ? error->text

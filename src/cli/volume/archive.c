@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/fleet/drain-data.h"
 #include "cli/volume/archive-link.h"
 #include "cli/volume/volume.h"
@@ -113,11 +114,11 @@ static int export_stored(FleetGroup *group, const json_t *volume, const char *wh
         (void)buffer_append_byte(&facts, '.');
         volume_warn_of_copy(copy, &facts);
         (void)fprintf(stderr, "Exporting %s\n", buffer_string(&facts) ?: "");
-        return download(group, cli_text(volume, "name"), cli_text(copy, "machine"), cli_text(copy, "id"), fd, path);
+        return download(group, json_text(volume, "name"), json_text(copy, "machine"), json_text(copy, "id"), fd, path);
 }
 
 static int export_present(FleetGroup *group, const json_t *volume, int fd, const char *path) {
-        const char *name = cli_text(volume, "name");
+        const char *name = json_text(volume, "name");
         json_auto_t *order =
                 json_pack("{s:s, s:s, s:s, s:b}", "kind", "copy", "name", name, "reason", "export", "only", 1);
         json_auto_t *transfer = NULL;
@@ -127,10 +128,10 @@ static int export_present(FleetGroup *group, const json_t *volume, int fd, const
                 fleet_complain(group, "--from exports an earlier copy; see \"%s copies %s\"", group->program, name);
         if (code != 0)
                 return code;
-        if (*cli_text(transfer, "problem"))
-                fleet_complain(group, "warning: %s", cli_text(transfer, "problem"));
-        code = download(group, name, cli_text(transfer, "to"), cli_text(transfer, "copy"), fd, path);
-        discard(group, cli_text(transfer, "copy"));
+        if (*json_text(transfer, "problem"))
+                fleet_complain(group, "warning: %s", json_text(transfer, "problem"));
+        code = download(group, name, json_text(transfer, "to"), json_text(transfer, "copy"), fd, path);
+        discard(group, json_text(transfer, "copy"));
         return code;
 }
 
@@ -182,23 +183,23 @@ static int open_input(FleetGroup *group, const char *path, int *ret_fd) {
 /* Sets the order's "machine", unless --to has. */
 static int choose_machine(FleetGroup *group, const json_t *volume, json_t *order) {
         json_auto_t *targets = json_array();
-        const char *machine = cli_text(volume, "machine");
+        const char *machine = json_text(volume, "machine");
         int code;
 
-        if (str_equals(cli_text(volume, "state"), "away")) {
+        if (str_equals(json_text(volume, "state"), "away")) {
                 fleet_complain(group,
                                "volume %s is on %s, which is away. Bring that machine back, or give the volume up "
                                "with \"%s abandon\"",
-                               cli_text(volume, "name"), fleet_place_label(volume).text, group->program);
+                               json_text(volume, "name"), fleet_place_label(volume).text, group->program);
                 return CLI_FAILED;
         }
-        if (*cli_text(order, "machine"))
+        if (*json_text(order, "machine"))
                 return 0;
         code = *machine ? 0 : drain_list_targets(group, targets);
         if (code != 0)
                 return code;
         if (!*machine)
-                machine = cli_text(json_array_get(targets, 0), "id");
+                machine = json_text(json_array_get(targets, 0), "id");
         if (*machine)
                 return json_object_set_new(order, "machine", json_string(machine)) < 0 ? CLI_FAILED : 0;
         fleet_complain(group, "all machines are cordoned, off, or workers; name one with --to");
@@ -208,19 +209,19 @@ static int choose_machine(FleetGroup *group, const json_t *volume, json_t *order
 /* Lists the volumes that the archive replaces: this one, and those inside it. Refuses what the rewind would refuse
  * only after the upload. */
 static int list_replaced(FleetGroup *group, const VolumeCommand *command, const char *machine, json_t *names) {
-        const char *name = command->arguments.items[0], *home = cli_text(command->volume, "machine");
+        const char *name = command->arguments.items[0], *home = json_text(command->volume, "machine");
         const json_t *other, *under_way = fleet_transfer_of(command->volume, NULL);
         size_t i;
 
-        if (under_way && !str_equals(cli_text(under_way, "kind"), "copy") &&
-            !str_equals(cli_text(under_way, "kind"), "discard")) {
+        if (under_way && !str_equals(json_text(under_way, "kind"), "copy") &&
+            !str_equals(json_text(under_way, "kind"), "discard")) {
                 fleet_complain(group, "a %s of volume %s is under way. Wait for its end, or run \"%s cancel %s\"",
-                               cli_text(under_way, "kind"), name, group->program, name);
+                               json_text(under_way, "kind"), name, group->program, name);
                 return CLI_FAILED;
         }
         (void)json_array_append_new(names, json_string(name));
         json_array_foreach (json_object_get(command->all, "volumes"), i, other) {
-                const char *its = cli_text(other, "name"), *its_home = cli_text(other, "machine");
+                const char *its = json_text(other, "name"), *its_home = json_text(other, "machine");
 
                 if (str_equals(its, name) || !(str_equals(its_home, machine) || str_equals(its_home, home)))
                         continue;
@@ -232,7 +233,7 @@ static int list_replaced(FleetGroup *group, const VolumeCommand *command, const 
                         (void)json_array_append_new(names, json_string(its));
         }
         if (*home && !str_equals(home, machine) &&
-            (str_equals(cli_text(command->volume, "state"), "ready") ||
+            (str_equals(json_text(command->volume, "state"), "ready") ||
              json_array_size(json_object_get(command->volume, "group")) > json_array_size(names))) {
                 fleet_complain(group, "the home of volume %s is %s. Import it there, and then use \"%s move\"", name,
                                fleet_place_label(command->volume).text, group->program);
@@ -243,17 +244,17 @@ static int list_replaced(FleetGroup *group, const VolumeCommand *command, const 
 
 /* A machine can have files of a volume that fleet does not know yet. If it has none, nothing is asked. */
 static int confirm_import(FleetGroup *group, const VolumeCommand *command, const char *machine, const json_t *names) {
-        const char *name = command->arguments.items[0], *home = cli_text(command->volume, "machine");
+        const char *name = command->arguments.items[0], *home = json_text(command->volume, "machine");
         json_auto_t *request = json_pack("{s:s, s:s}", "do", "look", "volume", name), *found = NULL;
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         int code = archive_ask(group, machine, request, &found);
 
-        if (code != 0 || (!command->volume && !cli_flag(found, "hasFiles")))
+        if (code != 0 || (!command->volume && !json_flag(found, "hasFiles")))
                 return code;
         (void)buffer_append_string(&facts, "This replaces all files of ");
         volume_name_several(names, &facts);
         (void)buffer_printf(&facts, " on %s with those of the archive.", fleet_machine_label(machine).text);
-        if (cli_flag(found, "hasFiles"))
+        if (json_flag(found, "hasFiles"))
                 (void)buffer_append_string(&facts, "\nWhat is there now is kept as a copy.");
         if (*home && !str_equals(home, machine))
                 (void)buffer_printf(&facts, "\nThe data on %s stays there, and is no longer used.",
@@ -263,13 +264,13 @@ static int confirm_import(FleetGroup *group, const VolumeCommand *command, const
 }
 
 static int put_in_place(FleetGroup *group, const json_t *order) {
-        const char *name = cli_text(order, "name"), *copy = cli_text(order, "copy");
+        const char *name = json_text(order, "name"), *copy = json_text(order, "copy");
         json_auto_t *listed = discard_order(copy), *plan = NULL, *checked = NULL, *transfer = NULL, *all = NULL;
         _cleanup_free_ char *replaced = NULL;
         int code = await_listed(group, listed, &plan) ?: volume_order_check(group, order, &checked);
 
-        if (*cli_text(checked, "cannotRun"))
-                fleet_complain(group, "warning: %s", cli_text(checked, "cannotRun"));
+        if (*json_text(checked, "cannotRun"))
+                fleet_complain(group, "warning: %s", json_text(checked, "cannotRun"));
         code = code ?: fleet_transfer_run(group, order, &transfer);
         if (code != 0) {
                 fleet_complain(group, "the archive's files stay for up to a day as the copy %s", copy);
@@ -279,8 +280,8 @@ static int put_in_place(FleetGroup *group, const json_t *order) {
         code = volume_wait_ready(group, json_object_get(transfer, "volumes")) ?: fleet_get_volumes(group, &all);
         if (code != 0)
                 return code;
-        printf("Imported %s on %s\n", name, fleet_machine_label(cli_text(order, "machine")).text);
-        replaced = str_printf("%s-replaced", cli_text(transfer, "id"));
+        printf("Imported %s on %s\n", name, fleet_machine_label(json_text(order, "machine")).text);
+        replaced = str_printf("%s-replaced", json_text(transfer, "id"));
         if (replaced && copies_find(json_object_get(fleet_find_volume(all, name), "copies"), replaced))
                 printf("To undo this: %s rewind %s --to %s\n", group->program, name, replaced);
         return 0;
@@ -291,7 +292,7 @@ static int import(FleetGroup *group, const VolumeCommand *command, char *target,
         json_auto_t *order = json_pack("{s:s, s:s, s:b}", "kind", "rewind", "name", name, "only", 1);
         json_auto_t *names = json_array(), *request = NULL, *result = NULL;
         int code = volume_order_machine(group, target, order) ?: choose_machine(group, command->volume, order);
-        const char *machine = cli_text(order, "machine");
+        const char *machine = json_text(order, "machine");
 
         code = code ?: list_replaced(group, command, machine, names) ?: confirm_import(group, command, machine, names);
         if (code != 0)

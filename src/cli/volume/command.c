@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/volume/volume.h"
 
 enum { LOOK_MSEC = 100, TELL_SEC = 5, DECISION_SEC = 10 };
@@ -125,8 +126,7 @@ void volume_name_units(json_t *all, const json_t *names, const char *what, Buffe
         size_t i, k;
 
         json_array_foreach (names, i, name)
-                json_array_foreach (json_object_get(fleet_find_volume(all, json_string_value(name) ?: ""), "users"), k,
-                                    unit)
+                json_array_foreach (json_object_get(fleet_find_volume(all, json_as_text(name)), "users"), k, unit)
                         (void)json_object_set(units, json_string_value(unit), json_true());
         if (json_object_size(units) == 0)
                 return;
@@ -141,8 +141,8 @@ void volume_name_copy(const json_t *copy, Buffer *to) {
 }
 
 void volume_warn_of_copy(const json_t *copy, Buffer *to) {
-        if (*cli_text(copy, "warning"))
-                (void)buffer_printf(to, "\nThat copy was made with a warning: %s.", cli_text(copy, "warning"));
+        if (*json_text(copy, "warning"))
+                (void)buffer_printf(to, "\nThat copy was made with a warning: %s.", json_text(copy, "warning"));
 }
 
 void volume_name_lacking(const json_t *volume, const json_t *copy, const char *what, Buffer *to) {
@@ -167,9 +167,9 @@ static const json_t *find_unready(json_t *all, const json_t *names) {
         size_t i;
 
         json_array_foreach (names, i, name) {
-                const json_t *volume = fleet_find_volume(all, json_string_value(name) ?: "");
+                const json_t *volume = fleet_find_volume(all, json_as_text(name));
 
-                if (volume && !str_equals(cli_text(volume, "state"), "ready"))
+                if (volume && !str_equals(json_text(volume, "state"), "ready"))
                         return volume;
         }
         return NULL;
@@ -183,17 +183,17 @@ int volume_wait_ready(FleetGroup *group, const json_t *names) {
                 json_auto_t *all = NULL;
                 int code = fleet_get_volumes(group, &all);
                 const json_t *volume = find_unready(all, names);
-                const char *state = cli_text(volume, "state");
+                const char *state = json_text(volume, "state");
 
                 if (code != 0 || !volume)
                         return code;
                 if (waited >= DECISION_SEC && !str_equals(state, "pending") && !str_equals(state, "held")) {
-                        fleet_complain(group, "the data has arrived, but %s", cli_text(volume, "why"));
+                        fleet_complain(group, "the data has arrived, but %s", json_text(volume, "why"));
                         return CLI_FAILED;
                 }
                 if (waited >= TELL_SEC && !told) {
                         told = true;
-                        (void)fprintf(stderr, "  %s\n", cli_text(volume, "why"));
+                        (void)fprintf(stderr, "  %s\n", json_text(volume, "why"));
                 }
         }
 }

@@ -1,9 +1,6 @@
 /* copies, copy and discard: list the kept copies, make one, and delete one. */
+#include "base/json.h"
 #include "cli/volume/volume.h"
-
-static json_int_t number(const json_t *object, const char *key) {
-        return json_integer_value(json_object_get(object, key));
-}
 
 /* Inserts those that are not `seen` yet, by their time. */
 static void merge(const json_t *more, json_t *seen, json_t *copies) {
@@ -13,11 +10,11 @@ static void merge(const json_t *more, json_t *seen, json_t *copies) {
         json_array_foreach (more, i, copy) {
                 size_t at = json_array_size(copies);
 
-                if (json_object_get(seen, cli_text(copy, "id")))
+                if (json_object_get(seen, json_text(copy, "id")))
                         continue;
-                while (at > 0 && number(json_array_get(copies, at - 1), "at") < number(copy, "at"))
+                while (at > 0 && json_int(json_array_get(copies, at - 1), "at") < json_int(copy, "at"))
                         at--;
-                (void)json_object_set(seen, cli_text(copy, "id"), json_true());
+                (void)json_object_set(seen, json_text(copy, "id"), json_true());
                 (void)json_array_insert(copies, at, copy);
         }
 }
@@ -38,15 +35,15 @@ static void add_row(Table *table, const json_t *copy) {
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         char pause[32] = "-";
 
-        if (number(copy, "pauseMsec") > 0)
-                (void)snprintf(pause, sizeof(pause), "%.2f s", (double)number(copy, "pauseMsec") / 1000);
+        if (json_int(copy, "pauseMsec") > 0)
+                (void)snprintf(pause, sizeof(pause), "%.2f s", (double)json_int(copy, "pauseMsec") / 1000);
         copies_join(json_object_get(copy, "volumes"), &volumes);
-        (void)table_add(table, cli_text(copy, "id"));
+        (void)table_add(table, json_text(copy, "id"));
         (void)table_add(table, copies_time(copy).text);
         (void)table_add(table, copies_age(copy).text);
         (void)table_add(table, fleet_place_label(copy).text);
-        (void)table_add(table, copies_size((uint64_t)number(copy, "bytes")).text);
-        (void)table_add(table, cli_text(copy, "reason"));
+        (void)table_add(table, copies_size((uint64_t)json_int(copy, "bytes")).text);
+        (void)table_add(table, json_text(copy, "reason"));
         (void)table_add(table, pause);
         (void)table_add(table, buffer_string(&volumes) ?: "");
 }
@@ -66,11 +63,11 @@ static void print_copies(const json_t *copies, bool legend) {
         table_print(&table, TABLE_SPACES, legend);
         cli_flush();
         json_array_foreach (copies, i, copy) {
-                if (*cli_text(copy, "warning"))
-                        (void)fprintf(stderr, "copy %s: %s\n", cli_text(copy, "id"), cli_text(copy, "warning"));
-                if (cli_flag(copy, "present") || string_list_contains(&away, cli_text(copy, "machine")))
+                if (*json_text(copy, "warning"))
+                        (void)fprintf(stderr, "copy %s: %s\n", json_text(copy, "id"), json_text(copy, "warning"));
+                if (json_flag(copy, "present") || string_list_contains(&away, json_text(copy, "machine")))
                         continue;
-                (void)string_list_add(&away, cli_text(copy, "machine"));
+                (void)string_list_add(&away, json_text(copy, "machine"));
                 (void)fprintf(stderr, "%s is away, so its copies cannot be used now\n", fleet_place_label(copy).text);
         }
 }
@@ -113,7 +110,7 @@ int volume_verb_copy(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", cli_text(command.volume, "name"), "reason",
+        order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", json_text(command.volume, "name"), "reason",
                           "request");
         return volume_order_machine(group, machine, order) ?: fleet_transfer_run_copy(group, order);
 }
@@ -125,7 +122,7 @@ static bool has_other_copy(const json_t *volume, const json_t *doomed) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "copies"), i, copy)
-                if (!str_equals(cli_text(copy, "id"), cli_text(doomed, "id")) && copies_is_regular(copy))
+                if (!str_equals(json_text(copy, "id"), json_text(doomed, "id")) && copies_is_regular(copy))
                         return true;
         return false;
 }
@@ -136,21 +133,21 @@ static void describe_discard(json_t *all, const json_t *copy, Buffer *facts) {
 
         (void)buffer_append_string(facts, "This deletes ");
         volume_name_copy(copy, facts);
-        (void)buffer_printf(facts, ". It has %s of ", copies_size((uint64_t)number(copy, "bytes")).text);
+        (void)buffer_printf(facts, ". It has %s of ", copies_size((uint64_t)json_int(copy, "bytes")).text);
         copies_join(json_object_get(copy, "volumes"), facts);
         (void)buffer_append_byte(facts, '.');
         if (copies_is_leftover(copy))
                 (void)buffer_printf(facts, "\nThat data was %s, and may have changes that exist nowhere else.",
-                                    str_equals(cli_text(copy, "reason"), "replaced") ? "replaced" : "set aside");
+                                    str_equals(json_text(copy, "reason"), "replaced") ? "replaced" : "set aside");
         json_object_foreach (json_object_get(copy, "volumes"), name, generation) {
                 json_auto_t *volume = json_incref(fleet_find_volume(all, name)) ?: volume_of_lone_copies(all, name);
                 const json_t *copies = json_object_get(volume, "copies");
 
-                if (!copies_find(copies, cli_text(copy, "id")) || has_other_copy(volume, copy) ||
+                if (!copies_find(copies, json_text(copy, "id")) || has_other_copy(volume, copy) ||
                     (copies_is_leftover(copy) && json_array_size(copies) > 1))
                         continue;
                 (void)buffer_printf(facts, "\nWarning: it is the last copy of volume %s%s.", name,
-                                    cli_flag(volume, "present") ? "" : ", and may be all that is left of that data");
+                                    json_flag(volume, "present") ? "" : ", and may be all that is left of that data");
         }
 }
 
@@ -173,11 +170,11 @@ int volume_verb_discard(void *userdata, int argc, char **argv) {
                                group->program);
                 return CLI_FAILED;
         }
-        order = json_pack("{s:s, s:s}", "kind", "discard", "copy", cli_text(copy, "id"));
+        order = json_pack("{s:s, s:s}", "kind", "discard", "copy", json_text(copy, "id"));
         describe_discard(command.all, copy, &facts);
         code = volume_order_check(group, order, &plan)
                        ?: fleet_ask_user(group, &facts, command.yes) ?: fleet_transfer_run(group, order, NULL);
         if (code == 0)
-                printf("Copy %s is deleted\n", cli_text(copy, "id"));
+                printf("Copy %s is deleted\n", json_text(copy, "id"));
         return code;
 }

@@ -1,4 +1,5 @@
 /* list: the volumes from this machine's daemon, and their sizes from the machines that have them. */
+#include "base/json.h"
 #include "cli/volume/volume.h"
 
 /* The machine's answer, which is asked for once and kept in `known`. A machine that cannot tell is reported. */
@@ -15,7 +16,7 @@ static json_t *sizes_on(FleetGroup *group, const char *id, json_t *known) {
         spec.target = buffer_string(&target);
         if (!spec.target || cli_request(&group->loop, group->http, &spec, &answer, &error) < 0 || answer.status != 200)
                 fleet_complain(group, "sizes on machine %.8s are not known: %s%s", id, error.text,
-                               cli_text(json_object_get(answer.json, "error"), "message"));
+                               json_text(json_object_get(answer.json, "error"), "message"));
         (void)json_object_set(known, id, json_object_get(answer.json, "sizes") ?: json_null());
         return json_object_get(known, id);
 }
@@ -26,32 +27,32 @@ void volume_add_sizes(FleetGroup *group, json_t *volume, json_t *known) {
 
         json_array_foreach (json_object_get(volume, "dataOn"), i, copy) {
                 json_t *size =
-                        json_object_get(sizes_on(group, cli_text(copy, "machine"), known), cli_text(volume, "name"));
+                        json_object_get(sizes_on(group, json_text(copy, "machine"), known), json_text(volume, "name"));
 
                 if (!size)
                         continue;
                 (void)json_object_set(copy, "size", size);
-                if (str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")))
+                if (str_equals(json_text(copy, "machine"), json_text(volume, "machine")))
                         (void)json_object_set(volume, "size", size);
         }
 }
 
 void volume_format_size(const json_t *size, Buffer *to) {
         if (size)
-                (void)buffer_printf(to, "%s%s", cli_flag(size, "whole") ? "" : ">",
-                                    copies_size((uint64_t)json_integer_value(json_object_get(size, "bytes"))).text);
+                (void)buffer_printf(to, "%s%s", json_flag(size, "whole") ? "" : ">",
+                                    copies_size((uint64_t)json_int(size, "bytes")).text);
 }
 
 static void format_copy(const json_t *volume, Buffer *to) {
         const json_t *copy = json_object_get(volume, "copy");
-        const char *state = cli_text(volume, "copyState");
+        const char *state = json_text(volume, "copyState");
 
         if (!json_is_object(copy))
                 (void)buffer_append_string(to, str_equals(state, "pending") ? "no copy yet" : "no copy");
         else
                 (void)buffer_printf(to, "copy %son %s%s, %s old",
-                                    str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")) ? "only " : "",
-                                    fleet_place_label(copy).text, cli_flag(copy, "present") ? "" : " (away)",
+                                    str_equals(json_text(copy, "machine"), json_text(volume, "machine")) ? "only " : "",
+                                    fleet_place_label(copy).text, json_flag(copy, "present") ? "" : " (away)",
                                     copies_age(copy).text);
         if (str_equals(state, "overdue"))
                 (void)buffer_append_string(to, ", overdue");
@@ -65,13 +66,13 @@ static void add_cell(Table *table, Buffer *text) {
 static void add_row(Table *table, const json_t *volume) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        (void)table_add(table, cli_text(volume, "name"));
-        if (*cli_text(volume, "machine"))
-                (void)buffer_append_string(&text, fleet_machine_label(cli_text(volume, "machine")).text);
+        (void)table_add(table, json_text(volume, "name"));
+        if (*json_text(volume, "machine"))
+                (void)buffer_append_string(&text, fleet_machine_label(json_text(volume, "machine")).text);
         add_cell(table, &text);
         volume_format_size(json_object_get(volume, "size"), &text);
         add_cell(table, &text);
-        (void)table_add(table, cli_text(volume, "state"));
+        (void)table_add(table, json_text(volume, "state"));
         fleet_volume_users(volume, ",", &text);
         add_cell(table, &text);
         format_copy(volume, &text);
@@ -84,52 +85,53 @@ static bool is_in_transfer(const json_t *volume, const char *machine) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
-                if (!fleet_transfer_is_finished(transfer) && *cli_text(transfer, "to") &&
-                    !str_equals(cli_text(transfer, "kind"), "copy") &&
-                    (str_equals(cli_text(transfer, "to"), machine) || str_equals(cli_text(transfer, "from"), machine)))
+                if (!fleet_transfer_is_finished(transfer) && *json_text(transfer, "to") &&
+                    !str_equals(json_text(transfer, "kind"), "copy") &&
+                    (str_equals(json_text(transfer, "to"), machine) ||
+                     str_equals(json_text(transfer, "from"), machine)))
                         return true;
         return false;
 }
 
 /* On standard error, so that the table stays one row a volume. */
 static void tell_troubles(const json_t *volume) {
-        bool ready = str_equals(cli_text(volume, "state"), "ready");
+        bool ready = str_equals(json_text(volume, "state"), "ready");
         const json_t *copy;
         size_t i;
 
         if (!ready)
-                (void)fprintf(stderr, "%s.\n", cli_text(volume, "why"));
+                (void)fprintf(stderr, "%s.\n", json_text(volume, "why"));
         json_array_foreach (json_object_get(volume, "dataOn"), i, copy) {
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-                if ((ready && str_equals(cli_text(copy, "machine"), cli_text(volume, "machine"))) ||
-                    is_in_transfer(volume, cli_text(copy, "machine")))
+                if ((ready && str_equals(json_text(copy, "machine"), json_text(volume, "machine"))) ||
+                    is_in_transfer(volume, json_text(copy, "machine")))
                         continue;
-                fleet_volume_machine(cli_text(copy, "machine"), cli_text(copy, "hostname"), &text);
+                fleet_volume_machine(json_text(copy, "machine"), json_text(copy, "hostname"), &text);
                 (void)buffer_append_string(&text, json_object_get(copy, "size") ? " has " : " has some");
                 volume_format_size(json_object_get(copy, "size"), &text);
-                (void)fprintf(stderr, "volume %s: %s data that is not in use\n", cli_text(volume, "name"),
+                (void)fprintf(stderr, "volume %s: %s data that is not in use\n", json_text(volume, "name"),
                               buffer_string(&text) ?: "");
         }
 }
 
 /* The volumes of a group have these in common. `told` keeps them from being repeated. */
 static void tell_of_copying(const json_t *volume, json_t *told) {
-        const char *first = json_string_value(json_array_get(json_object_get(volume, "group"), 0)) ?: "";
+        const char *first = json_item(json_object_get(volume, "group"), 0);
         const json_t *transfer;
         size_t i;
 
-        if (*cli_text(volume, "copyProblem") && !json_object_get(told, first)) {
+        if (*json_text(volume, "copyProblem") && !json_object_get(told, first)) {
                 (void)json_object_set(told, first, json_true());
-                (void)fprintf(stderr, "volume %s: the last copy had a problem: %s\n", cli_text(volume, "name"),
-                              cli_text(volume, "copyProblem"));
+                (void)fprintf(stderr, "volume %s: the last copy had a problem: %s\n", json_text(volume, "name"),
+                              json_text(volume, "copyProblem"));
         }
         json_array_foreach (json_object_get(volume, "transfers"), i, transfer) {
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-                if (json_object_get(told, cli_text(transfer, "id")))
+                if (json_object_get(told, json_text(transfer, "id")))
                         continue;
-                (void)json_object_set(told, cli_text(transfer, "id"), json_true());
+                (void)json_object_set(told, json_text(transfer, "id"), json_true());
                 fleet_transfer_name(transfer, &text);
                 (void)buffer_append_string(&text, ": ");
                 fleet_transfer_progress(transfer, &text);

@@ -1,4 +1,5 @@
 /* move: gives a group of volumes another home. cancel: stops that, or any other transfer. */
+#include "base/json.h"
 #include "cli/volume/volume.h"
 
 static bool has_data_on(const json_t *volume, const char *machine) {
@@ -6,14 +7,14 @@ static bool has_data_on(const json_t *volume, const char *machine) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "dataOn"), i, place)
-                if (str_equals(cli_text(place, "machine"), machine))
+                if (str_equals(json_text(place, "machine"), machine))
                         return true;
         return false;
 }
 
 static void describe_move(const VolumeCommand *command, const json_t *plan, Buffer *facts) {
-        const MachineLabel from = fleet_machine_label(cli_text(plan, "from")),
-                           to = fleet_machine_label(cli_text(plan, "to"));
+        const MachineLabel from = fleet_machine_label(json_text(plan, "from")),
+                           to = fleet_machine_label(json_text(plan, "to"));
         const json_t *names = json_object_get(plan, "volumes"), *name;
         bool has_paths = false, has_others = false;
         size_t i;
@@ -23,11 +24,11 @@ static void describe_move(const VolumeCommand *command, const json_t *plan, Buff
         (void)buffer_printf(facts, " from %s to %s.", from.text, to.text);
         volume_name_units(command->all, names, "go along, and stop while the last changes are sent", facts);
         json_array_foreach (names, i, name) {
-                const char *text = json_string_value(name) ?: "";
+                const char *text = json_as_text(name);
 
                 has_paths |= volume_is_path(text);
                 has_others |= !volume_is_path(text);
-                if (has_data_on(fleet_find_volume(command->all, text), cli_text(plan, "to")))
+                if (has_data_on(fleet_find_volume(command->all, text), json_text(plan, "to")))
                         (void)buffer_printf(facts, "\n%s already has files of %s. They are kept as a copy.", to.text,
                                             text);
         }
@@ -60,18 +61,18 @@ int volume_verb_move(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        name = cli_text(command.volume, "name");
+        name = json_text(command.volume, "name");
         order = json_pack("{s:s, s:s}", "kind", "move", "name", name);
         code = volume_order_machine(group, command.arguments.items[1], order);
         if (code != 0)
                 return code;
-        target = cli_text(order, "machine");
+        target = json_text(order, "machine");
         earlier = fleet_transfer_of(command.volume, "move");
-        if (!earlier && str_equals(cli_text(command.volume, "machine"), target)) {
+        if (!earlier && str_equals(json_text(command.volume, "machine"), target)) {
                 printf("Volume %s is already on %s\n", name, fleet_machine_label(target).text);
                 return CLI_OK;
         }
-        if (str_equals(cli_text(earlier, "to"), target))
+        if (str_equals(json_text(earlier, "to"), target))
                 transfer = fleet_transfer_rejoin(earlier);
         else
                 code = begin_move(group, &command, order, &transfer);
@@ -88,10 +89,10 @@ static int cancel_one(FleetGroup *group, const json_t *transfer) {
         if (code != 0)
                 return code;
         fleet_transfer_name(transfer, &name);
-        if (str_equals(cli_text(transfer, "step"), "proving") || str_equals(cli_text(end, "step"), "done"))
+        if (str_equals(json_text(transfer, "step"), "proving") || str_equals(json_text(end, "step"), "done"))
                 printf("It is too late to undo %s, which has ended. %s\n", buffer_string(&name) ?: "",
-                       str_equals(cli_text(transfer, "kind"), "move") ? "The old data is kept"
-                                                                      : "Nothing was cancelled");
+                       str_equals(json_text(transfer, "kind"), "move") ? "The old data is kept"
+                                                                       : "Nothing was cancelled");
         else
                 printf("Cancelled %s\n", buffer_string(&name) ?: "");
         return 0;
@@ -107,7 +108,7 @@ int volume_verb_cancel(void *group, int argc, char **argv) {
         if (code != 0)
                 return max_of(code, 0);
         if (!fleet_transfer_of(command.volume, NULL))
-                printf("Nothing is under way for volume %s\n", cli_text(command.volume, "name"));
+                printf("Nothing is under way for volume %s\n", json_text(command.volume, "name"));
         /* The last first, or else it would begin when the one before it ends. */
         transfers = json_object_get(command.volume, "transfers");
         for (size_t i = json_array_size(transfers); i-- > 0;)

@@ -1,4 +1,5 @@
 /* abandon, adopt, confirm and forget. Each says what it would do, and asks. None of them deletes a file. */
+#include "base/json.h"
 #include "cli/volume/volume.h"
 
 /* `count` arguments, of which the first is a volume; 0: any number of others. Returns 0, -1 after --help, or the exit
@@ -13,12 +14,12 @@ static int order_begin(FleetGroup *group, const char *name, size_t count, int ar
 }
 
 static void name_home(const json_t *volume, Buffer *to) {
-        fleet_volume_machine(cli_text(volume, "machine"), cli_text(volume, "hostname"), to);
+        fleet_volume_machine(json_text(volume, "machine"), json_text(volume, "hostname"), to);
 }
 
 /* What becomes of the present home when another one is chosen. */
 static void warn_of_home(const json_t *volume, Buffer *facts) {
-        if (!*cli_text(volume, "machine") || json_is_true(json_object_get(volume, "present")))
+        if (!*json_text(volume, "machine") || json_flag(volume, "present"))
                 return;
         (void)buffer_append_string(facts, "\nMachine ");
         name_home(volume, facts);
@@ -42,8 +43,8 @@ int volume_verb_abandon(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        (void)buffer_printf(&facts, "This gives up the data of volume %s", cli_text(order.volume, "name"));
-        if (*cli_text(order.volume, "machine")) {
+        (void)buffer_printf(&facts, "This gives up the data of volume %s", json_text(order.volume, "name"));
+        if (*json_text(order.volume, "machine")) {
                 (void)buffer_append_string(&facts, " on ");
                 name_home(order.volume, &facts);
         }
@@ -52,17 +53,17 @@ int volume_verb_abandon(void *group, int argc, char **argv) {
         (void)buffer_append_string(&facts, "\nNo file is deleted. The new home will be a machine that has no old files "
                                            "of the volume.");
         if (json_is_object(json_object_get(order.volume, "copy")) &&
-            !str_equals(cli_text(order.volume, "state"), "ready")) {
+            !str_equals(json_text(order.volume, "state"), "ready")) {
                 (void)buffer_printf(&facts,
                                     "\nTo keep the data, use \"faering volume recover %s\" instead. It starts from ",
-                                    cli_text(order.volume, "name"));
+                                    json_text(order.volume, "name"));
                 volume_name_copy(json_object_get(order.volume, "copy"), &facts);
                 (void)buffer_append_byte(&facts, '.');
         }
         warn_of_home(order.volume, &facts);
         code = fleet_ask_user(group, &facts, order.yes) ?: fleet_order_volume(group, "abandon", order.volume, "");
         if (code == 0)
-                printf("Volume %s is abandoned\n", cli_text(order.volume, "name"));
+                printf("Volume %s is abandoned\n", json_text(order.volume, "name"));
         return code;
 }
 
@@ -71,15 +72,15 @@ int volume_verb_adopt(void *group, int argc, char **argv) {
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         int code = order_begin(group, "adopt", 2, argc, argv, &order);
-        const char *name = cli_text(order.volume, "name");
+        const char *name = json_text(order.volume, "name");
 
         if (code != 0)
                 return max_of(code, 0);
         code = fleet_find_machines(group, &(StringList){.items = &order.arguments.items[1], .length = 1}, &ids);
         if (code != 0)
                 return code;
-        if (str_equals(cli_text(order.volume, "machine"), ids.items[0]) &&
-            str_equals(cli_text(order.volume, "state"), "ready")) {
+        if (str_equals(json_text(order.volume, "machine"), ids.items[0]) &&
+            str_equals(json_text(order.volume, "state"), "ready")) {
                 printf("Volume %s is already on %s\n", name, order.arguments.items[1]);
                 return CLI_OK;
         }
@@ -87,7 +88,7 @@ int volume_verb_adopt(void *group, int argc, char **argv) {
                             name);
         name_users(order.volume, "will run there", &facts);
         (void)buffer_append_string(&facts, "\nData on other machines is given up. No file is deleted or copied.");
-        if (!str_equals(cli_text(order.volume, "machine"), ids.items[0]))
+        if (!str_equals(json_text(order.volume, "machine"), ids.items[0]))
                 warn_of_home(order.volume, &facts);
         code = fleet_ask_user(group, &facts, order.yes)
                        ?: fleet_order_volume(group, "adopt", order.volume, ids.items[0]);
@@ -102,8 +103,8 @@ int volume_verb_confirm(void *group, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        if (str_equals(cli_text(order.volume, "state"), "ready")) {
-                printf("Nothing to confirm: %s\n", cli_text(order.volume, "why"));
+        if (str_equals(json_text(order.volume, "state"), "ready")) {
+                printf("Nothing to confirm: %s\n", json_text(order.volume, "why"));
                 return CLI_OK;
         }
         return fleet_confirm_volume(group, order.volume, order.yes);
@@ -142,11 +143,11 @@ static void describe_forgotten(const VolumeCommand *order, const json_t *machine
         size_t i;
 
         (void)buffer_append_string(facts, "\n  ");
-        fleet_volume_machine(cli_text(machine, "id"), cli_text(machine, "hostname"), facts);
+        fleet_volume_machine(json_text(machine, "id"), json_text(machine, "hostname"), facts);
         json_array_foreach (json_object_get(order->all, "volumes"), i, volume)
-                if (str_equals(cli_text(volume, "machine"), cli_text(machine, "id")))
+                if (str_equals(json_text(volume, "machine"), json_text(machine, "id")))
                         (void)buffer_printf(facts, "\n    has volume %s, which goes on waiting for it",
-                                            cli_text(volume, "name"));
+                                            json_text(volume, "name"));
 }
 
 int volume_verb_forget(void *group, int argc, char **argv) {
@@ -154,7 +155,7 @@ int volume_verb_forget(void *group, int argc, char **argv) {
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         json_auto_t *chosen = json_array();
         int code = order_begin(group, "forget", 0, argc, argv, &order);
-        bool unknown = order.arguments.length == 0 && json_is_true(json_object_get(order.all, "othersUnknown"));
+        bool unknown = order.arguments.length == 0 && json_flag(order.all, "othersUnknown");
         const json_t *machine;
         size_t i;
 
@@ -179,10 +180,10 @@ int volume_verb_forget(void *group, int argc, char **argv) {
         if (code != 0)
                 return code;
         json_array_foreach (chosen, i, machine) {
-                code = fleet_order_volume(group, "forget", NULL, cli_text(machine, "id"));
+                code = fleet_order_volume(group, "forget", NULL, json_text(machine, "id"));
                 if (code != 0)
                         return code;
-                printf("Machine %s is forgotten\n", fleet_machine_label(cli_text(machine, "id")).text);
+                printf("Machine %s is forgotten\n", fleet_machine_label(json_text(machine, "id")).text);
         }
         return unknown ? fleet_order_volume(group, "forget", NULL, "") : CLI_OK;
 }

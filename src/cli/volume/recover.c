@@ -1,25 +1,26 @@
 /* recover: starts from a copy when a volume's home is lost. It names all that this costs before it asks. */
+#include "base/json.h"
 #include "cli/volume/volume.h"
 
 static bool is_home_away(const json_t *volume) {
-        return *cli_text(volume, "machine") && !cli_flag(volume, "present");
+        return *json_text(volume, "machine") && !json_flag(volume, "present");
 }
 
 static void name_other_data(const FleetGroup *group, const json_t *volume, const json_t *plan, Buffer *facts) {
-        const char *name = cli_text(volume, "name");
+        const char *name = json_text(volume, "name");
         const json_t *place;
         size_t i;
 
         json_array_foreach (json_object_get(volume, "dataOn"), i, place) {
                 const MachineLabel machine = fleet_place_label(place);
 
-                if (is_home_away(volume) && str_equals(cli_text(place, "machine"), cli_text(volume, "machine")))
+                if (is_home_away(volume) && str_equals(json_text(place, "machine"), json_text(volume, "machine")))
                         continue;
                 (void)buffer_printf(facts,
                                     "\n%s still has files of %s. If they are newer than the copy, use them instead: "
                                     "\"%s adopt %s %s\".%s",
                                     machine.text, name, group->program, name, machine.text,
-                                    str_equals(cli_text(place, "machine"), cli_text(plan, "to"))
+                                    str_equals(json_text(place, "machine"), json_text(plan, "to"))
                                             ? " Otherwise they are kept as another copy."
                                             : "");
         }
@@ -32,8 +33,8 @@ static void name_newer_copy(const json_t *volume, const json_t *chosen, Buffer *
         json_array_foreach (json_object_get(volume, "copies"), i, copy) {
                 if (copy == chosen)
                         return;
-                if (!copies_is_regular(copy) || cli_flag(copy, "present") ||
-                    str_equals(cli_text(copy, "machine"), cli_text(volume, "machine")))
+                if (!copies_is_regular(copy) || json_flag(copy, "present") ||
+                    str_equals(json_text(copy, "machine"), json_text(volume, "machine")))
                         continue;
                 (void)buffer_printf(facts, "\n%s has a newer copy, %s old, but is away.", fleet_place_label(copy).text,
                                     copies_age(copy).text);
@@ -43,8 +44,8 @@ static void name_newer_copy(const json_t *volume, const json_t *chosen, Buffer *
 
 static void describe(const FleetGroup *group, const VolumeCommand *command, const json_t *plan, Buffer *facts) {
         const json_t *volume = command->volume, *names = json_object_get(plan, "volumes"), *name;
-        const json_t *copy = copies_find(json_object_get(volume, "copies"), cli_text(plan, "copy"));
-        const MachineLabel to = fleet_machine_label(cli_text(plan, "to")), home = fleet_place_label(volume);
+        const json_t *copy = copies_find(json_object_get(volume, "copies"), json_text(plan, "copy"));
+        const MachineLabel to = fleet_machine_label(json_text(plan, "to")), home = fleet_place_label(volume);
         size_t i;
 
         (void)buffer_append_string(facts, "This recovers ");
@@ -57,9 +58,10 @@ static void describe(const FleetGroup *group, const VolumeCommand *command, cons
         volume_name_lacking(volume, copy, "Units that need it go on waiting, until you recover or abandon that, too.",
                             facts);
         json_array_foreach (names, i, name)
-                name_other_data(group, fleet_find_volume(command->all, json_string_value(name) ?: ""), plan, facts);
-        if (*cli_text(plan, "cannotRun"))
-                (void)buffer_printf(facts, "\nWarning: %s. --to chooses another machine.", cli_text(plan, "cannotRun"));
+                name_other_data(group, fleet_find_volume(command->all, json_as_text(name)), plan, facts);
+        if (*json_text(plan, "cannotRun"))
+                (void)buffer_printf(facts, "\nWarning: %s. --to chooses another machine.",
+                                    json_text(plan, "cannotRun"));
         else
                 volume_name_units(command->all, names, "will run there", facts);
         if (is_home_away(volume))
@@ -104,13 +106,13 @@ static json_t *find_earlier(const json_t *volume, const json_t *order) {
         size_t i;
 
         json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
-                if (str_equals(cli_text(transfer, "kind"), "recover") &&
+                if (str_equals(json_text(transfer, "kind"), "recover") &&
                     (!fleet_transfer_is_finished(transfer) ||
-                     (str_equals(cli_text(transfer, "step"), "setting-aside") && cli_flag(volume, "present") &&
-                      str_equals(cli_text(transfer, "to"), cli_text(volume, "machine")))) &&
-                    (!*cli_text(order, "machine") ||
-                     str_equals(cli_text(order, "machine"), cli_text(transfer, "to"))) &&
-                    (!*cli_text(order, "copy") || str_equals(cli_text(order, "copy"), cli_text(transfer, "copy"))))
+                     (str_equals(json_text(transfer, "step"), "setting-aside") && json_flag(volume, "present") &&
+                      str_equals(json_text(transfer, "to"), json_text(volume, "machine")))) &&
+                    (!*json_text(order, "machine") ||
+                     str_equals(json_text(order, "machine"), json_text(transfer, "to"))) &&
+                    (!*json_text(order, "copy") || str_equals(json_text(order, "copy"), json_text(transfer, "copy"))))
                         return transfer;
         return NULL;
 }
@@ -135,7 +137,7 @@ int volume_verb_recover(void *group, int argc, char **argv) {
                 code = volume_choose_copy(group, command.volume, when, &copy);
         if (code != 0)
                 return max_of(code, 0);
-        order = json_pack("{s:s, s:s, s:O*}", "kind", "recover", "name", cli_text(command.volume, "name"), "copy",
+        order = json_pack("{s:s, s:s, s:O*}", "kind", "recover", "name", json_text(command.volume, "name"), "copy",
                           json_object_get(copy, "id"));
         code = volume_order_machine(group, machine, order);
         if (code != 0)
@@ -150,6 +152,6 @@ int volume_verb_recover(void *group, int argc, char **argv) {
         if (code != 0)
                 return code;
         volume_name_several(names, &text);
-        printf("Recovered %s on %s\n", buffer_string(&text) ?: "", fleet_machine_label(cli_text(transfer, "to")).text);
+        printf("Recovered %s on %s\n", buffer_string(&text) ?: "", fleet_machine_label(json_text(transfer, "to")).text);
         return CLI_OK;
 }

@@ -2,16 +2,17 @@
  * remove: deletes volumes. fleet first keeps all units away, then the home's engine deletes the files, and only then does
  * fleet drop the volume. So an interrupted command leaves a volume that is whole or gone, and can be repeated.
  */
+#include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/volume/volume.h"
 
 static bool has_files_to_delete(const json_t *volume) {
-        return *cli_text(volume, "machine") && !volume_is_path(cli_text(volume, "name"));
+        return *json_text(volume, "machine") && !volume_is_path(json_text(volume, "name"));
 }
 
 /* The engine refuses, too, but only after fleet has given the volume up. */
 static int check_containers(FleetGroup *group, const json_t *volume) {
-        const char *name = cli_text(volume, "name"), *machine = cli_text(volume, "machine");
+        const char *name = json_text(volume, "name"), *machine = json_text(volume, "machine");
         _cleanup_free_ char *filters = str_printf("{\"volume\":[\"%s\"]}", name);
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
         _cleanup_cli_answer_ CliAnswer answer = {0};
@@ -34,7 +35,7 @@ static int check_containers(FleetGroup *group, const json_t *volume) {
 }
 
 static int check(FleetGroup *group, const json_t *volume) {
-        const char *name = cli_text(volume, "name");
+        const char *name = json_text(volume, "name");
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         fleet_volume_users(volume, ", ", &text);
@@ -45,9 +46,9 @@ static int check(FleetGroup *group, const json_t *volume) {
                                name, buffer_string(&text) ?: "");
                 return CLI_FAILED;
         }
-        if (!*cli_text(volume, "machine") || cli_flag(volume, "present"))
+        if (!*json_text(volume, "machine") || json_flag(volume, "present"))
                 return has_files_to_delete(volume) ? check_containers(group, volume) : 0;
-        fleet_volume_machine(cli_text(volume, "machine"), cli_text(volume, "hostname"), &text);
+        fleet_volume_machine(json_text(volume, "machine"), json_text(volume, "hostname"), &text);
         fleet_complain(group,
                        "volume %s is on %s, which is away. Nothing was changed: bring that machine back. If it is gone "
                        "for good, run \"%s abandon %s\" first",
@@ -61,8 +62,8 @@ static bool outlasts(const json_t *copy, const json_t *all, const json_t *chosen
         size_t i;
 
         json_array_foreach (json_object_get(all, "volumes"), i, volume)
-                if (json_object_get(json_object_get(copy, "volumes"), cli_text(volume, "name")) &&
-                    !json_object_get(chosen, cli_text(volume, "name")))
+                if (json_object_get(json_object_get(copy, "volumes"), json_text(volume, "name")) &&
+                    !json_object_get(chosen, json_text(volume, "name")))
                         return true;
         return false;
 }
@@ -88,7 +89,7 @@ static void describe_copies(const json_t *volume, const json_t *all, const json_
 }
 
 static void describe(const json_t *volume, const json_t *all, const json_t *chosen, Buffer *facts) {
-        const char *name = cli_text(volume, "name"), *home = cli_text(volume, "machine");
+        const char *name = json_text(volume, "name"), *home = json_text(volume, "machine");
         const json_t *copy;
         size_t i;
 
@@ -104,15 +105,15 @@ static void describe(const json_t *volume, const json_t *all, const json_t *chos
         (void)buffer_append_string(facts, has_files_to_delete(volume) ? " with all its data." : ". Its files stay.");
         describe_copies(volume, all, chosen, facts);
         json_array_foreach (json_object_get(volume, "dataOn"), i, copy)
-                if (!str_equals(cli_text(copy, "machine"), home))
+                if (!str_equals(json_text(copy, "machine"), home))
                         (void)buffer_printf(facts, " The old files on %s stay, and a new volume %s would use them.",
-                                            fleet_machine_label(cli_text(copy, "machine")).text, name);
+                                            fleet_machine_label(json_text(copy, "machine")).text, name);
 }
 
 static int delete_files(FleetGroup *group, const json_t *volume) {
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
         _cleanup_cli_answer_ CliAnswer answer = {0};
-        const char *name = cli_text(volume, "name"), *machine = cli_text(volume, "machine");
+        const char *name = json_text(volume, "name"), *machine = json_text(volume, "machine");
         int code = app_engine_open(group, machine, &engine)
                            ?: containers_ask_about(engine, "DELETE", "volumes", name, "", NULL, &answer);
 
@@ -128,10 +129,10 @@ static int delete_files(FleetGroup *group, const json_t *volume) {
 }
 
 static int remove_one(FleetGroup *group, json_t *volume) {
-        const char *name = cli_text(volume, "name");
+        const char *name = json_text(volume, "name");
         int code = fleet_order_volume(group, "remove", volume, "");
 
-        if (code == 0 && *cli_text(volume, "machine")) {
+        if (code == 0 && *json_text(volume, "machine")) {
                 (void)json_object_del(volume, "index"); /* the first order has changed it */
                 code = (has_files_to_delete(volume) ? delete_files(group, volume) : 0)
                                ?: fleet_order_volume(group, "drop", volume, "");

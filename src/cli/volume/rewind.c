@@ -1,4 +1,5 @@
 /* rewind: goes back to an earlier copy. What it replaces becomes a copy itself, so the same verb undoes it. */
+#include "base/json.h"
 #include "cli/volume/volume.h"
 
 static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *copy, const json_t *order,
@@ -16,13 +17,14 @@ static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *
         volume_name_copy(copy, &facts);
         if (command->lone)
                 (void)buffer_printf(&facts, ".\nThe cluster has no volume %s at present. Its home will be %s.",
-                                    cli_text(command->volume, "name"), fleet_machine_label(cli_text(plan, "to")).text);
+                                    json_text(command->volume, "name"),
+                                    fleet_machine_label(json_text(plan, "to")).text);
         else
                 (void)buffer_append_string(&facts, ".\nThe present data is kept as another copy.");
         if (json_array_size(names) > 1)
-                (void)buffer_printf(&facts, " With --only, just %s goes back.", cli_text(command->volume, "name"));
+                (void)buffer_printf(&facts, " With --only, just %s goes back.", json_text(command->volume, "name"));
         volume_warn_of_copy(copy, &facts);
-        if (!cli_flag(order, "only"))
+        if (!json_flag(order, "only"))
                 volume_name_lacking(command->volume, copy, "That stays as it is.", &facts);
         volume_name_units(command->all, names, "stop meanwhile", &facts);
         return fleet_ask_user(group, &facts, command->yes) ?: fleet_transfer_order(group, order, ret_transfer);
@@ -30,7 +32,7 @@ static int begin(FleetGroup *group, const VolumeCommand *command, const json_t *
 
 /* A volume that had no files leaves no copy. */
 static int conclude(FleetGroup *group, const char *name, const json_t *copy, const json_t *transfer) {
-        _cleanup_free_ char *replaced = str_printf("%s-replaced", cli_text(transfer, "id"));
+        _cleanup_free_ char *replaced = str_printf("%s-replaced", json_text(transfer, "id"));
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_auto_t *all = NULL;
         int code = fleet_get_volumes(group, &all);
@@ -64,14 +66,14 @@ int volume_verb_rewind(void *group, int argc, char **argv) {
         code = code ?: volume_command_find_lone(group, &command) ?: volume_choose_copy(group, command.volume, when, &copy);
         if (code != 0)
                 return max_of(code, 0);
-        order = json_pack("{s:s, s:s, s:s, s:b}", "kind", "rewind", "name", cli_text(command.volume, "name"), "copy",
-                          cli_text(copy, "id"), "only", only);
+        order = json_pack("{s:s, s:s, s:s, s:b}", "kind", "rewind", "name", json_text(command.volume, "name"), "copy",
+                          json_text(copy, "id"), "only", only);
         earlier = fleet_transfer_of(command.volume, "rewind");
-        if (str_equals(cli_text(earlier, "copy"), cli_text(copy, "id")))
+        if (str_equals(json_text(earlier, "copy"), json_text(copy, "id")))
                 transfer = fleet_transfer_rejoin(earlier);
         else
                 code = begin(group, &command, copy, order, &transfer);
         return code ?: fleet_transfer_follow(group, transfer, NULL)
                        ?: volume_wait_ready(group, json_object_get(transfer, "volumes"))
-                       ?: conclude(group, cli_text(command.volume, "name"), copy, transfer);
+                       ?: conclude(group, json_text(command.volume, "name"), copy, transfer);
 }

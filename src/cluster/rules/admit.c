@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <strings.h>
 
+#include "base/json.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/machine.h"
 #include "cluster/rules/renewal.h"

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/fleet-keys.h"
+#include "base/json.h"
 #include "cluster/rules/keys.h"
 
 static int list_volumes(System *system, Freshness freshness, const char *prefix, const char *id, Buffer *names,

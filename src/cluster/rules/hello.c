@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "cluster/rules/join.h"
 #include "cluster/rules/port.h"
 
@@ -126,7 +127,7 @@ static void add_hearsay(Asking *asking, const json_t *content) {
         size_t i;
 
         json_array_foreach (json_object_get(content, "callers"), i, item)
-                add_address(asking, json_string_value(item) ?: "");
+                add_address(asking, json_as_text(item));
         json_array_foreach (json_object_get(json_object_get(content, "roster"), "machines"), i, item)
                 if (str_equals(json_text(item, "role"), machine_role_name(MACHINE_VOTER)))
                         add_address(asking, json_text(item, "address"));
@@ -163,8 +164,8 @@ static int add_reply(Asking *asking, const Machine *from, Opened *message) {
                                           .is_recorded = *from->key,
                                           .moves = json_count(content, "moves"),
                                           .generation = authority_generation_of(slice_from(message->certificate)),
-                                          .trusts_older = json_is_true(json_object_get(content, "trustsOlder")),
-                                          .has_majority = json_is_true(json_object_get(content, "majority")),
+                                          .trusts_older = json_flag(content, "trustsOlder"),
+                                          .has_majority = json_flag(content, "majority"),
                                           .standing = standing_parse(json_text(content, "standing"))};
         *message = (Opened){0};
         return 0;
@@ -257,7 +258,7 @@ static bool vouches_for(const Reply *witness, const Reply *reply) {
         size_t i;
 
         json_array_foreach (json_object_get(witness->message.content, "keys"), i, key)
-                if (str_equals(json_string_value(key) ?: "", reply->message.key))
+                if (str_equals(json_as_text(key), reply->message.key))
                         return true;
         return false;
 }

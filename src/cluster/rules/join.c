@@ -7,6 +7,7 @@
 
 #include "base/encode.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "base/version.h"
 
 const uint16_t join_ports[5] = {FLEET_PORT, PEER_PORT, CLIENT_PORT, JOIN_PORT, IMAGES_PORT};
@@ -55,7 +56,7 @@ int join_request_format(const JoinRequest *request, Buffer *to) {
 }
 
 static int read_secret(const json_t *object, uint8_t secret[static TOKEN_PART]) {
-        const char *text = json_string_value(json_object_get(object, "secret")) ?: "";
+        const char *text = json_text(object, "secret");
         _cleanup_buffer_ Buffer bytes = BUFFER_INIT;
         int r = decode_hex(&bytes, slice_from(text));
 
@@ -66,8 +67,8 @@ static int read_secret(const json_t *object, uint8_t secret[static TOKEN_PART]) 
 }
 
 static int read_request(const json_t *object, JoinRequest *request, Error *error) {
-        const char *name = json_string_value(json_object_get(object, "name")) ?: "";
-        const char *address = json_string_value(json_object_get(object, "address")) ?: "";
+        const char *name = json_text(object, "name");
+        const char *address = json_text(object, "address");
         int r = read_secret(object, request->secret);
 
         if (r < 0)
@@ -83,8 +84,8 @@ static int read_request(const json_t *object, JoinRequest *request, Error *error
         TEXT_COPY(request->machine, json_text(object, "machine"));
         if (machine_host_is_valid(json_text(object, "host")))
                 TEXT_COPY(request->host, json_text(object, "host"));
-        request->listens = json_is_true(json_object_get(object, "listens"));
-        request->has_keeper = json_is_true(json_object_get(object, "keeper"));
+        request->listens = json_flag(object, "listens");
+        request->has_keeper = json_flag(object, "keeper");
         request->request = take_text(object, "request", false);
         return request->request ? 0 : error_set(error, -EINVAL, "the request has no key");
 }
@@ -144,8 +145,8 @@ int join_answer_format(const JoinAnswer *answer, Buffer *to) {
 int join_answer_parse(Slice text, JoinAnswer *ret, Error *error) {
         _cleanup_join_answer_ JoinAnswer answer = {0};
         json_t *object = read_object(text, JOIN_ANSWER_MAX);
-        const char *id = json_string_value(json_object_get(object, "id")) ?: "";
-        int r = machine_role_parse(json_string_value(json_object_get(object, "role")) ?: "", &answer.role);
+        const char *id = json_text(object, "id");
+        int r = machine_role_parse(json_text(object, "role"), &answer.role);
         char *end = NULL;
 
         answer.certificate = take_text(object, "certificate", false);

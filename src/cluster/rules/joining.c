@@ -1,6 +1,7 @@
 /* "faering cluster join": the newcomer's side. admit.c has the voter's. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/rules/admit.h"
 #include "cluster/rules/founding.h"
 #include "cluster/rules/hello.h"

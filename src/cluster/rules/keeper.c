@@ -1,6 +1,7 @@
 /* One round of the keeper. Every step can be repeated, so a round that fails or is cut short needs no cleaning up. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/rules/hello.h"
 #include "cluster/rules/keeper-internal.h"
 #include "cluster/rules/keys.h"

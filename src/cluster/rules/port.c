@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/rules/admit.h"
 #include "cluster/rules/hello.h"
 
@@ -260,7 +261,7 @@ static int answer_hello(System *system, Port *port, Slice body, char **ret, Erro
             strlen(json_text(hello.question.content, "nonce")) > NONCE_TEXT_MAX)
                 return error_set(error, -EINVAL, "the request is not signed by the key of a machine");
         hello.moves = json_count(hello.question.content, "moves");
-        hello.is_trial = json_is_true(json_object_get(hello.question.content, "trial"));
+        hello.is_trial = json_flag(hello.question.content, "trial");
         hello.generation = authority_generation_of(slice_from(port->certificate));
         standing = find_roster(&hello) ? judge(&hello) : STANDING_UNSURE;
         if (is_worth_calling_back(&hello, standing))

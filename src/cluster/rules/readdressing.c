@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/rules/hello.h"
 #include "cluster/rules/keeper-internal.h"
 #include "cluster/rules/machine.h"

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/json.h"
 #include "cluster/rules/paths.h"
 #include "cluster/rules/roster-internal.h"
 
@@ -93,7 +94,7 @@ static int check_version(const json_t *json, Error *error) {
 int machine_from_json(const json_t *json, Machine *ret, Error *error) {
         Machine machine = {.member = strtoull(json_text(json, "member"), NULL, 16),
                            .moves = json_count(json, "moves"),
-                           .returns = json_is_true(json_object_get(json, "returns"))};
+                           .returns = json_flag(json, "returns")};
         const char *name = json_text(json, "name"), *id = json_text(json, "id"), *key = json_text(json, "key");
         int r = check_version(json, error);
 
@@ -156,7 +157,7 @@ int roster_from_json(const json_t *json, Roster *ret, Error *error) {
         json_array_foreach (json_object_get(json, "hints"), i, item) {
                 char address[MACHINE_ADDRESS_MAX];
 
-                if (machine_address_check(json_string_value(item) ?: "", address, NULL) >= 0 &&
+                if (machine_address_check(json_as_text(item), address, NULL) >= 0 &&
                     string_list_add(&roster.hints, address) < 0)
                         return -ENOMEM;
         }

@@ -3,6 +3,7 @@
  * The list of a cluster's machines with their keys. The store has it in three parts: its members, its workers, and a record for
  * each machine. Every machine also has a copy on its disk, by which it recognises the others when the store cannot be reached.
  */
+#include "base/json.h"
 #include "cluster/rules/system.h"
 #include "cluster/rules/text.h"
 

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "containers/api/handlers.h"
 #include "containers/api/images-internal.h"
 #include "containers/image/reference.h"
@@ -67,7 +68,7 @@ static int read_list(HttpRequest *request, const char *name, StringList *ret, Er
         int r = read_json(request, name, &list, error);
 
         for (size_t i = 0; r >= 0 && i < json_array_size(list); i++)
-                r = string_list_add(ret, json_string_value(json_array_get(list, i)) ?: "");
+                r = string_list_add(ret, json_item(list, i));
         return r;
 }
 

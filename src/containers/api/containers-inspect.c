@@ -1,6 +1,7 @@
 /* A container as inspect shows it, and the parts of that which the list has too. */
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/api/handlers.h"
 #include "containers/api/ports.h"
 #include "containers/api/sizes.h"

@@ -1,6 +1,7 @@
 /* GET /events */
 #include <errno.h>
 
+#include "base/json.h"
 #include "containers/api/keep.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-read.h"

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <regex.h>
 
+#include "base/json.h"
 #include "base/str.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-read.h"
@@ -52,7 +53,7 @@ static void count(const json_t *filters, const char *name, FilterMatch matches, 
         *ret_all = *ret_matching = 0;
         json_array_foreach (values, i, value) {
                 *ret_all += 1;
-                *ret_matching += matches(userdata, json_string_value(value) ?: "");
+                *ret_matching += matches(userdata, json_as_text(value));
         }
         json_object_foreach (values, key, value) {
                 *ret_all += json_is_true(value);

@@ -8,6 +8,7 @@
 #include <jansson.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "storeclient/storeclient.h"
 
@@ -34,7 +35,7 @@ static const StoreNode *find_child(const StoreNode *parent, const char *name) {
 static json_t *parse_record(const StoreNode *node) {
         json_auto_t *record = node && node->value ? json_loads(node->value, 0, NULL) : NULL;
 
-        return json_integer_value(json_object_get(record, "format")) == RECORD_FORMAT ? take_ptr(record) : NULL;
+        return json_int(record, "format") == RECORD_FORMAT ? take_ptr(record) : NULL;
 }
 
 /* Spares every image that has a tag of the application, or of any if `app` is NULL. Returns whether there was one. */
@@ -80,7 +81,7 @@ static void spare_application(const ImageStore *store, const StoreNode *versions
         const char *app = store_node_name(node);
         json_auto_t *head = parse_record(node);
         const json_t *kept = json_object_get(head, "versions");
-        const json_int_t pending = json_integer_value(json_object_get(head, "pending"));
+        const json_int_t pending = json_int(head, "pending");
         bool is_known = head && (pending == 0 || spare_version(store, versions, app, pending));
 
         for (size_t i = 0; i < json_array_size(kept); i++)

@@ -6,6 +6,7 @@
 
 #include "base/encode.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "base/map.h"
 #include "containers/api/filters.h"
@@ -364,10 +365,6 @@ static void write_object(JsonWriter *writer, const json_t *value) {
         json_write_raw(writer, slice_from(text ?: "{}"));
 }
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 static void write_layers(JsonWriter *writer, const Image *image) {
         json_key(writer, "RootFS");
         json_begin_object(writer);
@@ -387,18 +384,18 @@ static void write_inspection(JsonWriter *writer, const Image *image, json_t *con
         json_key(writer, "RepoDigests");
         write_digests(writer, image, NULL);
         json_field_string(writer, "Parent", image->step.parent);
-        json_field_string(writer, "Comment", text_of(last, "comment"));
-        json_field_string(writer, "Created", text_of(config, "created"));
-        json_field_string(writer, "Container", text_of(config, "container"));
+        json_field_string(writer, "Comment", json_text(last, "comment"));
+        json_field_string(writer, "Created", json_text(config, "created"));
+        json_field_string(writer, "Container", json_text(config, "container"));
         json_key(writer, "ContainerConfig");
         write_object(writer, json_object_get(config, "container_config"));
-        json_field_string(writer, "DockerVersion", text_of(config, "docker_version"));
-        json_field_string(writer, "Author", text_of(config, "author"));
+        json_field_string(writer, "DockerVersion", json_text(config, "docker_version"));
+        json_field_string(writer, "Author", json_text(config, "author"));
         spec_defaults_add_config(json_object_get(config, "config"));
         json_key(writer, "Config");
         write_object(writer, json_object_get(config, "config"));
-        json_field_string(writer, "Architecture", text_of(config, "architecture"));
-        json_field_string(writer, "Os", text_of(config, "os"));
+        json_field_string(writer, "Architecture", json_text(config, "architecture"));
+        json_field_string(writer, "Os", json_text(config, "os"));
         json_field_u64(writer, "Size", image->size);
         json_field_u64(writer, "VirtualSize", image->size);
         json_key(writer, "GraphDriver");
@@ -436,9 +433,9 @@ void images_api_inspect(ImagesApi *api, HttpRequest *request, const char *name) 
 /* `image`: the one that ends with this step; NULL: none does, or it is not here. */
 static void write_history_row(JsonWriter *writer, const Image *image, const json_t *row, uint64_t size) {
         json_begin_object(writer);
-        json_field_string(writer, "Comment", text_of(row, "comment"));
+        json_field_string(writer, "Comment", json_text(row, "comment"));
         json_field_i64(writer, "Created", image_time_read(row, "created") / (WallUsec)USEC_PER_SEC);
-        json_field_string(writer, "CreatedBy", text_of(row, "created_by"));
+        json_field_string(writer, "CreatedBy", json_text(row, "created_by"));
         json_field_string(writer, "Id", image ? image->id : "<missing>");
         json_field_u64(writer, "Size", size);
         json_key(writer, "Tags");

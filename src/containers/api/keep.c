@@ -4,6 +4,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/json.h"
+
 /*
  * The clients lie in the queue of a socket, each a message with its connections: so one descriptor holds any number of them. A message is a JSON object,
  * a NUL, and the bytes that were under way.
@@ -138,11 +140,11 @@ static int receive(int fd, char *text, Message *ret) {
 }
 
 static size_t number(const Message *message, const char *key) {
-        return (size_t)json_integer_value(json_object_get(message->object, key));
+        return (size_t)json_int(message->object, key);
 }
 
 static bool flag(const Message *message, const char *key) {
-        return json_is_true(json_object_get(message->object, key));
+        return json_flag(message->object, key);
 }
 
 /* The next part of the bytes; false: there are not so many. */
@@ -188,7 +190,7 @@ static int take_wait(ContainersApi *api, HttpServer *server, Container *containe
 
 static int take_events(ContainersApi *api, HttpServer *server, Message *message) {
         const EventsKept kept = {.filters = json_object_get(message->object, "filters"),
-                                 .until = json_integer_value(json_object_get(message->object, "until")),
+                                 .until = json_int(message->object, "until"),
                                  .answer = {.fd = message->fds[0], .chunked = flag(message, "chunked")}};
 
         if (message->n_fds != 1)
@@ -199,8 +201,8 @@ static int take_events(ContainersApi *api, HttpServer *server, Message *message)
 
 /* What is not understood is of a later version: its client sees an end. */
 static int take(ContainersApi *api, HttpServer *server, Message *message) {
-        const char *kind = json_string_value(json_object_get(message->object, "kind")) ?: "";
-        const char *id = json_string_value(json_object_get(message->object, "container")) ?: "";
+        const char *kind = json_text(message->object, "kind");
+        const char *id = json_text(message->object, "container");
         Container *container = map_get(&api->engine->by_id, slice_from(id));
 
         if (str_equals(kind, "attach"))

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/api/handlers.h"
 #include "containers/engine/endpoints.h"
 #include "containers/engine/networks.h"

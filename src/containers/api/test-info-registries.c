@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 
 static void test_hosts_and_networks_are_apart_and_passwords_are_masked(void **state) {

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/api/handlers.h"
 #include "containers/api/sizes.h"
 #include "containers/engine/volume-store.h"

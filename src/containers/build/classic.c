@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "containers/build/perform.h"
 #include "containers/build/stage.h"
 #include "containers/build/stages.h"
@@ -168,7 +169,7 @@ static char *make_note(const Build *build) {
         if (step->kind == INSTRUCTION_RUN)
                 return strdup(step->note);
         for (size_t i = 0; i < json_array_size(shell); i++)
-                (void)buffer_printf(&text, "%s ", json_string_value(json_array_get(shell, i)) ?: "");
+                (void)buffer_printf(&text, "%s ", json_item(shell, i));
         (void)buffer_printf(&text, "%s#(nop) %s%s", json_array_size(shell) == 0 ? "/bin/sh -c " : "",
                             step->changes_files ? "" : " ", step->note);
         if (step->n_inputs > 0)

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "base/json.h"
+
 static json_t *time_text(WallUsec at) {
         char text[IMAGE_TIME_TEXT_MAX];
 
@@ -26,7 +28,7 @@ static json_t *base_history(const json_t *base) {
         size_t layers = 0;
 
         for (size_t i = 0; i < json_array_size(history); i++)
-                layers += !json_is_true(json_object_get(json_array_get(history, i), "empty_layer"));
+                layers += !json_flag(json_array_get(history, i), "empty_layer");
         for (; layers < json_array_size(json_object_get(json_object_get(base, "rootfs"), "diff_ids")); layers++)
                 if (json_array_append_new(history, json_object()) < 0)
                         return NULL;

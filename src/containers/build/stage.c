@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/array.h"
+#include "base/json.h"
 #include "containers/dockerfile/image-settings.h"
 #include "containers/dockerfile/path.h"
 #include "containers/dockerfile/words.h"
@@ -161,7 +162,7 @@ int stage_begin(Stage *stage, const json_t *config, const Stage *base, Dockerfil
                 return -ENOMEM;
         triggers = json_object_get(config, "OnBuild");
         for (size_t i = 0; i < json_array_size(triggers); i++) {
-                int r = add_trigger(json_string_value(json_array_get(triggers, i)) ?: "", ret_triggers, error);
+                int r = add_trigger(json_item(triggers, i), ret_triggers, error);
 
                 if (r < 0)
                         return r;

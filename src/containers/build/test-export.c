@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 
 /* ENV, RUN at second 20, CMD; on a base of second 10 that has a layer and no history. */

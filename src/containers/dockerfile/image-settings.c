@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/buffer.h"
+#include "base/json.h"
 #include "containers/dockerfile/path.h"
 #include "containers/dockerfile/words.h"
 
@@ -62,7 +63,7 @@ int image_settings_environment(const json_t *config, StringList *ret) {
         int r = 0;
 
         json_array_foreach (list, i, item) {
-                r = string_list_add(ret, json_string_value(item) ?: "");
+                r = string_list_add(ret, json_as_text(item));
                 if (r < 0)
                         break;
         }
@@ -191,7 +192,7 @@ static int put_variable(json_t *list, const char *pair) {
         json_t *item;
 
         json_array_foreach (list, i, item)
-                if (strncmp(json_string_value(item) ?: "", pair, length) == 0)
+                if (strncmp(json_as_text(item), pair, length) == 0)
                         return json_array_set_new(list, i, json_string(pair));
         return json_array_append_new(list, json_string(pair));
 }
@@ -325,8 +326,7 @@ static int apply_health(const Instruction *instruction, json_t *config, char **r
 /* ---- texts ---- */
 
 static int apply_directory(const Instruction *instruction, json_t *config, char **ret_note, Error *error) {
-        _cleanup_free_ char *path = path_resolve(json_string_value(json_object_get(config, "WorkingDir")) ?: "",
-                                                 instruction->arguments.items[0]);
+        _cleanup_free_ char *path = path_resolve(json_text(config, "WorkingDir"), instruction->arguments.items[0]);
 
         if (instruction->arguments.items[0][0] == '\0')
                 return error_set(error, -EINVAL, "cannot normalize nothing");

@@ -3,6 +3,7 @@
 #include <glob.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/record-write.h"

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/networks.h"
 #include "containers/runtime/json-fields.h"
@@ -56,7 +57,7 @@ static int read_link_local(const json_t *ipam, Endpoint *endpoint, Error *error)
         int r = 0;
 
         json_array_foreach (list, i, item) {
-                const char *text = json_string_value(item) ?: "";
+                const char *text = json_as_text(item);
                 struct in_addr address;
 
                 if (inet_pton(AF_INET, text, &address) != 1 || ntohl(address.s_addr) >> 16 != LINK_LOCAL)
@@ -269,13 +270,12 @@ int endpoints_load(Container *container, const json_t *record, Error *error) {
                 (void)snprintf(endpoint->address, sizeof(endpoint->address), "%s", json_text(item, "Address"));
                 (void)snprintf(endpoint->address6, sizeof(endpoint->address6), "%s", json_text(item, "Address6"));
                 (void)snprintf(endpoint->mac, sizeof(endpoint->mac), "%s", json_text(item, "Mac"));
-                endpoint->fixed = json_is_true(json_object_get(item, "Fixed"));
+                endpoint->fixed = json_flag(item, "Fixed");
                 if (endpoint->fixed && !endpoint->ipam) /* earlier engines kept the address alone */
                         endpoint->ipam = json_pack("{s:s}", "IPv4Address", endpoint->address);
-                endpoint->internal = json_is_true(json_object_get(item, "Internal"));
-                endpoint->up = json_is_true(json_object_get(item, "Up"));
-                endpoint->index =
-                        (unsigned)json_integer_value(json_object_get(item, "Index")) % (NETWORK_INDEX_MAX + 1);
+                endpoint->internal = json_flag(item, "Internal");
+                endpoint->up = json_flag(item, "Up");
+                endpoint->index = (unsigned)json_int(item, "Index") % (NETWORK_INDEX_MAX + 1);
         }
         return r;
 }

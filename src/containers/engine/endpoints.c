@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "containers/engine/cluster-place.h"
 #include "containers/engine/endpoint-names.h"
 #include "containers/engine/engine.h"

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "base/random.h"
 #include "containers/engine/endpoints.h"
 #include "containers/engine/engine.h"

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <signal.h>
 
+#include "base/json.h"
 #include "containers/engine/engine.h"
 #include "containers/runtime/json-fields.h"
 
@@ -41,7 +42,7 @@ const Health *container_health(const Container *container) {
 /* ---- what is asked for ---- */
 
 static Usec duration_of(const json_t *check, const char *key, Usec otherwise) {
-        json_int_t value = json_integer_value(json_object_get(check, key));
+        json_int_t value = json_int(check, key);
 
         return value > 0 ? (Usec)value / 1000 : otherwise;
 }
@@ -49,7 +50,7 @@ static Usec duration_of(const json_t *check, const char *key, Usec otherwise) {
 /* ["CMD", …] is executed as it is, ["CMD-SHELL", line] by the image's shell; NULL: there is no check. */
 static json_t *read_command(const json_t *config, const json_t *check) {
         json_t *test = json_object_get(check, "Test"), *shell = json_object_get(config, "Shell"), *command;
-        const char *kind = json_string_value(json_array_get(test, 0)) ?: "";
+        const char *kind = json_item(test, 0);
 
         if (str_equals(kind, "CMD") && json_array_size(test) > 1) {
                 command = json_copy(test);
@@ -195,8 +196,8 @@ void health_start(Container *container) {
                                    .start_interval = duration_of(asked, "StartInterval", START_INTERVAL),
                                    .lenient_until = clock_wall() + (WallUsec)duration_of(asked, "StartPeriod", 0),
                                    .retries = RETRIES};
-        if (json_integer_value(json_object_get(asked, "Retries")) > 0)
-                monitor->retries = (uint64_t)json_integer_value(json_object_get(asked, "Retries"));
+        if (json_int(asked, "Retries") > 0)
+                monitor->retries = (uint64_t)json_int(asked, "Retries");
         list_init(&monitor->call.link);
         (void)uv_timer_init(container->engine->loop, &monitor->timer);
         monitor->timer.data = monitor;

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/runtime-command.h"
 #include "containers/runtime/json-fields.h"
@@ -133,8 +134,7 @@ static int check_cpu_conflicts(const Container *container, const json_t *body, E
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(pairs); i++)
-                if (json_integer_value(json_object_get(body, pairs[i].key)) > 0 &&
-                    json_integer_value(json_object_get(container->host_config, pairs[i].old_key)) > 0)
+                if (json_int(body, pairs[i].key) > 0 && json_int(container->host_config, pairs[i].old_key) > 0)
                         return error_set(error, -EBUSY,
                                          "Cannot update container %s: Conflicting options: %s cannot be updated as %s "
                                          "has already been set",

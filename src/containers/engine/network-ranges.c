@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "containers/engine/engine.h"
 #include "containers/image/registry-config.h"
 #include "containers/network/subnet.h"

@@ -8,6 +8,7 @@
 
 #include "base/app-labels.h"
 #include "base/encode.h"
+#include "base/json.h"
 #include "base/random.h"
 #include "containers/engine/endpoint-list.h"
 #include "containers/engine/engine.h"
@@ -97,7 +98,7 @@ static bool was_chosen(const json_t *record) {
         const char *address = json_text(record, "Address");
 
         if (json_object_get(record, "Chosen"))
-                return json_is_true(json_object_get(record, "Chosen"));
+                return json_flag(record, "Chosen");
         if (json_object_size(json_object_get(record, "IPAM")) > 0)
                 return false;
         return str_equals(address, SUBNET_DEFAULT) ||
@@ -108,7 +109,7 @@ static bool was_chosen(const json_t *record) {
 static int read_record(const char *path, Network **ret, Error *error) {
         _cleanup_(network_freep) Network *network = calloc(1, sizeof(*network));
         _cleanup_json_ json_t *record = json_load_file(path, 0, NULL);
-        json_int_t version = json_integer_value(json_object_get(record, "Version"));
+        json_int_t version = json_int(record, "Version");
 
         if (!network)
                 return -ENOMEM;
@@ -121,9 +122,9 @@ static int read_record(const char *path, Network **ret, Error *error) {
         network->name = strdup(json_text(record, "Name"));
         network->link = strdup(json_text(record, "Link"));
         network->address = strdup(json_text(record, "Address"));
-        network->created = json_integer_value(json_object_get(record, "Created"));
-        network->internal = json_is_true(json_object_get(record, "Internal"));
-        network->attachable = json_is_true(json_object_get(record, "Attachable"));
+        network->created = json_int(record, "Created");
+        network->internal = json_flag(record, "Internal");
+        network->attachable = json_flag(record, "Attachable");
         network->is_chosen = was_chosen(record);
         network->labels = object_of(record, "Labels");
         network->options = object_of(record, "Options");
@@ -183,7 +184,7 @@ static int make_bridge(Engine *engine, Network *network, bool rules_later, Error
 
         json_object_foreach (json_object_get(network->ipam, "AuxiliaryAddresses"), key, value)
                 if (r >= 0)
-                        r = string_list_add(&reserved, json_string_value(value) ?: "");
+                        r = string_list_add(&reserved, json_as_text(value));
         return r < 0 ? r : container_network_new(&settings, &network->network, error);
 }
 
@@ -501,8 +502,7 @@ static int choose_address(const Engine *engine, const json_t *body, Network *net
         json_array_foreach (json_object_get(ipam, "Config"), i, config)
                 if (r >= 0)
                         r = take_pool(engine, config, network, error);
-        if (r >= 0 && (network->bridge.ipv6 || json_is_true(json_object_get(body, "EnableIPv6"))) &&
-            !network->ipv6.gateway[0])
+        if (r >= 0 && (network->bridge.ipv6 || json_flag(body, "EnableIPv6")) && !network->ipv6.gateway[0])
                 r = choose_subnet6(NULL, "", network, error);
         network->is_chosen = !network->address;
         return r;
@@ -540,8 +540,8 @@ static int fill(Engine *engine, const json_t *body, Network *network, Error *err
         (void)snprintf(network->id, sizeof(network->id), "%s", buffer_string(&id) ?: "");
         network->created = clock_wall();
         network->name = strdup(json_text(body, "Name"));
-        network->internal = json_is_true(json_object_get(body, "Internal"));
-        network->attachable = json_is_true(json_object_get(body, "Attachable"));
+        network->internal = json_flag(body, "Internal");
+        network->attachable = json_flag(body, "Attachable");
         network->labels = object_of(body, "Labels");
         network->options = object_of(body, "Options");
         network->ipam = json_object();

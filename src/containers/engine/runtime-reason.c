@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 
 void runtime_reason_find(const char *log, char ret[static RUNTIME_REASON_MAX]) {

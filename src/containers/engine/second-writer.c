@@ -13,6 +13,7 @@
 #include <sys/xattr.h>
 
 #include "base/app-labels.h"
+#include "base/json.h"
 #include "base/volume-files.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/volume-store.h"

@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "os/file.h"
 
 #define FILE_NAME "build-cache.json"
@@ -65,21 +66,16 @@ static bool read_digest(const json_t *entry, const char *name, char ret[static D
         return true;
 }
 
-static int64_t read_number(const json_t *entry, const char *name) {
-        return max_of(json_integer_value(json_object_get(entry, name)), (json_int_t)0);
-}
-
 static int read_entry(const json_t *entry, LayerCache *cache) {
-        CachedLayer layer = {.size = (uint64_t)read_number(entry, "size"),
-                             .uses = (uint64_t)read_number(entry, "uses"),
-                             .created = read_number(entry, "created"),
-                             .used = read_number(entry, "used")};
+        CachedLayer layer = {.size = (uint64_t)(int64_t)json_amount(entry, "size"),
+                             .uses = (uint64_t)(int64_t)json_amount(entry, "uses"),
+                             .created = (int64_t)json_amount(entry, "created"),
+                             .used = (int64_t)json_amount(entry, "used")};
 
         if (!read_digest(entry, "key", layer.key) || !layer.key[0] ||
             !read_digest(entry, "quick_key", layer.quick_key) || !read_digest(entry, "layer", layer.diff_id))
                 return 0;
-        (void)snprintf(layer.description, sizeof(layer.description), "%s",
-                       json_string_value(json_object_get(entry, "description")) ?: "");
+        (void)snprintf(layer.description, sizeof(layer.description), "%s", json_text(entry, "description"));
         return append(cache, &layer);
 }
 
@@ -87,11 +83,11 @@ int layer_cache_parse(Slice text, LayerCache *cache, Error *error) {
         json_auto_t *root = json_loadb(text.data ?: "", text.length, 0, NULL);
         const json_t *steps = json_object_get(root, "steps");
 
-        if (read_number(root, "version") > VERSION)
+        if ((int64_t)json_amount(root, "version") > VERSION)
                 return error_set(error, -EPROTONOSUPPORT,
                                  FILE_NAME " has version %lld, and this release knows only version %d: install the "
                                            "newer release again",
-                                 (long long)read_number(root, "version"), VERSION);
+                                 (long long)(int64_t)json_amount(root, "version"), VERSION);
         for (size_t i = 0; i < json_array_size(steps); i++)
                 if (read_entry(json_array_get(steps, i), cache) < 0)
                         return -ENOMEM;

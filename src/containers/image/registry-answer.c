@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 
 /* NULL also for an empty string: some registries send every field. */
 static const char *find_text(const json_t *object, const char *key) {
@@ -39,7 +40,7 @@ int registry_answer_tags(Slice body, const char *link, StringList *tags, Slice *
         const char *query = json_array_size(listed) > 0 ? strchrnul(link, '?') : "";
 
         for (size_t i = 0; i < json_array_size(listed); i++) {
-                int r = string_list_add(tags, json_string_value(json_array_get(listed, i)) ?: "");
+                int r = string_list_add(tags, json_item(listed, i));
 
                 if (r < 0)
                         return r;
