@@ -6,6 +6,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "base/json.h"
 #include "base/random.h"
 #include "copier/archive.h"
 #include "copier/shelf.h"
@@ -138,7 +139,7 @@ static int unpack(Job *job, const char *volume, json_t *volumes, Error *error) {
         random_secret(&random, sizeof(random));
         copy_id_make(now, random, id);
         folder = str_printf("%s/" SHELF_PART "%s", job->shelf, id);
-        manifest = shelf_new_manifest(id, now, COPY_IMPORT, field_text(job->json, "hostname"), volumes);
+        manifest = shelf_new_manifest(id, now, COPY_IMPORT, json_text(job->json, "hostname"), volumes);
         if (!folder || !manifest)
                 return job_out_of_memory(error);
         r = shelf_prepare(job->shelf, error) ?: file_make_folder(folder, 0700, error);
@@ -165,10 +166,10 @@ static void refuse_input(const Error *error) {
 
 int archive_job_run(Job *job, Error *error) {
         json_t *request = json_object_get(job->json, "request");
-        const char *what = field_text(request, "do"), *volume = field_text(request, "volume");
+        const char *what = json_text(request, "do"), *volume = json_text(request, "volume");
 
         if (str_equals(what, "pack"))
-                return pack(job, volume, field_text(request, "copy"), error);
+                return pack(job, volume, json_text(request, "copy"), error);
         if (str_equals(what, "look"))
                 return look(job, volume, error);
         if (unpack(job, volume, json_object_get(request, "volumes"), error) < 0)

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <sys/file.h>
 
+#include "base/json.h"
 #include "copier/put-back.h"
 #include "copier/rsync.h"
 #include "copier/scan.h"
@@ -28,7 +29,7 @@ static int empty_root(Job *job, const Root *root, Error *error) {
         const struct dirent *entry;
         DIR *folder;
         int r = unmark(job, root->name, error)
-                        ?: local_volumes_expect(&job->volumes, root->name, field_amount(job->json, "generation"), false,
+                        ?: local_volumes_expect(&job->volumes, root->name, json_amount(job->json, "generation"), false,
                                                 error);
 
         if (r < 0)
@@ -95,7 +96,7 @@ typedef enum Treatment {
 
 /* The files of a path are the user's own, so they leave their place only when other data must go there. */
 static int choose_treatment(Job *job, const Root *root, Error *error) {
-        const bool clears = str_equals(field_text(job->json, "reason"), copy_reason_names[COPY_REPLACED]);
+        const bool clears = str_equals(json_text(job->json, "reason"), copy_reason_names[COPY_REPLACED]);
         _cleanup_free_ char *real = realpath(root->files, NULL);
         VolumeFinding found;
         struct stat status;
@@ -108,7 +109,7 @@ static int choose_treatment(Job *job, const Root *root, Error *error) {
                                           root->name)
                               : TREAT_NOT;
         if (!real || !volume_finding_has_data(&found) || (!clears && volume_is_path(root->name)) ||
-            (found.incoming == field_amount(job->json, "generation") && found.whole))
+            (found.incoming == json_amount(job->json, "generation") && found.whole))
                 return TREAT_NOT;
         r = writers_check_none(root->name, real, error) ?: check_mounts(real, error);
         if (r < 0)
@@ -132,7 +133,7 @@ static int check_room(Job *job, const Roots *roots, Error *error) {
         for (size_t i = 0; i < roots->length; i++) {
                 const Root *root = &roots->items[i];
                 _cleanup_free_ char *real = realpath(root->files, NULL);
-                const uint64_t wanted = field_amount(sizes, root->name);
+                const uint64_t wanted = json_amount(sizes, root->name);
                 const int treatment = choose_treatment(job, root, error);
                 uint64_t bytes = 0;
                 int r = treatment == TREAT_COPY && real ? measure(real, &bytes, error) : treatment;
@@ -205,7 +206,7 @@ static int commit_aside(Job *job, const Roots *roots, const char *folder, const 
         if (json_object_size(volumes) == 0)
                 return rmdir(data) < 0 && errno != ENOENT ? error_set_errno(error, -errno, "cannot remove %s", data)
                                                           : file_remove_tree(folder, error);
-        manifest = shelf_new_manifest(id, clock_wall(), reason, field_text(job->json, "hostname"), volumes);
+        manifest = shelf_new_manifest(id, clock_wall(), reason, json_text(job->json, "hostname"), volumes);
         if (json_object_update_new(manifest,
                                    json_pack("{sI,sO}", "bytes", (json_int_t)scan.bytes, "sizes", scan.sizes)) < 0)
                 return job_out_of_memory(error);
@@ -213,7 +214,7 @@ static int commit_aside(Job *job, const Roots *roots, const char *folder, const 
 }
 
 int clear_set_aside(Job *job, Error *error) {
-        const char *id = field_text(job->json, "id");
+        const char *id = json_text(job->json, "id");
         _cleanup_free_ char *folder = str_printf("%s/" SHELF_ASIDE "%s", job->shelf, id);
         _cleanup_free_ char *data = folder ? str_printf("%s/data", folder) : NULL,
                             *done = str_printf("%s/%s", job->shelf, id);
@@ -247,7 +248,7 @@ static void remove_named(const Root *root) {
 }
 
 int clear_drop(Job *job, Error *error) {
-        const uint64_t generation = field_amount(job->json, "generation");
+        const uint64_t generation = json_amount(job->json, "generation");
         _cleanup_roots_ Roots roots = {0};
         int r = roots_find(job, json_object_get(job->json, "volumes"), &roots, error);
 
@@ -267,7 +268,7 @@ int clear_drop(Job *job, Error *error) {
 }
 
 int clear_sweep(Job *job, Error *error) {
-        const char *transfer = field_text(job->json, "transfer");
+        const char *transfer = json_text(job->json, "transfer");
         _cleanup_free_ char *id = str_printf("%s" COPY_REPLACED_SUFFIX, transfer);
         _cleanup_free_ char *aside = id ? str_printf("%s/" SHELF_ASIDE "%s", job->shelf, id) : NULL;
         _cleanup_free_ char *copy = id ? str_printf("%s/%s", job->shelf, id) : NULL;
@@ -285,7 +286,7 @@ int clear_sweep(Job *job, Error *error) {
                 VolumeFinding found;
 
                 r = job_look(job, roots.items[i].name, &found, error);
-                if (r == 0 && found.incoming == field_amount(job->json, "generation"))
+                if (r == 0 && found.incoming == json_amount(job->json, "generation"))
                         r = empty_root(job, &roots.items[i], error);
         }
         r = r ?: put_back_run(job, &roots, aside, copy, error);

@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "base/json.h"
 #include "base/random.h"
 #include "base/siphash.h"
 #include "copier/intake-internal.h"
@@ -28,12 +29,12 @@ static void session_deinit(Session *session) {
 }
 
 static bool is_step(const Session *session, const char *step) {
-        return str_equals(field_text(session->request, "step"), step);
+        return str_equals(json_text(session->request, "step"), step);
 }
 
 /* Waits until no process of an earlier request is left. */
 static int session_begin(Session *session, Job *job, json_t *request, Error *error) {
-        const char *transfer = field_text(request, "transfer"), *first;
+        const char *transfer = json_text(request, "transfer"), *first;
         _cleanup_free_ char *note = NULL;
         int r;
 
@@ -43,7 +44,7 @@ static int session_begin(Session *session, Job *job, json_t *request, Error *err
         if (r < 0)
                 return r;
         first = session->roots.items[0].name;
-        session->generation = *transfer ? field_amount(request, "generation") : 0;
+        session->generation = *transfer ? json_amount(request, "generation") : 0;
         session->folder = copy_id_is_valid(transfer) ? str_printf("%s/" SHELF_PART "%s", job->shelf, transfer)
                                                      : str_printf("%s/" SHELF_PART "%016" PRIx64, job->shelf,
                                                                   siphash24(first, strlen(first), (SipKey){0}));
@@ -128,15 +129,14 @@ static json_t *find_basis(const Session *session) {
  * of a running service could change their modes.
  */
 static int open_session(Session *session, const char *from, json_t **ret, Error *error) {
-        const bool was_there = *field_text(session->note, "token");
+        const bool was_there = *json_text(session->note, "token");
         json_auto_t *basis = session->generation ? json_string("") : find_basis(session);
-        bool keeps = was_there && !*field_text(session->note, "basis") && json_string_length(basis) == 0, trusts;
+        bool keeps = was_there && !*json_text(session->note, "basis") && json_string_length(basis) == 0, trusts;
         char token[COPY_ID_SIZE];
         uint64_t random;
         int r;
 
-        if (session->generation &&
-            field_amount(session->note, "committed") >= field_amount(session->request, "asked")) {
+        if (session->generation && json_amount(session->note, "committed") >= json_amount(session->request, "asked")) {
                 *ret = json_pack("{sb}", "complete", true);
                 return 0;
         }
@@ -145,18 +145,17 @@ static int open_session(Session *session, const char *from, json_t **ret, Error 
         if (r < 0)
                 return r;
         keeps = keeps || r > 0;
-        trusts = keeps && is_of_this_boot(session) && str_equals(field_text(session->note, "from"), from);
+        trusts = keeps && is_of_this_boot(session) && str_equals(json_text(session->note, "from"), from);
         random_secret(&random, sizeof(random));
         copy_id_make(clock_wall(), random, token);
         if (trusts)
-                (void)snprintf(token, sizeof(token), "%s", field_text(session->note, "token"));
+                (void)snprintf(token, sizeof(token), "%s", json_text(session->note, "token"));
         json_decref(session->note);
         session->note = json_pack("{ss,so,sO,ss,sO*}", "token", token, "boot", read_boot_id(), "basis", basis, "from",
                                   from, "files", json_object_get(session->request, "files"));
-        *ret = json_pack("{ss,ss,sb,sb,sI}", "token", token, "base",
-                         trusts ? token : field_text(session->note, "basis"), "hasBasis", json_string_length(basis) > 0,
-                         "empty", !keeps && json_string_length(basis) == 0, "room",
-                         (json_int_t)shelf_room(session->job->shelf));
+        *ret = json_pack("{ss,ss,sb,sb,sI}", "token", token, "base", trusts ? token : json_text(session->note, "basis"),
+                         "hasBasis", json_string_length(basis) > 0, "empty", !keeps && json_string_length(basis) == 0,
+                         "room", (json_int_t)shelf_room(session->job->shelf));
         return save_note(session, error);
 }
 
@@ -175,8 +174,8 @@ static int watch_room(void *userdata, Error *error) {
 }
 
 static int receive(Session *session, Error *error) {
-        const char *shelf = session->job->shelf, *basis = field_text(session->note, "basis");
-        const bool links = *basis && field_is_true(session->request, "fromBasis");
+        const char *shelf = session->job->shelf, *basis = json_text(session->note, "basis");
+        const bool links = *basis && json_flag(session->request, "fromBasis");
         _cleanup_free_ char *real_shelf = realpath(shelf, NULL);
         _cleanup_free_ char *basis_data = real_shelf ? str_printf("%s/%s/data", real_shelf, basis) : NULL;
         int r;
@@ -194,7 +193,7 @@ static int receive(Session *session, Error *error) {
 
 /* Only a session whose last pass was complete here is committed, whatever the sender believes. */
 static int note_outcome(Session *session, bool complete, Error *error) {
-        if (complete != field_is_true(session->note, "incomplete"))
+        if (complete != json_flag(session->note, "incomplete"))
                 return 0;
         if (json_object_set_new(session->note, "incomplete", json_boolean(!complete)) < 0)
                 return job_out_of_memory(error);
@@ -224,7 +223,7 @@ int intake_receive(Job *job, json_t *request, Error *error) {
 static int commit_copy(Session *session, const char *from, json_t **ret, Error *error) {
         static const char *const told[] = {"bytes", "sizes", "pauseMsec", "keepSec", "warning", "leftOut", "after"};
         const size_t reason = field_word(session->request, "reason", copy_reason_names, COPY_REASONS);
-        const WallUsec at = (WallUsec)(field_amount(session->request, "at") % VOLUME_GENERATION_MAX * USEC_PER_MSEC);
+        const WallUsec at = (WallUsec)(json_amount(session->request, "at") % VOLUME_GENERATION_MAX * USEC_PER_MSEC);
         json_auto_t *manifest = NULL;
         char id[COPY_ID_SIZE];
         uint64_t random;
@@ -269,19 +268,19 @@ static int take_step(Session *session, const char *from, json_t **ret, Error *er
         if (is_step(session, "open"))
                 return open_session(session, from, ret, error);
         if (is_step(session, "problem"))
-                return *field_text(session->note, "problem")
-                               ? error_set(error, -EREMOTEIO, "%s", field_text(session->note, "problem"))
+                return *json_text(session->note, "problem")
+                               ? error_set(error, -EREMOTEIO, "%s", json_text(session->note, "problem"))
                                : 0;
         r = check_token(session, error);
         if (r < 0)
                 return r;
         if (is_step(session, "sync") && session->generation)
                 return intake_sync_volumes(session, error);
-        if (is_step(session, "commit") && field_is_true(session->note, "incomplete"))
+        if (is_step(session, "commit") && json_flag(session->note, "incomplete"))
                 return error_set(error, -EIO, "its rsync could not write all files");
         if (is_step(session, "commit"))
                 return session->generation ? commit_volumes(session, error) : commit_copy(session, from, ret, error);
-        return error_set(error, -EINVAL, "it does not know the step \"%s\"", field_text(session->request, "step"));
+        return error_set(error, -EINVAL, "it does not know the step \"%s\"", json_text(session->request, "step"));
 }
 
 int intake_answer(Job *job, const char *from, json_t *request, json_t **ret, Error *error) {

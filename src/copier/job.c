@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/json-write.h"
+#include "base/json.h"
 #include "copier/writers.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
@@ -12,11 +13,11 @@
 int job_read(Job *job, Error *error) {
         job->json = lseek(JOB_FD, 0, SEEK_SET) < 0 ? NULL : json_loadfd(JOB_FD, 0, NULL);
         (void)close(JOB_FD);
-        job->shelf = field_text(job->json, "shelf");
+        job->shelf = json_text(job->json, "shelf");
         if (!*job->shelf)
                 return error_set(error, -EINVAL,
                                  "this program is started by faering-fleet; see \"faering volume --help\"");
-        local_volumes_init(&job->volumes, field_text(job->json, "stateDir"), field_text(job->json, "volumesDir"));
+        local_volumes_init(&job->volumes, json_text(job->json, "stateDir"), json_text(job->json, "volumesDir"));
         return 0;
 }
 

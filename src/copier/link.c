@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "copier/intake.h"
 #include "net/http-client.h"
 #include "net/worker.h"
@@ -23,7 +24,7 @@ typedef struct Link {
 } Link;
 
 bool link_is_local(const Job *job, const json_t *holder) {
-        return str_equals(field_text(holder, "id"), field_text(job->json, "machine"));
+        return str_equals(json_text(holder, "id"), json_text(job->json, "machine"));
 }
 
 /* ---- the streams ---- */
@@ -109,19 +110,19 @@ static void on_refused(HttpCall *call, int r, const Error *error) {
                 link->r = error_set(link->error, -EPERM, "it is a worker, and CopyTo= does not name it");
         else
                 link->r = error_set(link->error, JOB_TEMPORARY, "%s",
-                                    r < 0 ? error->text : field_text(json_object_get(answer, "error"), "message"));
+                                    r < 0 ? error->text : json_text(json_object_get(answer, "error"), "message"));
 }
 
 static int call_holder(Link *link, TlsContext *tls, const json_t *holder, const char *body) {
         static const HttpCallOps ops = {.upgraded = on_upgraded, .done = on_refused};
-        const char *full_name = field_text(holder, "name");
+        const char *full_name = json_text(holder, "name");
         _cleanup_free_ char *name = slice_dup((Slice){full_name, strcspn(full_name, ".")});
         HttpClient *http = http_client_new(
                 &link->loop,
-                &(HttpClientConfig){.tls = tls, .server_name = field_is_true(holder, "named") ? name : VOTER_HOST});
+                &(HttpClientConfig){.tls = tls, .server_name = json_flag(holder, "named") ? name : VOTER_HOST});
         HttpCall *call;
         Url url;
-        int r = http && name ? url_parse(field_text(holder, "url"), 0, &url, NULL) : -ENOMEM;
+        int r = http && name ? url_parse(json_text(holder, "url"), 0, &url, NULL) : -ENOMEM;
 
         url.scheme = URL_HTTPS; /* a daemon with certificates also takes TLS where it serves logs without */
         r = r < 0 ? r
@@ -145,9 +146,9 @@ static int call_holder(Link *link, TlsContext *tls, const json_t *holder, const 
 }
 
 static int converse(const Job *job, const json_t *holder, json_t *request, bool pipes, Link *link) {
-        const TlsSettings settings = {.cert_file = field_text(job->json, "certFile"),
-                                      .key_file = field_text(job->json, "keyFile"),
-                                      .ca_file = field_text(job->json, "caFile")};
+        const TlsSettings settings = {.cert_file = json_text(job->json, "certFile"),
+                                      .key_file = json_text(job->json, "keyFile"),
+                                      .ca_file = json_text(job->json, "caFile")};
         _cleanup_(tls_context_freep) TlsContext *tls = NULL;
         _cleanup_free_ char *body = json_dumps(request, JSON_COMPACT);
         int r;
@@ -184,15 +185,15 @@ int link_ask(Job *job, const json_t *holder, json_t *request, json_t **ret, Erro
         int r;
 
         if (link_is_local(job, holder))
-                return intake_answer(job, field_text(job->json, "hostname"), request, ret, error);
+                return intake_answer(job, json_text(job->json, "hostname"), request, ret, error);
         r = converse(job, holder, request, false, &link);
         answer = json_loads(buffer_string(&link.answer) ?: "", 0, NULL);
         buffer_deinit(&link.answer);
         if (!answer)
                 return r ?: error_set(error, JOB_TEMPORARY, "it has ended the connection without an answer");
-        if (*field_text(answer, "problem"))
-                return error_set(error, field_is_true(answer, "temporary") ? JOB_TEMPORARY : -EREMOTEIO, "%s",
-                                 field_text(answer, "problem"));
+        if (*json_text(answer, "problem"))
+                return error_set(error, json_flag(answer, "temporary") ? JOB_TEMPORARY : -EREMOTEIO, "%s",
+                                 json_text(answer, "problem"));
         *ret = take_ptr(answer);
         return 0;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/prctl.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "copier/archive-job.h"
 #include "copier/clear.h"
@@ -19,23 +20,23 @@ static int delete_copies(Job *job, Error *error) {
         size_t i;
 
         json_array_foreach (json_object_get(job->json, "copies"), i, id)
-                r = r ?: shelf_delete(job->shelf, json_string_value(id) ?: "", error);
+                r = r ?: shelf_delete(job->shelf, json_as_text(id), error);
         return r;
 }
 
 static int end_abandoned_pauses(Job *job, Error *error) {
-        return pause_end_abandoned(field_text(job->json, "pauses"), error);
+        return pause_end_abandoned(json_text(job->json, "pauses"), error);
 }
 
 static int serve_intake(Job *job, Error *error) {
         json_t *request = json_object_get(job->json, "request"), *answer = NULL;
         int r;
 
-        if (str_equals(field_text(request, "step"), "rsync")) { /* the sender asks for the problem later */
+        if (str_equals(json_text(request, "step"), "rsync")) { /* the sender asks for the problem later */
                 (void)intake_receive(job, request, error);
                 return 0;
         }
-        r = intake_answer(job, field_text(job->json, "from"), request, &answer, error);
+        r = intake_answer(job, json_text(job->json, "from"), request, &answer, error);
         job_tell(answer);
         return r;
 }
@@ -56,10 +57,10 @@ static int do_job(Job *job, Error *error) {
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++)
-                if (str_equals(field_text(job->json, "do"), kinds[i].name))
+                if (str_equals(json_text(job->json, "do"), kinds[i].name))
                         return kinds[i].run(job, error);
         return error_set(error, -EINVAL, "faering-copy does not know the job \"%s\"; restart fleet",
-                         field_text(job->json, "do"));
+                         json_text(job->json, "do"));
 }
 
 static int be_remote_shell(Job *job, int argc, char **argv, Error *error) {

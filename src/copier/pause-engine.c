@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include "base/json.h"
 #include "copier/pause-internal.h"
 #include "fleet/agent/local-containers.h"
 #include "net/http-parse.h"
@@ -76,7 +77,7 @@ void engine_answer_deinit(EngineAnswer *answer) {
 }
 
 const char *engine_answer_message(const EngineAnswer *answer) {
-        return json_string_value(json_object_get(answer->body, "message")) ?: "";
+        return json_text(answer->body, "message");
 }
 
 /* 1 when the message is complete. */

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "copier/pause-internal.h"
 #include "os/file.h"
 #include "os/freezer.h"
@@ -156,10 +157,6 @@ int pause_find_units(const PauseSpec *spec, const char *token, PauseSet *set, Er
 
 /* ---- containers ---- */
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 static bool paths_overlap(const char *a, const char *b) {
         _cleanup_free_ char *real_a = realpath(a, NULL), *real_b = realpath(b, NULL);
 
@@ -174,11 +171,11 @@ static bool can_write(const PauseSpec *spec, const json_t *container) {
         size_t i;
 
         json_array_foreach (json_object_get(container, "Mounts"), i, mount) {
-                const char *source = text_of(mount, "Source");
+                const char *source = json_text(mount, "Source");
 
-                if (!json_is_true(json_object_get(mount, "RW")))
+                if (!json_flag(mount, "RW"))
                         continue;
-                if (!*source && string_list_contains(spec->volumes, text_of(mount, "Name")))
+                if (!*source && string_list_contains(spec->volumes, json_text(mount, "Name")))
                         return true;
                 for (size_t k = 0; *source == '/' && k < spec->paths->length; k++)
                         if (paths_overlap(source, spec->paths->items[k]))
@@ -206,8 +203,8 @@ static int add_container(PauseSet *set, const char *id, Usec deadline, Error *er
         _cleanup_engine_answer_ EngineAnswer answer = {0};
         int r = target ? pause_engine_get(set->engine, target, deadline, &answer) : -ENOMEM;
         const json_t *state = json_object_get(answer.body, "State");
-        pid_t pid = (pid_t)json_integer_value(json_object_get(state, "Pid"));
-        const char *name = text_of(answer.body, "Name");
+        pid_t pid = (pid_t)json_int(state, "Pid");
+        const char *name = json_text(answer.body, "Name");
 
         if (r < 0)
                 return error_set_errno(error, r, "the container engine at %s does not answer", set->engine);
@@ -225,7 +222,7 @@ static int add_container(PauseSet *set, const char *id, Usec deadline, Error *er
                                  name);
         if (is_needed(freezer))
                 return 0;
-        return pause_set_add(set, PAUSE_CONTAINER, name, id, freezer, !json_is_true(json_object_get(state, "Paused")));
+        return pause_set_add(set, PAUSE_CONTAINER, name, id, freezer, !json_flag(state, "Paused"));
 }
 
 int pause_find_containers(const PauseSpec *spec, Usec deadline, PauseSet *set, Error *error) {
@@ -242,7 +239,7 @@ int pause_find_containers(const PauseSpec *spec, Usec deadline, PauseSet *set, E
         if (r < 0)
                 return r;
         json_array_foreach (answer.body, i, container) {
-                r = can_write(spec, container) ? add_container(set, text_of(container, "Id"), deadline, error) : 0;
+                r = can_write(spec, container) ? add_container(set, json_text(container, "Id"), deadline, error) : 0;
                 if (r < 0)
                         return r;
         }

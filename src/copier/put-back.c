@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 
+#include "base/json.h"
 #include "copier/rsync.h"
 #include "copier/shelf.h"
 #include "fleet/unit/volume-name.h"
@@ -46,7 +47,7 @@ static int copy_back(Job *job, const Root *root, const char *kept, uint64_t gene
                 return error_set_errno(error, -errno, "cannot read %s", kept);
         if (!S_ISDIR(status.st_mode))
                 return rsync_locally(kept, root->files, true, error) ?: shelf_sync(root->files, error);
-        r = local_volumes_expect(&job->volumes, root->name, field_amount(job->json, "generation"), false, error);
+        r = local_volumes_expect(&job->volumes, root->name, json_amount(job->json, "generation"), false, error);
         if (r < 0)
                 return r;
         r = rsync_locally(kept, root->files, false, error) ?: shelf_sync(root->files, error);
@@ -86,26 +87,26 @@ static int mark_again(Job *job, const Root *root, json_t *marks, Error *error) {
 
         json_object_foreach (marks, name, mark) {
                 const bool is_inner = !str_equals(name, root->name) && volume_contains(root->name, name);
-                const int r = is_inner && field_amount(marks, name) > 0
-                                      ? disk->ops->mark(disk, name, field_amount(marks, name), error)
+                const int r = is_inner && json_amount(marks, name) > 0
+                                      ? disk->ops->mark(disk, name, json_amount(marks, name), error)
                                       : 0;
 
                 if (r < 0)
                         return r;
         }
-        return disk->ops->mark(disk, root->name, field_amount(marks, root->name), error);
+        return disk->ops->mark(disk, root->name, json_amount(marks, root->name), error);
 }
 
 static int put_root_back(Job *job, const Root *root, const char *folder, json_t *marks, Error *error) {
         _cleanup_free_ char *kept = str_printf("%s/data/%s", folder, root->key);
-        const uint64_t generation = field_amount(marks, root->name);
+        const uint64_t generation = json_amount(marks, root->name);
         VolumeFinding found;
         int r;
 
         if (!kept)
                 return job_out_of_memory(error);
         r = job_look(job, root->name, &found, error);
-        if (r < 0 || generation == 0 || generation != field_amount(json_object_get(job->json, "back"), root->name))
+        if (r < 0 || generation == 0 || generation != json_amount(json_object_get(job->json, "back"), root->name))
                 return r;
         if (found.incoming != generation || !found.whole) {
                 if (volume_finding_has_data(&found) || access(kept, F_OK) < 0)

@@ -10,6 +10,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
+#include "base/json.h"
 #include "copier/child.h"
 #include "os/file.h"
 
@@ -150,17 +151,17 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
                   int (*watch)(void *userdata, Error *error), void *userdata, Error *error) {
         Arguments arguments = {0};
 
-        if (!rsync_options_are_harmless(field_text(request, "options")))
+        if (!rsync_options_are_harmless(json_text(request, "options")))
                 return error_set(error, -EINVAL, "the sender's rsync asks for options that are not allowed");
         if (chdir(folder) < 0)
                 return error_set_errno(error, -errno, "cannot enter %s", folder);
         /* Otherwise the sender would learn of a file that cannot be written only from the status of its remote shell. */
-        ADD(&arguments, "rsync", "--server", field_text(request, "options"), COMMON_OPTIONS, TIMEOUT_OPTION,
-            "--stderr=client", field_is_true(request, "deletes") ? "--delete" : "--force");
+        ADD(&arguments, "rsync", "--server", json_text(request, "options"), COMMON_OPTIONS, TIMEOUT_OPTION,
+            "--stderr=client", json_flag(request, "deletes") ? "--delete" : "--force");
         if (basis)
                 ADD(&arguments, "--link-dest", basis);
         /* rsync would replace a file that was just forced over with a link to the basis, if size and time are the same. */
-        if (basis && field_is_true(request, "deletes"))
+        if (basis && json_flag(request, "deletes"))
                 ADD(&arguments, "--ignore-existing");
         ADD(&arguments, ".", ".");
         return judge_status(child_run(&(ChildSpec){.argv = arguments.items,

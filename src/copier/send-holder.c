@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "copier/link.h"
 #include "copier/send.h"
 #include "copier/shelf.h"
@@ -11,14 +12,14 @@
 json_t *sender_request(const Sender *sender, const char *step) {
         const json_t *job = sender->job->json;
 
-        return json_pack("{ss,ss,sO,sO*,sO*,sO*,sO*}", "step", step, "sender", field_text(job, "machine"), "volumes",
+        return json_pack("{ss,ss,sO,sO*,sO*,sO*,sO*}", "step", step, "sender", json_text(job, "machine"), "volumes",
                          sender->volumes, "token", json_object_get(sender->opened, "token"), "transfer",
                          json_object_get(job, "transfer"), "generation", json_object_get(job, "generation"), "asked",
                          json_object_get(job, "asked"));
 }
 
 int sender_blame_holder(const Sender *sender, int r, Error *error) {
-        return error_prefix(error, r, "cannot send to %s", field_text(sender->holder, "name"));
+        return error_prefix(error, r, "cannot send to %s", json_text(sender->holder, "name"));
 }
 
 int sender_ask(Sender *sender, json_t *request, json_t **ret, Error *error) {
@@ -44,13 +45,13 @@ static int open_session(Sender *sender, json_t *holder, json_t *sizes, Error *er
         r = sender_ask(sender, request, &sender->opened, error);
         if (r < 0)
                 return r;
-        index_load(sender->job->shelf, field_text(sender->opened, "base"), &sender->known);
+        index_load(sender->job->shelf, json_text(sender->opened, "base"), &sender->known);
         return 0;
 }
 
 /* This is an estimate. The holder also watches its disk while it receives. */
 static int measure_room(Sender *sender, const Scan *all, uint64_t *ret_left, Error *error) {
-        const uint64_t room = field_amount(sender->opened, "room");
+        const uint64_t room = json_amount(sender->opened, "room");
         _cleanup_scan_ Scan own = {0};
         const Scan *scan = sender->known.length > 0 ? &own : all;
         const int r = scan == &own ? sender_scan(sender, false, NULL, &own, error) : 0;
@@ -100,16 +101,16 @@ int sender_choose_holder(Sender *sender, Error *error) {
         if (r < 0)
                 return r;
         if (json_array_size(holders) == 0)
-                return error_set(error, JOB_TEMPORARY, "%s", field_text(sender->job->json, "whyNoHolder"));
+                return error_set(error, JOB_TEMPORARY, "%s", json_text(sender->job->json, "whyNoHolder"));
         if (!sender_makes_copy(sender))
                 return open_session(sender, json_array_get(holders, 0), all.sizes, error);
         json_array_foreach (holders, i, holder)
-                if (field_is_true(holder, "hasCopy"))
+                if (json_flag(holder, "hasCopy"))
                         consider(sender, holder, &all, &choice);
         if (choice.best)
                 return 0;
         json_array_foreach (holders, i, holder)
-                if (!field_is_true(holder, "hasCopy"))
+                if (!json_flag(holder, "hasCopy"))
                         consider(sender, holder, &all, &choice);
         if (!choice.best)
                 return error_set(error, choice.temporary ? JOB_TEMPORARY : -ENOSPC, "%s",

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "copier/child.h"
 #include "copier/send.h"
@@ -15,13 +16,13 @@
 enum { HOOK_SEC = 3600 };
 
 static const char *stored_copy(const Sender *sender) {
-        return sender_makes_copy(sender) ? "" : field_text(sender->job->json, "copy");
+        return sender_makes_copy(sender) ? "" : json_text(sender->job->json, "copy");
 }
 
 /* What a command prints may hold a password. It goes only to the log, since the warning goes to the store and to receivers. */
 void sender_run_hooks(const Job *job, Buffer *warning) {
         _cleanup_close_ int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-        const char *host = field_text(job->json, "hostname"), *unit;
+        const char *host = json_text(job->json, "hostname"), *unit;
         json_t *command;
 
         json_object_foreach (json_object_get(job->json, "hooks"), unit, command) {
@@ -62,7 +63,7 @@ int sender_check_marks(Sender *sender, Error *error) {
 
                 if (r < 0)
                         return r;
-                if (found.mark != field_amount(sender->volumes, name))
+                if (found.mark != json_amount(sender->volumes, name))
                         return error_set(error, -ENODATA, "the data of volume %s is not on this machine's disks", name);
         }
         return 0;

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/json.h"
 #include "copier/link.h"
 #include "copier/rsync.h"
 #include "copier/writers.h"
@@ -31,7 +32,7 @@ static void sender_deinit(Sender *sender) {
 
 static void tell_doing(const Sender *sender, const char *what, uint64_t total) {
         const char *holder =
-                link_is_local(sender->job, sender->holder) ? "its own disk" : field_text(sender->holder, "name");
+                link_is_local(sender->job, sender->holder) ? "its own disk" : json_text(sender->holder, "name");
 
         job_tell(json_pack("{ss++,si,sI}", "doing", what, " to ", holder, "bytes", 0, "total", (json_int_t)total));
 }
@@ -84,7 +85,7 @@ static int run_pass(Sender *sender, const Scan *scan, RsyncPass *pass, Error *er
                 Error why = ERROR_NONE;
                 int r;
 
-                one.total = min_of(pass->total, field_amount(scan->sizes, root->name));
+                one.total = min_of(pass->total, json_amount(scan->sizes, root->name));
                 if (files.data)
                         one.files = take_files_of(root, &files);
                 else
@@ -130,13 +131,13 @@ static int send_changed(Sender *sender, Scan *scan, RsyncPass pass, Error *error
 }
 
 static void remember_progress(const Sender *sender) {
-        if (!field_is_true(sender->opened, "hasBasis")) /* the others are not resumed */
-                index_save(sender->job->shelf, field_text(sender->opened, "token"), &sender->known);
+        if (!json_flag(sender->opened, "hasBasis")) /* the others are not resumed */
+                index_save(sender->job->shelf, json_text(sender->opened, "token"), &sender->known);
 }
 
 /* While units run, files come and go. What cannot be sent now is left to the last pass. */
 static int send_first_pass(Sender *sender, Error *error) {
-        const RsyncPass pass = {.from_basis = field_is_true(sender->opened, "hasBasis"),
+        const RsyncPass pass = {.from_basis = json_flag(sender->opened, "hasBasis"),
                                 .whole_files = quicker_way(sender)};
         RsyncPass tree = pass;
         _cleanup_scan_ Scan scan = {0};
@@ -146,7 +147,7 @@ static int send_first_pass(Sender *sender, Error *error) {
                 return r;
         tree.total = pass.from_basis ? scan.changed_bytes : scan.bytes;
         tell_doing(sender, "sends the data", tree.total);
-        if (field_is_true(sender->opened, "empty")) /* there is nothing that a file could be mistaken for */
+        if (json_flag(sender->opened, "empty")) /* there is nothing that a file could be mistaken for */
                 buffer_clear(&scan.changed);
         r = send_changed(sender, &scan, pass, error);
         if (r < 0)
@@ -218,7 +219,7 @@ static int send_last_pass(Sender *sender, const Pause *pause, Usec deadline, Sca
 /* ---- a copy ---- */
 
 static int fail_for_bound(const Sender *sender, uint64_t entries, uint64_t bytes, Error *error) {
-        const double seconds = (double)field_amount(sender->job->json, "pauseMsec") / 1000;
+        const double seconds = (double)json_amount(sender->job->json, "pauseMsec") / 1000;
 
         if (entries >= MANY_FILES)
                 return error_set(
@@ -238,7 +239,7 @@ static int add_texts(json_t *array, StringList *list) {
         size_t i;
 
         json_array_foreach (array, i, text)
-                if (string_list_add(list, json_string_value(text) ?: "") < 0)
+                if (string_list_add(list, json_as_text(text)) < 0)
                         return -ENOMEM;
         return 0;
 }
@@ -253,15 +254,15 @@ static int begin_pause(const Sender *sender, Usec bound, Pause **ret, Error *err
                         return job_out_of_memory(error);
         if (add_texts(json_object_get(job, "units"), &units) < 0)
                 return job_out_of_memory(error);
-        return file_make_folder(field_text(job, "pauses"), 0700, error)
-                       ?: pause_begin(&(PauseSpec){&names, &paths, &units, field_text(job, "machine"),
-                                                   field_text(job, "pauses"), bound},
+        return file_make_folder(json_text(job, "pauses"), 0700, error)
+                       ?: pause_begin(&(PauseSpec){&names, &paths, &units, json_text(job, "machine"),
+                                                   json_text(job, "pauses"), bound},
                                       ret, error);
 }
 
 /* Adds the facts of the moment to the request that commits it. */
 static int send_paused(Sender *sender, json_t *commit, Error *error) {
-        const Usec bound = field_amount(sender->job->json, "pauseMsec") * USEC_PER_MSEC,
+        const Usec bound = json_amount(sender->job->json, "pauseMsec") * USEC_PER_MSEC,
                    deadline = clock_monotonic() + bound;
         _cleanup_scan_ Scan scan = {0};
         Error ending = ERROR_NONE;
@@ -295,7 +296,7 @@ static int send_paused(Sender *sender, json_t *commit, Error *error) {
 
 static int finish_copy(Sender *sender, uint64_t left, const char *warning, Error *error) {
         const json_t *job = sender->job->json;
-        const Usec bound = field_amount(job, "pauseMsec") * USEC_PER_MSEC;
+        const Usec bound = json_amount(job, "pauseMsec") * USEC_PER_MSEC;
         json_auto_t *commit = sender_request(sender, "commit"), *answer = NULL;
         int r;
 
@@ -303,8 +304,8 @@ static int finish_copy(Sender *sender, uint64_t left, const char *warning, Error
         if (sender->measured >= left / 2 && expected_time(sender, quicker_way(sender), left) > 2 * bound)
                 return fail_for_bound(sender, 0, left, error);
         if (json_object_update_new(commit,
-                                   json_pack("{ss,sI,so,sO,sO*}", "reason", field_text(job, "reason"), "keepSec",
-                                             (json_int_t)field_amount(job, "keepSec"), "warning", job_string(warning),
+                                   json_pack("{ss,sI,so,sO,sO*}", "reason", json_text(job, "reason"), "keepSec",
+                                             (json_int_t)json_amount(job, "keepSec"), "warning", job_string(warning),
                                              "leftOut", sender->left_out, "after", json_object_get(job, "after"))) < 0)
                 return job_out_of_memory(error);
         r = send_paused(sender, commit, error) ?: sender_check_marks(sender, error);
@@ -314,12 +315,12 @@ static int finish_copy(Sender *sender, uint64_t left, const char *warning, Error
         r = sender_ask(sender, take_ptr(commit), &answer, error);
         if (r < 0)
                 return r;
-        if (!str_equals(field_text(job, "reason"), copy_reason_names[COPY_EXPORT])) { /* that is never a basis */
-                index_save(sender->job->shelf, field_text(answer, "copy"), &sender->known);
-                index_remove(sender->job->shelf, field_text(sender->opened, "base"));
+        if (!str_equals(json_text(job, "reason"), copy_reason_names[COPY_EXPORT])) { /* that is never a basis */
+                index_save(sender->job->shelf, json_text(answer, "copy"), &sender->known);
+                index_remove(sender->job->shelf, json_text(sender->opened, "base"));
         }
-        index_remove(sender->job->shelf, field_text(sender->opened, "token"));
-        job_tell(json_pack("{ss}", "copy", field_text(answer, "copy")));
+        index_remove(sender->job->shelf, json_text(sender->opened, "token"));
+        job_tell(json_pack("{ss}", "copy", json_text(answer, "copy")));
         return 0;
 }
 
@@ -329,7 +330,7 @@ static int finish_volumes(Sender *sender, Error *error) {
         _cleanup_scan_ Scan scan = {0};
         int r = sender->lock < 0 ? roots_check_unused(&sender->roots, error) : 0;
 
-        if (r == 0 && field_is_true(sender->opened, "empty"))
+        if (r == 0 && json_flag(sender->opened, "empty"))
                 r = send_first_pass(sender, error);
         if (r < 0)
                 return r;
@@ -340,7 +341,7 @@ static int finish_volumes(Sender *sender, Error *error) {
         tell_doing(sender, "waits until all is written", 0);
         r = sender_ask(sender, sender_request(sender, "commit"), NULL, error);
         if (r == 0)
-                index_remove(sender->job->shelf, field_text(sender->opened, "token"));
+                index_remove(sender->job->shelf, json_text(sender->opened, "token"));
         return r;
 }
 
@@ -353,10 +354,10 @@ int send_run(Job *job, Error *error) {
         sender_run_hooks(job, &warning);
         job_tell(json_pack("{ss}", "doing", "looks at the files"));
         r = sender_open_source(&sender, error) ?: sender_choose_holder(&sender, error);
-        if (r < 0 || field_is_true(sender.opened, "complete"))
+        if (r < 0 || json_flag(sender.opened, "complete"))
                 return r;
-        job_tell(json_pack("{ss}", "holder", field_text(sender.holder, "id")));
-        if (field_is_true(job->json, "final"))
+        job_tell(json_pack("{ss}", "holder", json_text(sender.holder, "id")));
+        if (json_flag(job->json, "final"))
                 return finish_volumes(&sender, error);
         /* A move that could not finish must not get as far as stopping the units. */
         r = sender_makes_copy(&sender) ? 0 : writers_check_engines(error);

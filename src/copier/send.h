@@ -1,5 +1,6 @@
 #pragma once
 /* The job "send" of fleet/copy/copier.h, and what its files share. */
+#include "base/json.h"
 #include "copier/scan.h"
 
 int send_run(Job *job, Error *error);
@@ -20,7 +21,7 @@ typedef struct Sender {
 } Sender;
 
 static inline bool sender_makes_copy(const Sender *sender) {
-        return !*field_text(sender->job->json, "transfer");
+        return !*json_text(sender->job->json, "transfer");
 }
 
 /* send-source.c: checks the volumes or the stored copy, and mounts them in `view`. */

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "base/json.h"
 #include "fleet/agent/disk-room.h"
 #include "fleet/unit/resources.h"
 #include "os/file.h"
@@ -77,7 +78,7 @@ int shelf_sync(const char *path, Error *error) {
 
 int shelf_commit(const char *shelf, const char *folder, json_t *manifest, Error *error) {
         _cleanup_free_ char *text = json_dumps(manifest, JSON_COMPACT), *file = str_printf("%s/copy.json", folder);
-        _cleanup_free_ char *place = str_printf("%s/%s", shelf, field_text(manifest, "id"));
+        _cleanup_free_ char *place = str_printf("%s/%s", shelf, json_text(manifest, "id"));
         _cleanup_copy_manifest_ CopyManifest checked = {0};
         int r;
 
@@ -158,7 +159,7 @@ int shelf_check_room(const Roots *roots, const json_t *sizes, Error *error) {
 
                 for (size_t k = 0; k < roots->length; k++)
                         if (shelf_device(roots->items[k].files) == device)
-                                needed += field_amount(sizes, roots->items[k].name);
+                                needed += json_amount(sizes, roots->items[k].name);
                 if (needed >= room)
                         return shelf_fail_for_room(path, needed, room, error);
         }

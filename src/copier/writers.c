@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <glob.h>
 
+#include "base/json.h"
 #include "base/volume-files.h"
 #include "copier/pause-internal.h"
 #include "fleet/agent/local-containers.h"
@@ -65,11 +66,11 @@ static bool works_in(const json_t *container, const char *volume, const char *re
         size_t i;
 
         json_array_foreach (json_object_get(container, "Mounts"), i, mount) {
-                const char *source = field_text(mount, "Source");
+                const char *source = json_text(mount, "Source");
                 _cleanup_free_ char *real_source = realpath(source, NULL);
 
-                if (field_is_true(mount, "RW") && (*source ? pause_path_within(real_source ?: source, real)
-                                                           : str_equals(field_text(mount, "Name"), volume)))
+                if (json_flag(mount, "RW") && (*source ? pause_path_within(real_source ?: source, real)
+                                                       : str_equals(json_text(mount, "Name"), volume)))
                         return true;
         }
         return false;
@@ -84,7 +85,7 @@ static int check_engine(const MachineEngine *engine, const char *volume, const c
         if (r < 0)
                 return r;
         json_array_foreach (answer.body, i, container) {
-                const char *name = json_string_value(json_array_get(json_object_get(container, "Names"), 0)) ?: "";
+                const char *name = json_item(json_object_get(container, "Names"), 0);
 
                 if (works_in(container, volume, real))
                         return error_set(

@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <jansson.h>
 
+#include "base/json.h"
+
 #define TYPE_START "urn:ietf:params:acme:error:"
 
 enum { QUOTE_MAX = 300 };
@@ -61,7 +63,7 @@ void entrance_explain_failure(const char *output, const StringList *addresses, B
         const char *type = strstr(output, TYPE_START), *curl = strstr(output, "curl returned with ");
         const char *message = strstr(output, "ERROR: ");
         json_auto_t *detail = find_detail(output);
-        const char *said = json_string_value(detail) ?: "";
+        const char *said = json_as_text(detail);
 
         if (type) {
                 explain_type(type + strlen(TYPE_START), find_address(said, addresses), to);

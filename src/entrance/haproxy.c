@@ -7,7 +7,8 @@
 
 #include <errno.h>
 
-#include "cluster/rules/text.h"
+#include "base/buffer.h"
+#include "base/json.h"
 #include "entrance/host.h"
 #include "entrance/plan.h"
 #include "entrance/settings.h"
@@ -270,7 +271,7 @@ static void write_proxies(Writer *writer) {
         for (unsigned hop = 1; hop < PROXY_HOPS_MAX; hop++)
                 (void)buffer_printf(&writer->main, "  acl hop%u req.hdr_ip(x-forwarded-for,-%u) -f %s/proxies.list\n",
                                     hop, hop, folder);
-        if (json_is_true(json_object_get(writer->settings, "proxyProtocol")))
+        if (json_flag(writer->settings, "proxyProtocol"))
                 (void)buffer_append_string(&writer->main, "  tcp-request connection expect-proxy layer4 if proxied\n");
         (void)buffer_append_string(
                 &writer->main, "  http-request set-var(txn.proto) req.hdr(x-forwarded-proto,-1),lower if proxied\n");

@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "base/crc32c.h"
-#include "cluster/rules/text.h"
+#include "base/json.h"
 #include "entrance/host.h"
 
 enum {
@@ -18,7 +18,7 @@ enum {
 #define NEVER INT64_MAX
 
 static int64_t time_of(const json_t *object, const char *key) {
-        return min_of(max_of(json_integer_value(json_object_get(object, key)), (json_int_t)0), (json_int_t)1 << 48);
+        return json_int_up_to(object, key, (json_int_t)1 << 48);
 }
 
 static const json_t *record_of(const json_t *state, const char *host) {
@@ -42,7 +42,7 @@ static const json_t *find_own(const json_t *state, const char *host) {
 
         json_object_foreach (json_object_get(state, "own"), id, certificate)
                 json_array_foreach (json_object_get(certificate, "names"), i, name)
-                        if (entrance_host_matches(json_string_value(name) ?: "", host) &&
+                        if (entrance_host_matches(json_as_text(name), host) &&
                             time_of(certificate, "until") > time_of(best, "until"))
                                 best = certificate;
         return best;
@@ -79,7 +79,7 @@ static json_int_t mark_of(const json_t *acme) {
 static const json_t *find_failure(const json_t *record, const json_t *acme) {
         const json_t *failure = json_object_get(record, "failure");
 
-        return failure && json_integer_value(json_object_get(failure, "setting")) == mark_of(acme) ? failure : NULL;
+        return failure && json_int(failure, "setting") == mark_of(acme) ? failure : NULL;
 }
 
 static int64_t order_time(const json_t *state, const char *host, int64_t now) {

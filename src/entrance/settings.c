@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
+#include "base/json.h"
 #include "entrance/host.h"
 
 #define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
@@ -48,10 +49,10 @@ static int check_ranges(const json_t *ranges, Error *error) {
         if (ranges && !json_is_array(ranges))
                 return error_set(error, -EINVAL, "address ranges must be an array");
         json_array_foreach (ranges, i, range)
-                if (!is_range(json_string_value(range) ?: ""))
+                if (!is_range(json_as_text(range)))
                         return error_set(error, -EINVAL,
                                          "\"%s\" is not an address or a range, such as 192.0.2.0/24 or 2001:db8::/32",
-                                         json_string_value(range) ?: "");
+                                         json_as_text(range));
         return 0;
 }
 
@@ -77,7 +78,7 @@ static int check_limit(const char *host, const json_t *limit, Error *error) {
 }
 
 static int check_acme(const json_t *acme, Error *error) {
-        const char *server = json_string_value(json_object_get(acme, "server")) ?: "";
+        const char *server = json_text(acme, "server");
         const json_t *email = json_object_get(acme, "email"), *root = json_object_get(acme, "root");
 
         if (check_members(acme, "\"acme\"", "server email root", error) < 0)
@@ -89,7 +90,7 @@ static int check_acme(const json_t *acme, Error *error) {
         if (email &&
             (!is_word_of(json_string_value(email), ALPHANUMERIC "._+@-") || !strchr(json_string_value(email), '@')))
                 return error_set(error, -EINVAL, "expected an e-mail address, such as admin@example.org");
-        if (root && !strstr(json_string_value(root) ?: "", "-----BEGIN CERTIFICATE-----"))
+        if (root && !strstr(json_as_text(root), "-----BEGIN CERTIFICATE-----"))
                 return error_set(error, -EINVAL, "the root of the ACME server must be a certificate in PEM form");
         return 0;
 }

@@ -2,7 +2,8 @@
 #include <ctype.h>
 #include <errno.h>
 
-#include "cluster/rules/text.h"
+#include "base/buffer.h"
+#include "base/json.h"
 #include "entrance/haproxy.h"
 
 /* Columns of "show servers state" (HAProxy's management guide, section 9.3). */

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "cluster/rules/text.h"
 #include "entrance/haproxy.h"
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/rules/text.h"
+#include "base/json.h"
 #include "entrance/host.h"
 #include "entrance/plan.h"
 

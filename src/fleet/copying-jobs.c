@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/copy/keep.h"
 #include "fleet/unit/application-keys.h"
 
@@ -147,7 +148,7 @@ static bool counts_for(const JobView *view, const CopyGroup *group, const Regist
                 return false;
         for (size_t i = 0; i < group->volumes.length; i++) {
                 const char *name = group->volumes.items[i];
-                const bool has_it = field_amount(copy->manifest.volumes, name) == generation_of(view, name);
+                const bool has_it = json_amount(copy->manifest.volumes, name) == generation_of(view, name);
 
                 if (!has_it && !json_object_get(json_object_get(copy->json, "leftOut"), name))
                         return false;
@@ -186,8 +187,7 @@ static json_t *generations_before(const Transfer *transfer) {
         json_t *record;
 
         json_object_foreach (transfer->volumes, name, record)
-                if (json_object_set_new(volumes, name, json_integer((json_int_t)field_amount(record, "generation"))) <
-                    0)
+                if (json_object_set_new(volumes, name, json_integer((json_int_t)json_amount(record, "generation"))) < 0)
                         return NULL;
         return take_ptr(volumes);
 }
@@ -263,13 +263,13 @@ static json_t *without_removed(const JobView *view, json_t *manifest) {
         json_t *volumes = json_object_get(manifest, "volumes");
         const char *name;
 
-        if (str_equals(field_text(manifest, "reason"), copy_reason_names[COPY_IMPORT]))
+        if (str_equals(json_text(manifest, "reason"), copy_reason_names[COPY_IMPORT]))
                 return rest;
         json_object_foreach (volumes, name, generation) {
                 const RegistryVolume *volume = registry_volume(view->registry, name);
 
                 if (volume && volume->record.state == VOLUME_REMOVED &&
-                    volume->record.generation > field_amount(volumes, name))
+                    volume->record.generation > json_amount(volumes, name))
                         (void)json_object_del(json_object_get(rest, "volumes"), name);
         }
         return rest;

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/copying-jobs.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/schedule/homes.h"
@@ -120,17 +121,16 @@ static Task *want_task(Copying *copying, const char *key, uint64_t asked) {
 
 /* A schedule reports only its failures, so that a healthy cluster writes nothing but the copies. */
 static void compose_report(Task *task) {
-        const char *problem = field_text(task->news, "problem");
+        const char *problem = json_text(task->news, "problem");
 
         json_decref(take_ptr(task->report));
         if (!task->asked && !*problem)
                 return;
-        task->report =
-                json_pack("{sI,ss,ss,ss,sI,sI,ss,ss}", "asked", (json_int_t)task->asked, "state",
-                          job_state_names[task->asked ? task->state : JOB_FAILED], "problem", problem, "doing",
-                          field_text(task->news, "doing"), "bytes", (json_int_t)field_amount(task->news, "bytes"),
-                          "total", (json_int_t)field_amount(task->news, "total"), "copy",
-                          field_text(task->news, "copy"), "holder", field_text(task->news, "holder"));
+        task->report = json_pack("{sI,ss,ss,ss,sI,sI,ss,ss}", "asked", (json_int_t)task->asked, "state",
+                                 job_state_names[task->asked ? task->state : JOB_FAILED], "problem", problem, "doing",
+                                 json_text(task->news, "doing"), "bytes", (json_int_t)json_amount(task->news, "bytes"),
+                                 "total", (json_int_t)json_amount(task->news, "total"), "copy",
+                                 json_text(task->news, "copy"), "holder", json_text(task->news, "holder"));
         task->reported = task->copying->now;
 }
 
@@ -138,7 +138,7 @@ static void on_told(void *userdata, json_t *news) {
         Task *task = userdata;
 
         (void)json_object_update(task->news, news);
-        tell_pause(task, field_is_true(task->news, "paused"));
+        tell_pause(task, json_flag(task->news, "paused"));
         if (task->asked)
                 wake(task->copying);
 }
@@ -155,7 +155,7 @@ static void on_ended(void *userdata, bool succeeded) {
                 (void)json_object_update_new(task->news, json_pack("{ss,sb}", "problem",
                                                                    "the machine that received the data has gone",
                                                                    "temporary", true));
-        else if (!*field_text(task->news, "problem"))
+        else if (!*json_text(task->news, "problem"))
                 (void)json_object_set_new(task->news, "problem", json_string("out of memory"));
         task->copying->look_next = 0;
         wake(task->copying);
@@ -172,7 +172,7 @@ static Usec pause_after_failure(const Task *task) {
 /* The engine records the copies that somebody has ordered. */
 static void record_scheduled(const Task *task) {
         const Copying *copying = task->copying;
-        const char *problem = field_text(task->news, "problem"), *copy = field_text(task->news, "copy"), *volume;
+        const char *problem = json_text(task->news, "problem"), *copy = json_text(task->news, "copy"), *volume;
         json_t *generation;
 
         json_object_foreach (json_object_get(task->job, "volumes"), volume, generation) {
@@ -188,7 +188,7 @@ static void record_scheduled(const Task *task) {
                         event.action = "copied";
                         event.reason = "its scheduled copy was due";
                         event.machine = copying->machine;
-                        event.other = field_text(task->news, "holder");
+                        event.other = json_text(task->news, "holder");
                         recorder_commit(copying->registry, recorder_draft(copying->registry, SHELF_COPIES, &event,
                                                                           "was copied from %s to %s as %s",
                                                                           event.machine, event.other, copy));
@@ -199,7 +199,7 @@ static void record_scheduled(const Task *task) {
 /* The attempt has ended, and the round knows the time. */
 static void conclude(Task *task) {
         Copying *copying = task->copying;
-        const char *problem = field_text(task->news, "problem");
+        const char *problem = json_text(task->news, "problem");
         const char *volume = json_object_iter_key(json_object_iter(json_object_get(task->job, "volumes")));
         _cleanup_free_ char *note = NULL;
 
@@ -210,16 +210,15 @@ static void conclude(Task *task) {
                 copying->now + (*problem ? pause_after_failure(task) : min_of(task->every, ARRIVAL_SEC * USEC_PER_SEC));
         if (task->asked && !*problem)
                 task->state = JOB_DONE;
-        else if (task->asked &&
-                 !(field_is_true(task->news, "temporary") && (task->persists || task->failures < TRIES_MAX)))
+        else if (task->asked && !(json_flag(task->news, "temporary") && (task->persists || task->failures < TRIES_MAX)))
                 task->state = JOB_FAILED;
         if (*problem && volume)
                 note = str_printf("the work on copies of volume %s has failed: %s", volume, problem);
         else if (*problem)
                 note = str_printf("cannot delete old copies: %s", problem);
-        else if (*field_text(task->news, "copy"))
+        else if (*json_text(task->news, "copy"))
                 note = str_printf("volume %s has the new copy %s on machine %s", volume ?: "",
-                                  field_text(task->news, "copy"), field_text(task->news, "holder"));
+                                  json_text(task->news, "copy"), json_text(task->news, "holder"));
         if (note)
                 copying->events->note(copying->userdata, note);
         if (!task->asked && !task->cancelled)
@@ -260,7 +259,7 @@ static void try_job(Task *task, json_t *job) {
 
         if (!job || must_queue(task->copying, task, job))
                 return;
-        news = json_pack("{ss}", "problem", field_text(task->news, "problem"));
+        news = json_pack("{ss}", "problem", json_text(task->news, "problem"));
         json_decref(task->news);
         task->news = news;
         json_decref(task->job);
@@ -304,7 +303,7 @@ static void tend_transfer(Copying *copying, const JobView *view, const RegistryT
                 return;
         if (task->report && task->reported + PROGRESS_SEC * USEC_PER_SEC > copying->now)
                 wake_at(copying, task->reported + PROGRESS_SEC * USEC_PER_SEC);
-        else if (*field_text(task->news, "doing"))
+        else if (*json_text(task->news, "doing"))
                 compose_report(task);
 }
 
@@ -390,7 +389,7 @@ static void tend_thinning(Copying *copying, const JobView *view, json_t *copies)
 
 /* A connection to a machine without power would take minutes to fail. */
 static void check_holder(Task *task) {
-        const char *id = field_text(task->news, "holder");
+        const char *id = json_text(task->news, "holder");
         const RegistryMachine *holder = registry_machine(task->copying->registry, id);
 
         if (!task->running || task->lost_holder || !*id || (holder && holder->present) ||

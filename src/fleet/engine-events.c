@@ -2,6 +2,7 @@
  * The engine's events. A write may be refused, or be taken without an answer. So the engine notes what it expects of each
  * write, and before its next plan records what the mirror confirms.
  */
+#include "base/json.h"
 #include "fleet/engine-internal.h"
 #include "fleet/registry/copies.h"
 #include "fleet/registry/recorder.h"
@@ -107,11 +108,11 @@ void engine_expect_step(Engine *engine, const PlanStep *step) {
 }
 
 static void record_place(Engine *engine, const RegistryUnit *unit, const json_t *expected) {
-        const char *from = field_text(expected, "from"), *why = field_text(expected, "why");
-        const char *source = field_text(expected, "source"), *here = unit->machine;
+        const char *from = json_text(expected, "from"), *why = json_text(expected, "why");
+        const char *source = json_text(expected, "source"), *here = unit->machine;
         const PictureUnit *pictured = picture_unit(&engine->cluster->picture, unit->name);
         const EventShelf shelf = str_starts_with(why, "it failed") ? SHELF_FAILURES : SHELF_UNITS;
-        Event event = {.time = (WallUsec)field_amount(expected, "time"),
+        Event event = {.time = (WallUsec)json_amount(expected, "time"),
                        .type = "unit",
                        .subject = unit->name,
                        .reason = why,
@@ -148,7 +149,7 @@ void engine_expect_undo(Engine *engine, const char *unit) {
 
 static void record_undo(Engine *engine, const RegistryUnit *unit, const json_t *expected) {
         const TrialRecord *trial = registry_trial(engine->registry, unit->name);
-        Event event = {.time = (WallUsec)field_amount(expected, "time"),
+        Event event = {.time = (WallUsec)json_amount(expected, "time"),
                        .type = "unit",
                        .subject = unit->name,
                        .action = "rolled-back"};
@@ -232,7 +233,7 @@ void engine_record_expected(Engine *engine) {
         json_object_foreach (engine->expected.transfers, name, expected)
                 if (registry_transfer(engine->registry, name))
                         record_transfer(engine, &registry_transfer(engine->registry, name)->record,
-                                        (TransferStep)field_amount(expected, "step"));
+                                        (TransferStep)json_amount(expected, "step"));
         json_object_foreach (engine->expected.undos, name, expected)
                 if (registry_unit(engine->registry, name))
                         record_undo(engine, registry_unit(engine->registry, name), expected);

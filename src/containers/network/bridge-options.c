@@ -6,6 +6,8 @@
 #include <linux/if_ether.h>
 #include <stdio.h>
 
+#include "base/json.h"
+
 #define NETWORK "com.docker.network."
 #define BRIDGE NETWORK "bridge."
 /* The name goes into firewall rules, and into the name of their table. */
@@ -95,7 +97,7 @@ int bridge_options_parse(const json_t *options, BridgeOptions *ret, Error *error
         json_t *value;
 
         json_object_foreach ((json_t *)(uintptr_t)options, key, value) {
-                int r = read_option(key, json_string_value(value) ?: "", &result, error);
+                int r = read_option(key, json_as_text(value), &result, error);
 
                 if (r < 0)
                         return r;

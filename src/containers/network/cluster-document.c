@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 
 enum { FORMAT = 1, PREFIX_MIN = 8, PREFIX_MAX = 23, BLOCK_PREFIX = 24, MTU_MIN = 576, KEY_BYTES = 32, TEXT_MAX = 255 };
 
@@ -23,10 +24,6 @@ const char *cluster_address_format(uint32_t address, char room[static ADDRESS_TE
         (void)snprintf(room, ADDRESS_TEXT, "%u.%u.%u.%u", address >> 24, address >> 16 & 255, address >> 8 & 255,
                        address & 255);
         return room;
-}
-
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
 }
 
 static bool parse_address(const char *text, uint32_t *ret) {
@@ -77,7 +74,7 @@ static Slice address_key(const uint32_t *address) {
 /* ---- parts ---- */
 
 static int read_number(const Reader *reader, const char *key, unsigned least, unsigned *ret) {
-        const json_int_t number = json_integer_value(json_object_get(reader->document->json, key));
+        const json_int_t number = json_int(reader->document->json, key);
 
         if (number < least || number > UINT16_MAX)
                 return error_set(reader->error, -EINVAL, "\"%s\" must be a number from %u to %u", key, least,
@@ -90,7 +87,7 @@ static int read_blocks(Reader *reader, const json_t *blocks, BlockOwner owner, u
         if (json_array_size(blocks) == 0)
                 return error_set(reader->error, -EINVAL, "\"blocks\" must list at least one block");
         for (size_t i = 0; i < json_array_size(blocks); i++) {
-                const char *text = json_string_value(json_array_get(blocks, i)) ?: "";
+                const char *text = json_item(blocks, i);
                 uint32_t first;
                 unsigned prefix;
 
@@ -113,9 +110,9 @@ static int read_peer(Reader *reader, const json_t *json, size_t at) {
         struct in6_addr address6;
         uint32_t address;
 
-        *peer = (ClusterPeer){.name = text_of(json, "name"),
-                              .key = text_of(json, "key"),
-                              .address = text_of(json, "address"),
+        *peer = (ClusterPeer){.name = json_text(json, "name"),
+                              .key = json_text(json, "key"),
+                              .address = json_text(json, "address"),
                               .blocks = json_object_get(json, "blocks")};
         if (!is_name(peer->name))
                 return error_set(reader->error, -EINVAL, "\"name\" must have 1 to %d characters", TEXT_MAX);
@@ -136,7 +133,7 @@ static int read_peer(Reader *reader, const json_t *json, size_t at) {
 }
 
 static int read_unit_address(const Reader *reader, const json_t *json, uint32_t *ret) {
-        const char *text = json_string_value(json) ?: "";
+        const char *text = json_as_text(json);
 
         if (!parse_address(text, ret) || *ret - reader->document->first >= reader->half || (*ret & 255) < 2 ||
             (*ret & 255) > 254)
@@ -167,14 +164,14 @@ static int read_member(Reader *reader, const json_t *json, size_t at) {
         if (map_put(&document->by_address, address_key(&member->address), member, &other) < 0)
                 return -ENOMEM;
         if (other)
-                return error_set(reader->error, -EINVAL, "the address %s is listed twice", text_of(json, "address"));
+                return error_set(reader->error, -EINVAL, "the address %s is listed twice", json_text(json, "address"));
         if (!unit)
                 return 0;
         if (!is_name(member->unit))
                 return error_set(reader->error, -EINVAL, "\"unit\" must have 1 to %d characters", TEXT_MAX);
         if (reader->owners[(member->address - document->first) >> 8] != BLOCK_OWN)
                 return error_set(reader->error, -EINVAL, "the address %s of %s is not in a block of this machine",
-                                 text_of(json, "address"), member->unit);
+                                 json_text(json, "address"), member->unit);
         if (map_put(&document->by_unit, slice_from(member->unit), member, &other) < 0)
                 return -ENOMEM;
         return other ? error_set(reader->error, -EINVAL, "the unit %s is listed twice", member->unit) : 0;
@@ -184,11 +181,11 @@ static int read_service(Reader *reader, const json_t *json, size_t at) {
         const json_t *instances = json_object_get(json, "instances");
         ClusterService *service = &reader->document->services[at];
 
-        *service = (ClusterService){.network = text_of(json, "network"), .name = text_of(json, "name")};
-        if (!parse_address(text_of(json, "address"), &service->address) ||
+        *service = (ClusterService){.network = json_text(json, "network"), .name = json_text(json, "name")};
+        if (!parse_address(json_text(json, "address"), &service->address) ||
             service->address - reader->document->first - reader->half >= reader->half)
                 return error_set(reader->error, -EINVAL, "\"%.64s\" is not an address in the upper half of %s",
-                                 text_of(json, "address"), reader->document->range);
+                                 json_text(json, "address"), reader->document->range);
         if (!is_name(service->network) || !is_name(service->name))
                 return error_set(reader->error, -EINVAL, "\"network\" and \"name\" must have 1 to %d characters",
                                  TEXT_MAX);
@@ -249,13 +246,13 @@ static int sort_services(ClusterDocument *document, Error *error) {
 
 static int read_settings(Reader *reader) {
         ClusterDocument *document = reader->document;
-        const json_int_t format = json_integer_value(json_object_get(document->json, "format"));
+        const json_int_t format = json_int(document->json, "format");
 
         if (format != FORMAT)
                 return error_set(reader->error, -EINVAL,
                                  "it has format %lld, and this version of faering-containers knows only format %d",
                                  (long long)format, FORMAT);
-        document->range = text_of(document->json, "range");
+        document->range = json_text(document->json, "range");
         if (!parse_range(document->range, &document->first, &document->prefix) || document->prefix < PREFIX_MIN ||
             document->prefix > PREFIX_MAX)
                 return error_set(reader->error, -EINVAL, "\"%.64s\" is not an IPv4 range with a prefix of %d to %d",

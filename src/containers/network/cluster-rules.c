@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "base/crc32c.h"
+#include "base/json.h"
 
 #define TABLE "ip " RULES_CLUSTER_TABLE
 #define LINKS "\"" RULES_CLUSTER_LINKS "*\""
@@ -198,7 +199,7 @@ static char *format_chains(const ClusterDocument *document) {
 #define add_element(rules, ...) string_list_take(&(rules)->elements, str_printf(__VA_ARGS__))
 
 static uint32_t number_of(const ClusterRules *rules, const char *network) {
-        return (uint32_t)json_integer_value(json_object_get(rules->numbers, network));
+        return (uint32_t)json_int(rules->numbers, network);
 }
 
 /* The number comes from the name, so that the next engine chooses the same. Otherwise a packet could take its number from

@@ -5,6 +5,7 @@
 #include <glob.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "containers/network/bolt.h"
 #include "containers/network/subnet.h"
 #include "os/file.h"
@@ -25,10 +26,6 @@ bool docker_is_installed(void) {
         return access("/usr/sbin/dockerd", X_OK) == 0 || access("/usr/bin/dockerd", X_OK) == 0;
 }
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 /* The owner comes first, so that no range lacks one after a failure. */
 static int add_fixed(DockerRanges *ranges, const char *owner, const char *range) {
         return *range ? string_list_add(&ranges->owners, owner) ?: string_list_add(&ranges->fixed, range) : 0;
@@ -43,8 +40,8 @@ static int add_bridge(void *ranges, Slice key, Slice value) {
                 bridge = json_loadb(value.data + VALUE_INDEX_SIZE, value.length - VALUE_INDEX_SIZE, 0, NULL);
         if (!bridge)
                 return -EBADMSG;
-        return add_fixed(ranges, text_of(bridge, "BridgeName"), text_of(bridge, "AddressIPv4"))
-                       ?: add_fixed(ranges, text_of(bridge, "BridgeName"), text_of(bridge, "AddressIPv6"));
+        return add_fixed(ranges, json_text(bridge, "BridgeName"), json_text(bridge, "AddressIPv4"))
+                       ?: add_fixed(ranges, json_text(bridge, "BridgeName"), json_text(bridge, "AddressIPv6"));
 }
 
 int docker_ranges_parse(DockerRanges *ranges, Slice database) {
@@ -53,7 +50,7 @@ int docker_ranges_parse(DockerRanges *ranges, Slice database) {
 
 /* With userns-remap, dockerd's files are one level deeper, in UID.GID. "graph" is the older name of "data-root". */
 static int read_databases(DockerRanges *ranges, const json_t *settings, Error *error) {
-        const char *root = text_of(settings, *text_of(settings, "data-root") ? "data-root" : "graph");
+        const char *root = json_text(settings, *json_text(settings, "data-root") ? "data-root" : "graph");
         _cleanup_free_ char *pattern =
                 str_printf("%s{,/[0-9]*.[0-9]*}/network/files/local-kv.db", *root ? root : "/var/lib/docker");
         _cleanup_(globfree) glob_t found = {0};
@@ -77,10 +74,11 @@ static int read_settings(DockerRanges *ranges, const json_t *settings) {
         size_t i;
 
         json_array_foreach (json_object_get(settings, "default-address-pools"), i, pool)
-                if (string_list_add(&ranges->pools, text_of(pool, json_object_get(pool, "Base") ? "Base" : "base")) < 0)
+                if (string_list_add(&ranges->pools, json_text(pool, json_object_get(pool, "Base") ? "Base" : "base")) <
+                    0)
                         return -ENOMEM;
         for (i = 0; i < ARRAY_SIZE(keys); i++)
-                if (add_fixed(ranges, keys[i], text_of(settings, keys[i])) < 0)
+                if (add_fixed(ranges, keys[i], json_text(settings, keys[i])) < 0)
                         return -ENOMEM;
         return 0;
 }

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/network/network.h"
 #include "containers/network/rules.h"
 
@@ -32,15 +33,11 @@ typedef struct Way {
         bool has_drops;       /* rules on the way drop some packets */
 } Way;
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 /* How often `value` has a member `key` at any depth, or a string `text`, or such a member with such a string. */
 /* NOLINTNEXTLINE(misc-no-recursion): jansson limits the depth */
 static size_t count(const json_t *value, const char *key, const char *text) {
         const json_t *member = key ? json_object_get(value, key) : value;
-        size_t found = member && (!text || str_equals(json_string_value(member) ?: "", text)), i;
+        size_t found = member && (!text || str_equals(json_as_text(member), text)), i;
         const char *name;
         json_t *inner;
 
@@ -52,21 +49,21 @@ static size_t count(const json_t *value, const char *key, const char *text) {
 }
 
 static bool is_ours(const json_t *rule) {
-        return str_equals(text_of(rule, "comment"), MARK) || str_starts_with(text_of(rule, "comment"), MARK " ");
+        return str_equals(json_text(rule, "comment"), MARK) || str_starts_with(json_text(rule, "comment"), MARK " ");
 }
 
 /* NULL: the entry is no rule of that chain. */
 static const json_t *rule_in(const json_t *entry, const char *chain) {
         const json_t *rule = json_object_get(entry, "rule");
 
-        return str_equals(text_of(rule, "chain"), chain) ? rule : NULL;
+        return str_equals(json_text(rule, "chain"), chain) ? rule : NULL;
 }
 
 /* ---- where packets end ---- */
 
 /* iptables leaves its extensions in the rules, and nft shows only their names. */
 static bool is_extension(const json_t *statement, const char *name) {
-        return str_equals(text_of(json_object_get(statement, "xt"), "name"), name);
+        return str_equals(json_text(json_object_get(statement, "xt"), "name"), name);
 }
 
 /* The first statement that does more than take note of the packet. If that is a verdict, it holds for all packets. */
@@ -95,7 +92,8 @@ static Way follow(const json_t *table, const char *chain, unsigned depth) {
 
         json_array_foreach (table, i, entry) {
                 const json_t *rule = rule_in(entry, chain), *deed = first_deed(rule);
-                const char *target = text_of(json_object_get(deed, "jump") ?: json_object_get(deed, "goto"), "target");
+                const char *target =
+                        json_text(json_object_get(deed, "jump") ?: json_object_get(deed, "goto"), "target");
                 Way inner;
 
                 /* What follows a conditional return is no default, but a rule for the other packets: so ufw drops
@@ -135,14 +133,14 @@ static Way follow(const json_t *table, const char *chain, unsigned depth) {
 /* ---- our rules ---- */
 
 static bool is_wanted(const json_t *base, const FirewallOpening *opening) {
-        const bool is_ipv6 = str_equals(text_of(base, "family"), "ip6");
+        const bool is_ipv6 = str_equals(json_text(base, "family"), "ip6");
 
-        return str_equals(text_of(base, "hook"), "input") ? (opening->store || opening->tunnel) && !is_ipv6
-                                                          : opening->ipv6 || !is_ipv6;
+        return str_equals(json_text(base, "hook"), "input") ? (opening->store || opening->tunnel) && !is_ipv6
+                                                            : opening->ipv6 || !is_ipv6;
 }
 
 static size_t count_rules(const json_t *base, const FirewallOpening *opening) {
-        return opening->tunnel && str_equals(text_of(base, "hook"), "input") ? 1 : RULES_PER_BRIDGE;
+        return opening->tunnel && str_equals(json_text(base, "hook"), "input") ? 1 : RULES_PER_BRIDGE;
 }
 
 static const char *mark_of(const char *bridge, char room[static MARK_TEXT]) {
@@ -174,7 +172,7 @@ static bool is_in_place(const Plan *plan, const json_t *base, const Way *way) {
                         return false;
                 while (!is_wanted(base, &plan->openings[at]))
                         at++;
-                if (!str_equals(text_of(rule, "comment"), mark_of(plan->openings[at].bridge, room)))
+                if (!str_equals(json_text(rule, "comment"), mark_of(plan->openings[at].bridge, room)))
                         return false;
                 seen++;
                 seen_at = (seen_at + 1) % count_rules(base, &plan->openings[at]);
@@ -184,12 +182,12 @@ static bool is_in_place(const Plan *plan, const json_t *base, const Way *way) {
 }
 
 static long long handle_of(const json_t *rule) {
-        return json_integer_value(json_object_get(rule, "handle"));
+        return json_int(rule, "handle");
 }
 
 static void begin_rule(const Plan *plan, const json_t *base, const Way *way) {
         (void)buffer_printf(plan->commands, "%s rule %s %s %s ", way->before ? "insert" : "add",
-                            text_of(base, "family"), text_of(base, "table"), way->chain);
+                            json_text(base, "family"), json_text(base, "table"), way->chain);
         if (way->before)
                 (void)buffer_printf(plan->commands, "position %lld ", handle_of(way->before));
 }
@@ -199,7 +197,7 @@ static void begin_rule(const Plan *plan, const json_t *base, const Way *way) {
 static void add_rules(const Plan *plan, const json_t *base, const Way *way, const FirewallOpening *opening) {
         static const char *const sides[RULES_PER_BRIDGE] = {"iifname", "oifname"};
         static const int ports[RULES_PER_BRIDGE] = {RULES_STORE_PORT, RULES_STORE_OLD_PORT};
-        const bool is_input = str_equals(text_of(base, "hook"), "input");
+        const bool is_input = str_equals(json_text(base, "hook"), "input");
         const char *bridge = opening->bridge;
         char room[MARK_TEXT];
 
@@ -218,14 +216,14 @@ static void add_rules(const Plan *plan, const json_t *base, const Way *way, cons
 }
 
 static bool is_filter(const json_t *chain) {
-        return str_equals(text_of(chain, "type"), "filter") &&
-               (str_equals(text_of(chain, "hook"), "forward") || str_equals(text_of(chain, "hook"), "input"));
+        return str_equals(json_text(chain, "type"), "filter") &&
+               (str_equals(json_text(chain, "hook"), "forward") || str_equals(json_text(chain, "hook"), "input"));
 }
 
 static int plan_chain(Plan *plan, const json_t *base, Error *error) {
-        const Way way = follow(plan->table, text_of(base, "name"), 0);
+        const Way way = follow(plan->table, json_text(base, "name"), 0);
 
-        if (way.fate == FATE_ACCEPTED || (way.fate == FATE_OPEN && !str_equals(text_of(base, "policy"), "drop")))
+        if (way.fate == FATE_ACCEPTED || (way.fate == FATE_OPEN && !str_equals(json_text(base, "policy"), "drop")))
                 return 0;
         if (way.chain && is_in_place(plan, base, &way))
                 return string_list_add(&plan->in_place, way.chain);
@@ -239,7 +237,7 @@ static int plan_chain(Plan *plan, const json_t *base, Error *error) {
                                          "engine adds no rule, because the chain ends in one that is also used "
                                          "elsewhere. Add rules that "
                                          "accept what comes from and goes to the bridge %s",
-                                         text_of(base, "name"), plan->openings[i].bridge);
+                                         json_text(base, "name"), plan->openings[i].bridge);
                 add_rules(plan, base, &way, &plan->openings[i]);
         }
         return 0;
@@ -262,9 +260,9 @@ int firewall_plan(const json_t *table, const FirewallOpening *openings, size_t n
         json_array_foreach (table, i, entry) {
                 const json_t *rule = json_object_get(entry, "rule");
 
-                if (is_ours(rule) && !string_list_contains(&plan.in_place, text_of(rule, "chain")))
-                        (void)buffer_printf(commands, "delete rule %s %s %s handle %lld\n", text_of(rule, "family"),
-                                            text_of(rule, "table"), text_of(rule, "chain"), handle_of(rule));
+                if (is_ours(rule) && !string_list_contains(&plan.in_place, json_text(rule, "chain")))
+                        (void)buffer_printf(commands, "delete rule %s %s %s handle %lld\n", json_text(rule, "family"),
+                                            json_text(rule, "table"), json_text(rule, "chain"), handle_of(rule));
         }
         string_list_deinit(&plan.in_place);
         return buffer_failed(commands) ?: result;

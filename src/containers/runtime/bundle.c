@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/runtime/capability.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/seccomp.h"

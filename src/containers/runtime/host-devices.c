@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 
 enum { DEPTH_MAX = 8 };

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <regex.h>
 
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 #include "net/url.h"
 
@@ -157,7 +158,7 @@ static int add_attributes(const json_t *options, const LogSubject *subject, Buff
                 return -EINVAL;
         json_object_foreach ((json_t *)(uintptr_t)subject->labels, key, value)
                 if (is_chosen(&labels, key))
-                        add_setting(to, "attribute=%s=%s", key, json_string_value(value) ?: "");
+                        add_setting(to, "attribute=%s=%s", key, json_as_text(value));
         for (size_t i = 0; i < subject->environment->length; i++) {
                 const char *variable = subject->environment->items[i];
                 _cleanup_free_ char *name = strndup(variable, strcspn(variable, "="));

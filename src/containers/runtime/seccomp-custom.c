@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "base/str.h"
 #include "containers/runtime/capability.h"
 #include "containers/runtime/seccomp.h"
@@ -17,22 +18,18 @@
 #define NATIVE ""
 #endif
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 int seccomp_check(const char *text, Error *error) {
         json_error_t problem;
         json_t *profile = json_loads(text, 0, &problem), *rules, *rule;
-        const char *wrong = !profile                                ? problem.text
-                            : !text_of(profile, "defaultAction")[0] ? "defaultAction is missing"
-                                                                    : NULL;
+        const char *wrong = !profile                                  ? problem.text
+                            : !json_text(profile, "defaultAction")[0] ? "defaultAction is missing"
+                                                                      : NULL;
         size_t i;
 
         rules = json_object_get(profile, "syscalls");
         json_array_foreach (rules, i, rule)
-                if (!text_of(rule, "action")[0] ||
-                    (json_array_size(json_object_get(rule, "names")) == 0 && !text_of(rule, "name")[0]))
+                if (!json_text(rule, "action")[0] ||
+                    (json_array_size(json_object_get(rule, "names")) == 0 && !json_text(rule, "name")[0]))
                         wrong = "a rule has no names or no action";
         if (wrong)
                 (void)error_set(error, -EINVAL, "Decoding seccomp profile failed: %.160s", wrong);
@@ -49,22 +46,12 @@ static bool has_capability(const char *name, uint64_t capabilities) {
         return false;
 }
 
-static bool names_architecture(const json_t *list) {
-        json_t *name;
-        size_t i;
-
-        json_array_foreach ((json_t *)(uintptr_t)list, i, name)
-                if (str_equals(json_string_value(name) ?: "", ARCHITECTURE))
-                        return true;
-        return false;
-}
-
 static size_t count_capabilities(const json_t *list, uint64_t capabilities) {
         size_t count = 0, i;
         json_t *name;
 
         json_array_foreach ((json_t *)(uintptr_t)list, i, name)
-                count += has_capability(json_string_value(name) ?: "", capabilities);
+                count += has_capability(json_as_text(name), capabilities);
         return count;
 }
 
@@ -72,7 +59,7 @@ static size_t count_capabilities(const json_t *list, uint64_t capabilities) {
 static bool is_kernel(const json_t *condition, unsigned kernel) {
         unsigned major = 0, minor = 0;
 
-        return sscanf(text_of(condition, "minKernel"), "%5u.%5u", &major, &minor) < 1 ||
+        return sscanf(json_text(condition, "minKernel"), "%5u.%5u", &major, &minor) < 1 ||
                kernel >= (major << 16 | minor);
 }
 
@@ -80,11 +67,11 @@ static bool holds(const json_t *rule, uint64_t capabilities, unsigned kernel) {
         const json_t *with = json_object_get(rule, "includes"), *without = json_object_get(rule, "excludes"),
                      *caps = json_object_get(with, "caps"), *architectures = json_object_get(with, "arches");
 
-        if (names_architecture(json_object_get(without, "arches")) ||
+        if (json_has_text(json_object_get(without, "arches"), ARCHITECTURE) ||
             count_capabilities(json_object_get(without, "caps"), capabilities) > 0 ||
-            (text_of(without, "minKernel")[0] && is_kernel(without, kernel)))
+            (json_text(without, "minKernel")[0] && is_kernel(without, kernel)))
                 return false;
-        return (json_array_size(architectures) == 0 || names_architecture(architectures)) &&
+        return (json_array_size(architectures) == 0 || json_has_text(architectures, ARCHITECTURE)) &&
                count_capabilities(caps, capabilities) == json_array_size(caps) && is_kernel(with, kernel);
 }
 
@@ -101,7 +88,7 @@ static json_t *convert_rule(const json_t *rule) {
                         (void)json_object_set(result, kept[i], value);
         }
         if (!json_object_get(result, "names"))
-                (void)json_object_set_new(result, "names", json_pack("[s]", text_of(rule, "name")));
+                (void)json_object_set_new(result, "names", json_pack("[s]", json_text(rule, "name")));
         return result;
 }
 
@@ -116,7 +103,7 @@ static json_t *choose_architectures(const json_t *profile) {
                 return json_incref(given);
         }
         json_array_foreach (map, i, entry) {
-                if (!str_equals(text_of(entry, "architecture"), NATIVE))
+                if (!str_equals(json_text(entry, "architecture"), NATIVE))
                         continue;
                 (void)json_array_append_new(chosen, json_string(NATIVE));
                 json_array_foreach (json_object_get(entry, "subArchitectures"), k, more)

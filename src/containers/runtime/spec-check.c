@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "containers/runtime/capability.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-driver.h"
@@ -114,7 +115,7 @@ static bool asks_for_nothing(const json_t *value) {
 
 static bool is_usual(const char *key, const json_t *value) {
         for (size_t i = 0; i < ARRAY_SIZE(usual); i++)
-                if (str_equals(key, usual[i].key) && str_equals(json_string_value(value) ?: "", usual[i].value))
+                if (str_equals(key, usual[i].key) && str_equals(json_as_text(value), usual[i].value))
                         return true;
         return false;
 }
@@ -161,7 +162,7 @@ static int check_labels(const json_t *host, Error *error) {
         size_t i;
 
         json_array_foreach (options, i, option) {
-                const char *text = json_string_value(option) ?: "";
+                const char *text = json_as_text(option);
 
                 if (str_starts_with(text, "label") && !str_equals(text + min_of(strlen(text), (size_t)6), "disable"))
                         return refuse("SecurityOpt", option, error);

@@ -1,4 +1,5 @@
 /* Limits that the kernel's control groups cannot apply are taken out of a request, with dockerd's warning for each. */
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 
@@ -57,8 +58,8 @@ void spec_discard_limits(json_t *host_config, unsigned abilities, StringList *wa
                 if (rows[i].warning)
                         warn(warnings, rows[i].warning);
         }
-        if (abilities & CGROUP_CAN_SWAP || json_integer_value(json_object_get(host_config, "Memory")) <= 0 ||
-            json_integer_value(json_object_get(host_config, "MemorySwap")) == -1)
+        if (abilities & CGROUP_CAN_SWAP || json_int(host_config, "Memory") <= 0 ||
+            json_int(host_config, "MemorySwap") == -1)
                 return;
         (void)json_object_set_new(host_config, "MemorySwap", json_integer(-1));
         warn(warnings, "swap limit capabilities" NOT_MOUNTED "Memory limited without swap.");

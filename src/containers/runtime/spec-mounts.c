@@ -2,6 +2,7 @@
 #include <limits.h>
 
 #include "base/buffer.h"
+#include "base/json.h"
 #include "containers/dockerfile/path.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"

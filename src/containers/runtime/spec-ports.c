@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 

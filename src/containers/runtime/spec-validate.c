@@ -4,6 +4,7 @@
 #include <sched.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/spec.h"
 #include "os/file.h"
@@ -26,10 +27,6 @@ static int check_rules(const Rule *rules, size_t n, Error *error) {
                 if (rules[i].broken)
                         return error_set(error, -EINVAL, "%s", rules[i].text);
         return 0;
-}
-
-static json_int_t number(const json_t *object, const char *key) {
-        return json_integer_value(json_object_get(object, key));
 }
 
 static bool is_set(const json_t *object, const char *key) {
@@ -82,7 +79,7 @@ static int check_machine(const json_t *host, Error *error) {
         const long cpus = sysconf(_SC_NPROCESSORS_ONLN);
         int r;
 
-        if (number(host, "NanoCpus") < 0 || number(host, "NanoCpus") > (json_int_t)cpus * NANO_PER_CPU)
+        if (json_int(host, "NanoCpus") < 0 || json_int(host, "NanoCpus") > (json_int_t)cpus * NANO_PER_CPU)
                 return error_set(error, -EINVAL,
                                  "Range of CPUs is from 0.01 to %ld.00, as there are only %ld CPUs available", cpus,
                                  cpus);
@@ -95,9 +92,9 @@ static int check_machine(const json_t *host, Error *error) {
 
 int spec_validate_limits(const json_t *host, Error *error) {
         const json_t *policy = json_object_get(host, "RestartPolicy");
-        const json_int_t memory = number(host, "Memory"), reservation = number(host, "MemoryReservation");
-        const json_int_t period = number(host, "CpuPeriod"), quota = number(host, "CpuQuota");
-        const json_int_t cpus = number(host, "NanoCpus"), retries = number(policy, "MaximumRetryCount");
+        const json_int_t memory = json_int(host, "Memory"), reservation = json_int(host, "MemoryReservation");
+        const json_int_t period = json_int(host, "CpuPeriod"), quota = json_int(host, "CpuQuota");
+        const json_int_t cpus = json_int(host, "NanoCpus"), retries = json_int(policy, "MaximumRetryCount");
         const Rule rules[] = {
                 {reservation > 0 && reservation < RESERVATION_MIN, "Minimum memory reservation allowed is 6MB"},
                 {memory > 0 && memory < reservation,
@@ -107,7 +104,7 @@ int spec_validate_limits(const json_t *host, Error *error) {
                 {period != 0 && (period < CFS_USEC_MIN || period > CFS_USEC_MAX),
                  "CPU cfs period can not be less than 1ms (i.e. 1000) or larger than 1s (i.e. 1000000)"},
                 {quota > 0 && quota < CFS_USEC_MIN, "CPU cfs quota can not be less than 1ms (i.e. 1000)"},
-                {number(host, "ShmSize") < 0, "SHM size can not be less than 0"},
+                {json_int(host, "ShmSize") < 0, "SHM size can not be less than 0"},
                 {retries < 0, "invalid restart policy: maximum retry count cannot be negative"},
                 {retries > 0 && !str_equals(json_text(policy, "Name"), "on-failure"),
                  "invalid restart policy: maximum retry count can only be used with 'on-failure'"},
@@ -143,7 +140,7 @@ static int check_health(const json_t *health, Error *error) {
         static const char *const times[] = {"Interval", "Timeout", "StartPeriod", "StartInterval"};
 
         for (size_t i = 0; i < ARRAY_SIZE(times); i++)
-                if (number(health, times[i]) != 0 && number(health, times[i]) < HEALTH_NSEC_MIN)
+                if (json_int(health, times[i]) != 0 && json_int(health, times[i]) < HEALTH_NSEC_MIN)
                         return error_set(error, -EINVAL, "%s in Healthcheck cannot be less than 1ms", times[i]);
         return 0;
 }
@@ -165,7 +162,7 @@ static int check_lists(const json_t *body, const json_t *host, Error *error) {
         size_t i;
 
         json_array_foreach (json_object_get(body, "Env"), i, item)
-                if (str_starts_with(json_string_value(item) ?: "", "="))
+                if (str_starts_with(json_as_text(item), "="))
                         return error_set(error, -EINVAL, "invalid environment variable: %.128s",
                                          json_string_value(item));
         json_array_foreach (json_object_get(host, "Mounts"), i, item)
@@ -173,7 +170,7 @@ static int check_lists(const json_t *body, const json_t *host, Error *error) {
                         return error_set(error, -EINVAL,
                                          "invalid mount config for type \"tmpfs\": field Source must not be specified");
         json_array_foreach (json_object_get(host, "ExtraHosts"), i, item)
-                if (check_extra_host(json_string_value(item) ?: "", error) < 0)
+                if (check_extra_host(json_as_text(item), error) < 0)
                         return -EINVAL;
         return 0;
 }
@@ -182,7 +179,7 @@ int spec_validate(const json_t *body, Error *error) {
         const json_t *host = json_object_get(body, "HostConfig");
         int r;
 
-        if (number(host, "Memory") == 0 && number(host, "MemorySwap") > 0)
+        if (json_int(host, "Memory") == 0 && json_int(host, "MemorySwap") > 0)
                 return error_set(error, -EINVAL,
                                  "You should always set the Memory limit when using Memoryswap limit, see usage");
         r = check_conflicts(body, host, error);

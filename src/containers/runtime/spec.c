@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 #include "containers/runtime/log-driver.h"
 #include "containers/runtime/log-read.h"

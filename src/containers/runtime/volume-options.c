@@ -5,6 +5,7 @@
 #include <sys/mount.h>
 
 #include "base/buffer.h"
+#include "base/json.h"
 #include "containers/runtime/json-fields.h"
 
 int volume_options_check(json_t *options, Error *error) {

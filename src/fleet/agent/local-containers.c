@@ -12,6 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/unit-clients.h"
 #include "fleet/agent/local-machine.h"
 #include "fleet/unit/docker-call.h"
@@ -79,10 +80,6 @@ static void ask(Question *question, const char *name) {
                 question->look->open++;
 }
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 /* Docker's own client sets no label. For that one, any container of the image shows that the pull is over. */
 static void read_listing(Question *question, const json_t *list) {
         UnitContainer *container = question->container;
@@ -91,24 +88,24 @@ static void read_listing(Question *question, const json_t *list) {
 
         container->phase = CONTAINER_ABSENT;
         json_array_foreach (list, i, entry) {
-                const char *label = text_of(json_object_get(entry, "Labels"), UNIT_CLIENT_LABEL);
+                const char *label = json_text(json_object_get(entry, "Labels"), UNIT_CLIENT_LABEL);
 
                 if (*question->label && str_equals(label, question->label)) {
-                        ask(question, text_of(entry, "Id"));
+                        ask(question, json_text(entry, "Id"));
                         return;
                 }
-                if (!*question->label && str_equals(text_of(entry, "Image"), container->image))
+                if (!*question->label && str_equals(json_text(entry, "Image"), container->image))
                         container->phase = CONTAINER_RUNS;
         }
 }
 
 static void read_inspection(UnitContainer *container, const json_t *answer) {
         const json_t *state = json_object_get(answer, "State");
-        json_int_t pid = json_integer_value(json_object_get(state, "Pid"));
+        json_int_t pid = json_int(state, "Pid");
 
-        container->phase = json_is_true(json_object_get(state, "Running")) ? CONTAINER_RUNS : CONTAINER_STOPPED;
+        container->phase = json_flag(state, "Running") ? CONTAINER_RUNS : CONTAINER_STOPPED;
         container->pid = pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
-        (void)snprintf(container->id, sizeof(container->id), "%s", text_of(answer, "Id"));
+        (void)snprintf(container->id, sizeof(container->id), "%s", json_text(answer, "Id"));
 }
 
 static void on_answer(HttpCall *call, int r, const Error *error) {

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "net/stream.h"
 #include "os/file.h"
@@ -114,11 +115,11 @@ static void on_input(Stream *stream, const char *bytes, size_t length) {
                 json_auto_t *news = json_loadb(buffer_data(&job->line), used, 0, NULL);
 
                 buffer_consume(&job->line, used + 1);
-                job->has_problem |= *field_text(news, "problem") != '\0';
+                job->has_problem |= *json_text(news, "problem") != '\0';
                 if (job->events && json_is_object(news))
                         job->events->told(job->userdata, news);
-                else if (job->thaws && *field_text(news, "problem"))
-                        log_warning("cannot end the pause of a copy: %s", field_text(news, "problem"));
+                else if (job->thaws && *json_text(news, "problem"))
+                        log_warning("cannot end the pause of a copy: %s", json_text(news, "problem"));
         }
 }
 

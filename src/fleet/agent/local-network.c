@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "fleet/agent/local-containers.h"
 #include "fleet/copy/fields.h"
 #include "os/file.h"
@@ -53,10 +54,10 @@ json_t *local_network_answer(HttpCall *call, int r, const Error *failure, Error 
                 (void)error_set(error, -ENOTSUP,
                                 "the container engine has no cluster network. It must be faering-containers of this "
                                 "release; after an upgrade, restart it");
-        else if (http_call_status(call) != 200 || !*field_text(answer, "key"))
+        else if (http_call_status(call) != 200 || !*json_text(answer, "key"))
                 (void)error_set(error, -EIO, "%s",
-                                *field_text(answer, "message") ? field_text(answer, "message")
-                                                               : "the container engine's answer cannot be read");
+                                *json_text(answer, "message") ? json_text(answer, "message")
+                                                              : "the container engine's answer cannot be read");
         else
                 return take_ptr(answer);
         return NULL;
@@ -67,7 +68,7 @@ static void on_answer(HttpCall *call, int r, const Error *failure) {
         Error error = ERROR_NONE;
         json_auto_t *answer = local_network_answer(call, r, failure, &error);
 
-        network->applied(network->userdata, answer ? field_text(answer, "key") : NULL, answer ? NULL : error.text);
+        network->applied(network->userdata, answer ? json_text(answer, "key") : NULL, answer ? NULL : error.text);
 }
 
 static int apply(NetworkHost *host, Slice document, NetworkApplied applied, void *userdata) {

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/copy/keep.h"
 
 typedef struct CopyList {
@@ -90,7 +91,7 @@ static const char *why_left_out(const Registry *registry, const CopyGroup *group
                 const RegistryNote *copy = registry_best_copy(registry, group->volumes.items[i], true);
 
                 if (copy)
-                        return field_text(json_object_get(copy->json, "leftOut"), name);
+                        return json_text(json_object_get(copy->json, "leftOut"), name);
         }
         return "";
 }
@@ -116,7 +117,7 @@ int fleet_write_copies(JsonWriter *json, const Registry *registry, const Picture
                 return -ENOMEM;
         job = registry_note(registry_jobs(registry), home, key);
         problem = group.every == 0 ? ""
-                  : job            ? field_text(job->json, "problem")
+                  : job            ? json_text(job->json, "problem")
                   : copy           ? copy->manifest.warning
                                    : why_left_out(registry, &group, name);
         json_field_strings(json, "group", &group.volumes);

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/api/copies.h"
 #include "fleet/api/tunnel.h"
 #include "fleet/unit/volume-name.h"
@@ -18,13 +19,13 @@ static bool is_volume(const char *name) {
 
 /* Turns the list of names into the volumes of a manifest. */
 static int read_volumes(json_t *request, Error *error) {
-        const char *volume = field_text(request, "volume");
+        const char *volume = json_text(request, "volume");
         json_auto_t *volumes = json_pack("{si}", volume, 0);
         json_t *entry;
         size_t i;
 
         json_array_foreach (json_object_get(request, "volumes"), i, entry) {
-                const char *name = json_string_value(entry) ?: "";
+                const char *name = json_as_text(entry);
 
                 if (!is_volume(name) || !volume_contains(volume, name))
                         return error_set(error, -EBADMSG, "\"volumes\" may name only volumes inside %s", volume);
@@ -36,15 +37,15 @@ static int read_volumes(json_t *request, Error *error) {
 
 /* Returns the socket of the process. */
 static int start_job(FleetApi *api, json_t *request, Error *error) {
-        const char *what = field_text(request, "do");
+        const char *what = json_text(request, "do");
         json_auto_t *job = NULL;
         int r;
 
         if (slice_find_word(slice_from("pack unpack look"), ' ', slice_from(what)) < 0)
                 return error_set(error, -EBADMSG, "\"do\" must be pack, unpack or look");
-        if (!is_volume(field_text(request, "volume")))
+        if (!is_volume(json_text(request, "volume")))
                 return error_set(error, -EBADMSG, "\"volume\" must be the name of a volume");
-        if (str_equals(what, "pack") && !copy_id_is_valid(field_text(request, "copy")))
+        if (str_equals(what, "pack") && !copy_id_is_valid(json_text(request, "copy")))
                 return error_set(error, -EBADMSG, "\"copy\" must be the ID of a copy");
         r = read_volumes(request, error);
         if (r < 0)

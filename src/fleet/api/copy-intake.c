@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/api/copies.h"
 #include "fleet/api/tunnel.h"
 
@@ -19,7 +20,7 @@ static bool speaks_for(const HttpRequest *request, const RegistryMachine *sender
 
 /* Returns the socket of the process. */
 static int start_intake(FleetApi *api, const RegistryMachine *sender, json_t *asked, Error *error) {
-        const bool fills = *field_text(asked, "transfer");
+        const bool fills = *json_text(asked, "transfer");
         _cleanup_free_ char *session = NULL;
         json_auto_t *job = NULL;
         int r = registry_admit_intake(api->registry, api->machine, sender->id, asked, error);
@@ -28,7 +29,7 @@ static int start_intake(FleetApi *api, const RegistryMachine *sender, json_t *as
                 return r;
         job = json_pack("{ss,ss,sO}", "do", "intake", "from", registry_hostname(api->registry, sender), "request",
                         asked);
-        session = strdup(fills ? field_text(asked, "transfer")
+        session = strdup(fills ? json_text(asked, "transfer")
                                : json_object_iter_key(json_object_iter(json_object_get(asked, "volumes"))));
         if (!job || !session)
                 return error_set(error, -ENOMEM, "out of memory");
@@ -38,7 +39,7 @@ static int start_intake(FleetApi *api, const RegistryMachine *sender, json_t *as
 void fleet_copy_intake_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const Slice text = http_request_body(request);
         json_auto_t *asked = json_loadb(text.data, text.length, 0, NULL);
-        const RegistryMachine *sender = registry_machine(api->registry, field_text(asked, "sender"));
+        const RegistryMachine *sender = registry_machine(api->registry, json_text(asked, "sender"));
         Error error = ERROR_NONE;
         int fd;
 

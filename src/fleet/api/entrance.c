@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "cluster/rules/text.h"
+#include "base/json.h"
 #include "entrance/host.h"
 #include "entrance/plan.h"
 #include "entrance/settings.h"

@@ -2,8 +2,8 @@
  * The metrics about regular and off-site backups. Their notes (docs/formats/backup.md and offsite.md) lie outside of the
  * mirror, so each scrape reads them from the store. If that fails, these metrics are left out, and the others are served.
  */
+#include "base/json.h"
 #include "base/metrics-text.h"
-#include "cluster/rules/text.h"
 #include "fleet/api/metrics.h"
 #include "storeclient/node-walk.h"
 

@@ -1,6 +1,7 @@
 /* The metrics about what needs attention. They come from the same functions as the facts of "faering status". */
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/metrics-text.h"
 #include "cluster/rules/text.h"
 #include "entrance/plan.h"

@@ -1,6 +1,7 @@
 /* network: the settings of the cluster network and its machines. tunnel: whom a machine's tunnel reaches. routes: what is published. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/agent/local-network.h"
 #include "fleet/api/write.h"
 #include "fleet/copy/fields.h"
@@ -57,8 +58,8 @@ static json_t *describe_machine(const Registry *registry, const RegistryMachine 
         return json_pack("{s:s, s:s, s:b, s:b, s:O, s:s, s:s}", "id", machine->id, "hostname",
                          machine->record.hostname ?: "", "present", machine->present, "able",
                          machine->record.applications >= APPLICATIONS_NETWORK, "blocks", texts, "address",
-                         field_text(told, "address"), "problem",
-                         tunnel && !told ? "its record is of a later release" : field_text(told, "problem"));
+                         json_text(told, "address"), "problem",
+                         tunnel && !told ? "its record is of a later release" : json_text(told, "problem"));
 }
 
 static size_t count_members(const Directory *directory) {

@@ -1,6 +1,7 @@
 /* transfers: people order copies, moves and returns to a copy here, follow them, and cancel them. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/random.h"
 #include "fleet/api/copies.h"
 #include "fleet/api/write.h"
@@ -34,15 +35,15 @@ static int write_transfer(JsonWriter *json, const Registry *registry, const Regi
         if (registry_transfer_case(registry, transfer, &known) < 0 ||
             transfer_judge(&known, PROOF_PENDING, &action) < 0)
                 return -ENOMEM;
-        problem = job_state(known.job) == JOB_RUNNING ? field_text(known.job, "problem") : "";
+        problem = job_state(known.job) == JOB_RUNNING ? json_text(known.job, "problem") : "";
         json_begin_object(json);
         write_fields(json, &transfer->record);
         json_field_string(json, "problem",
                           *problem && transfer->record.step != STEP_SWEEPING ? problem : transfer->record.problem);
         json_field_string(json, "why", action.kind == ACTION_WAIT ? action.why.text : "");
         json_field_bool(json, "needsUpgrade", transfer_needs_upgrade(&known));
-        json_field_u64(json, "bytes", field_amount(known.job, "bytes"));
-        json_field_u64(json, "total", field_amount(known.job, "total"));
+        json_field_u64(json, "bytes", json_amount(known.job, "bytes"));
+        json_field_u64(json, "total", json_amount(known.job, "total"));
         json_end_object(json);
         return 0;
 }

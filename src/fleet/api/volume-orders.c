@@ -5,14 +5,11 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/api/write.h"
 #include "fleet/registry/volumes.h"
 
 enum { STATUS_TOO_EARLY = 425 };
-
-static const char *text_of(const json_t *body, const char *key) {
-        return json_string_value(json_object_get(body, key)) ?: "";
-}
 
 static void release(FleetWrite *write) {
         free(write);
@@ -143,7 +140,7 @@ static void describe_order(FleetWrite *write, VolumeOrder order, const char *mac
 }
 
 static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, const json_t *body) {
-        const RegistryVolume fresh = {.name = (char *)(uintptr_t)text_of(body, "name"),
+        const RegistryVolume fresh = {.name = (char *)(uintptr_t)json_text(body, "name"),
                                       .record = {VOLUME_REMOVED, "", 0, ""}};
         const RegistryVolume *known = registry_volume(api->registry, fresh.name) ?: &fresh;
         const json_t *index = json_object_get(body, "index");
@@ -169,7 +166,7 @@ static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, c
                 fleet_fail(request, 500, "out of memory");
                 return;
         }
-        r = volume_order(&volume, order, text_of(body, "machine"),
+        r = volume_order(&volume, order, json_text(body, "machine"),
                          (uint64_t)max_of(clock_wall(), (WallUsec)0) / USEC_PER_MSEC, &next, &error);
         if (r < 0) {
                 fleet_fail(request, r == -EAGAIN ? STATUS_TOO_EARLY : 409, error.text);
@@ -203,7 +200,7 @@ void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char 
         else if (str_equals(path, "drop"))
                 give_order(api, request, VOLUME_ORDER_DROP, body);
         else if (str_equals(path, "forget"))
-                forget(api, request, text_of(body, "machine"));
+                forget(api, request, json_text(body, "machine"));
         else
                 fleet_fail(request, 404, "the order must be abandon, adopt, confirm, fill, remove, drop or forget");
 }

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "base/siphash.h"
 #include "fleet/unit/volume-name.h"
 #include "fleet/volume/records.h"
@@ -65,16 +66,16 @@ char *copy_volume_key(const char *name) {
 int copy_manifest_read(json_t *json, CopyManifest *ret) {
         const CopyManifest manifest = {
                 .json = json,
-                .id = field_text(json, "id"),
-                .warning = field_text(json, "warning"),
+                .id = json_text(json, "id"),
+                .warning = json_text(json, "warning"),
                 .reason = (CopyReason)field_word(json, "reason", copy_reason_names, COPY_REASONS),
-                .at = (WallUsec)(min_of(field_amount(json, "at"), TIME_MAX) * USEC_PER_MSEC),
-                .after = (WallUsec)(min_of(field_amount(json, "after"), TIME_MAX) * USEC_PER_MSEC),
-                .keep = min_of(field_amount(json, "keepSec"), TIME_MAX) * USEC_PER_SEC,
+                .at = (WallUsec)(min_of(json_amount(json, "at"), TIME_MAX) * USEC_PER_MSEC),
+                .after = (WallUsec)(min_of(json_amount(json, "after"), TIME_MAX) * USEC_PER_MSEC),
+                .keep = min_of(json_amount(json, "keepSec"), TIME_MAX) * USEC_PER_SEC,
                 .volumes = json_object_get(json, "volumes"),
         };
 
-        if (field_amount(json, "format") > COPY_FORMAT)
+        if (json_amount(json, "format") > COPY_FORMAT)
                 return -EPROTONOSUPPORT;
         if (!copy_id_is_valid(manifest.id) || manifest.reason == COPY_REASONS ||
             !copy_volumes_are_valid(manifest.volumes))

@@ -20,6 +20,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/volume/describe.h"
 
 enum { STOPS_MAX = 3 }; /* how often a move stops its units before it gives up */
@@ -343,18 +344,18 @@ static TransferStep step_after_job(const Transfer *transfer) {
 static int judge_job(const TransferCase *known, TransferAction *action) {
         const Transfer *transfer = known->transfer;
         const char *worker = transfer_machine_name(known, transfer_worker(transfer));
-        const char *problem = field_text(known->job, "problem");
+        const char *problem = json_text(known->job, "problem");
 
-        if (job_state(known->job) == JOB_RUNNING && !*field_text(known->job, "doing") && !*problem)
+        if (job_state(known->job) == JOB_RUNNING && !*json_text(known->job, "doing") && !*problem)
                 return error_set(&action->why, 0, "it waits for %s", worker);
         if (job_state(known->job) == JOB_RUNNING)
                 return error_set(&action->why, 0, "%s %s%s%s", worker,
-                                 *field_text(known->job, "doing") ? field_text(known->job, "doing") : "tries again",
+                                 *json_text(known->job, "doing") ? json_text(known->job, "doing") : "tries again",
                                  *problem ? "; the last attempt has failed: " : "", problem);
         if (job_state(known->job) == JOB_DONE) {
-                if (transfer->kind == TRANSFER_COPY && copy_id_is_valid(field_text(known->job, "copy"))) {
-                        action->next.copy = field_text(known->job, "copy");
-                        action->next.to = field_text(known->job, "holder");
+                if (transfer->kind == TRANSFER_COPY && copy_id_is_valid(json_text(known->job, "copy"))) {
+                        action->next.copy = json_text(known->job, "copy");
+                        action->next.to = json_text(known->job, "holder");
                 }
                 if (transfer->step == STEP_FINISHING)
                         action->next.problem = "";

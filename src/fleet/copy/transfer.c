@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/json-write.h"
+#include "base/json.h"
 
 enum { ATTEMPTS_MAX = 1000 };
 
@@ -49,22 +50,22 @@ int transfer_read(const char *text, Transfer *ret) {
         json_auto_t *json = json_loads(text, 0, NULL);
         const Transfer transfer = {
                 .json = json,
-                .id = field_text(json, "id"),
+                .id = json_text(json, "id"),
                 .kind = (TransferKind)field_word(json, "kind", transfer_kind_names, TRANSFER_KINDS),
                 .step = (TransferStep)field_word(json, "step", transfer_step_names, TRANSFER_STEPS),
-                .from = field_text(json, "from"),
-                .to = field_text(json, "to"),
-                .copy = field_text(json, "copy"),
+                .from = json_text(json, "from"),
+                .to = json_text(json, "to"),
+                .copy = json_text(json, "copy"),
                 .reason = (CopyReason)field_word(json, "reason", copy_reason_names, COPY_REASONS),
-                .generation = field_amount(json, "generation"),
-                .epoch = field_text(json, "epoch"),
-                .attempts = (unsigned)min_of(field_amount(json, "attempts"), (uint64_t)ATTEMPTS_MAX),
-                .problem = field_text(json, "problem"),
-                .by = field_text(json, "by"),
+                .generation = json_amount(json, "generation"),
+                .epoch = json_text(json, "epoch"),
+                .attempts = (unsigned)min_of(json_amount(json, "attempts"), (uint64_t)ATTEMPTS_MAX),
+                .problem = json_text(json, "problem"),
+                .by = json_text(json, "by"),
                 .volumes = json_object_get(json, "volumes"),
         };
 
-        if (field_amount(json, "format") > COPY_FORMAT)
+        if (json_amount(json, "format") > COPY_FORMAT)
                 return -EPROTONOSUPPORT;
         if (!is_sound(&transfer))
                 return -EBADMSG;
@@ -109,8 +110,8 @@ const char *transfer_former_home(const Transfer *transfer) {
         json_t *record;
 
         json_object_foreach (transfer->volumes, name, record)
-                if (*field_text(record, "machine") && !str_equals(field_text(record, "machine"), transfer->to))
-                        return field_text(record, "machine");
+                if (*json_text(record, "machine") && !str_equals(json_text(record, "machine"), transfer->to))
+                        return json_text(record, "machine");
         return "";
 }
 

@@ -9,6 +9,7 @@
 #include <openssl/sha.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "base/random.h"
 #include "cluster/pem.h"
 #include "cluster/rules/text.h"

@@ -5,6 +5,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cluster/rules/text.h"
 #include "entrance/haproxy.h"
 #include "entrance/settings.h"
@@ -84,7 +85,7 @@ static void on_bundle_added(SealingJob *job) {
 }
 
 static int run_remove_bundle(Vault *vault, SealingJob *job) {
-        const int r = vault_remove_bundle(vault, json_string_value(job->json) ?: "", &job->error);
+        const int r = vault_remove_bundle(vault, json_as_text(job->json), &job->error);
 
         return r == -ENOENT ? 0 : r;
 }
@@ -118,8 +119,8 @@ void entrance_lead_unit(Entrance *entrance, bool is_needed) {
                 entrance->writes_unit = registry_destroy_unit(registry, ENTRANCE_UNIT, on_destroyed, entrance) >= 0;
         } else if (!json_object_get(entrance->state, "authority")) {
                 return; /* its first write makes the key of the sealed files */
-        } else if (!exists || !slice_equals(value_of(unit->text, "\nMachineMetadata="),
-                                            slice_from(json_string_value(machines) ?: ""))) {
+        } else if (!exists ||
+                   !slice_equals(value_of(unit->text, "\nMachineMetadata="), slice_from(json_as_text(machines)))) {
                 entrance->writes_unit =
                         entrance_submit(entrance, run_add_bundle, on_bundle_added, json_deep_copy(machines));
         } else if (unit->desired_index == 0) {

@@ -4,8 +4,8 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/log.h"
-#include "cluster/rules/text.h"
 #include "entrance/settings.h"
 #include "fleet/entrance/certificates.h"
 #include "fleet/entrance/internal.h"

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "cluster/rules/text.h"
 #include "entrance/failure.h"
 #include "fleet/entrance/certificates.h"
@@ -78,7 +79,7 @@ static int explain(const json_t *input, const char *log, Error *error) {
         size_t i;
 
         json_array_foreach (json_object_get(input, "addresses"), i, address)
-                (void)string_list_add(&addresses, json_string_value(address) ?: "");
+                (void)string_list_add(&addresses, json_as_text(address));
         entrance_explain_failure(log, &addresses, &reason);
         return error_set(error, -EREMOTEIO, "%s", text_of(&reason));
 }

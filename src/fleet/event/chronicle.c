@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/array.h"
+#include "base/json.h"
 #include "fleet/event/text.h"
 
 #define KIB ((size_t)1024)
@@ -84,8 +85,8 @@ static void read_presence(ChronicleBatch *batch, Slice rest) {
         if (event_from_row(json_array_get(json_object_get(json, "events"), 0), &event) < 0)
                 return;
         batch->time = event.time;
-        batch->hostname = strdup(json_string_value(json_object_get(json, "hostname")) ?: "");
-        batch->registered = (uint64_t)json_integer_value(json_object_get(json, "registered"));
+        batch->hostname = strdup(json_text(json, "hostname"));
+        batch->registered = (uint64_t)json_int(json, "registered");
         batch->whereabouts = batch->registered                     ? WHEREABOUTS_HERE
                              : str_equals(event.action, "removed") ? WHEREABOUTS_REMOVED
                                                                    : WHEREABOUTS_AWAY;
@@ -185,7 +186,7 @@ static int search_batch(const ChronicleBatch *batch, const ChronicleQuery *query
         const json_t *rows = json_object_get(json, "events");
 
         matches->damaged |= !json_is_array(rows);
-        if (json_is_true(json_object_get(json, "quiet")))
+        if (json_flag(json, "quiet"))
                 return 0;
         for (size_t i = json_array_size(rows); i-- > 0 && matches->length < query->limit;) {
                 json_t *row = json_array_get(rows, i);

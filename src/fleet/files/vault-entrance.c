@@ -1,6 +1,7 @@
 /* The entrance's settings and certificates: sealed JSON objects, which this file knows only by their format. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/files/vault.h"
 #include "storeclient/node-walk.h"
 
@@ -15,7 +16,7 @@ static int open_record(Vault *vault, const StoreNode *node, json_t **ret, Error 
         if (r < 0)
                 return error_prefix(error, r, "%s", node->key);
         record = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
-        format = json_integer_value(json_object_get(record, "format"));
+        format = json_int(record, "format");
         if (format > FORMAT)
                 return error_set(error, -ENOTSUP, "%s has format %lld, and this release knows only format %d",
                                  node->key, (long long)format, FORMAT);

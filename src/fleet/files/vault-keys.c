@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include "base/json.h"
 #include "fleet/files/vault.h"
 #include "os/file.h"
 
@@ -93,7 +94,7 @@ enum { FROM_RECORD, FROM_DISK };
 static int open_record(const Local *local, Slice value, Keyring *ring, Error *error) {
         json_auto_t *record = json_loadb(value.data, value.length, 0, NULL);
         const json_t *ids = json_object_get(record, "keys"), *id;
-        const json_int_t format = json_integer_value(json_object_get(record, "format"));
+        const json_int_t format = json_int(record, "format");
         const char *sealed = json_string_value(json_object_get(record, "sealed"));
         _cleanup_secret_ Buffer text = BUFFER_INIT;
         size_t i;
@@ -108,7 +109,7 @@ static int open_record(const Local *local, Slice value, Keyring *ring, Error *er
                                ?: ring->count > 0 ? FROM_RECORD
                                                   : error_set(error, -EBADMSG, VAULT_KEYS " is damaged");
         json_array_foreach (ids, i, id) {
-                const SealKey *key = keyring_find(&local->ring, slice_from(json_string_value(id) ?: ""));
+                const SealKey *key = keyring_find(&local->ring, slice_from(json_as_text(id)));
 
                 if (key)
                         (void)keyring_add(ring, key, NULL); /* it has as much room as the disk's */

@@ -9,6 +9,7 @@
 
 #include "base/array.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "fleet/copy/fields.h"
 
 #define BASE64 "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
@@ -101,7 +102,7 @@ static bool is_endpoint(const AddressPlan *plan, const char *text) {
 
 /* WireGuard knows a peer by its key, so of two machines with one key only the first counts. */
 static bool is_peer(const Draft *draft, const RegistryTunnel *tunnel) {
-        const char *key = field_text(tunnel->json, "key"), *address = field_text(tunnel->json, "address");
+        const char *key = json_text(tunnel->json, "key"), *address = json_text(tunnel->json, "address");
 
         if (str_equals(tunnel->machine, draft->machine) || strspn(key, BASE64) != KEY_DIGITS ||
             !str_equals(key + KEY_DIGITS, "=") || !strchr("AEIMQUYcgkosw048", key[KEY_DIGITS - 1]) ||
@@ -111,7 +112,7 @@ static bool is_peer(const Draft *draft, const RegistryTunnel *tunnel) {
                 const RegistryTunnel *other = entry->value;
 
                 if ((other->index < tunnel->index || str_equals(other->machine, draft->machine)) &&
-                    str_equals(field_text(other->json, "key"), key))
+                    str_equals(json_text(other->json, "key"), key))
                         return false;
         }
         return true;
@@ -127,8 +128,8 @@ static int write_peer(Draft *draft, RegistryTunnel *tunnel) {
                 return 0;
         json_begin_object(&draft->json);
         json_field_string(&draft->json, "name", tunnel->machine);
-        json_field_string(&draft->json, "key", field_text(tunnel->json, "key"));
-        json_field_string(&draft->json, "address", field_text(tunnel->json, "address"));
+        json_field_string(&draft->json, "key", json_text(tunnel->json, "key"));
+        json_field_string(&draft->json, "address", json_text(tunnel->json, "address"));
         write_blocks(&draft->json, blocks, count);
         json_end_object(&draft->json);
         return map_put(&draft->peers, slice_from(tunnel->machine), tunnel, NULL);

@@ -5,6 +5,7 @@
 
 #include "base/array.h"
 #include "base/json-write.h"
+#include "base/json.h"
 #include "fleet/copy/fields.h"
 #include "fleet/registry/address-plan.h"
 
@@ -55,17 +56,17 @@ int ledger_read(Ledger *ledger, Slice text, Error *error) {
         _cleanup_(ledger_deinit) Ledger read = {0};
         size_t i;
 
-        if (field_amount(json, "format") > NETWORK_FORMAT)
+        if (json_amount(json, "format") > NETWORK_FORMAT)
                 return error_set(error, -ENOTSUP, "it has format %llu, which is of a later release",
-                                 (unsigned long long)field_amount(json, "format"));
+                                 (unsigned long long)json_amount(json, "format"));
         if (!json_is_array(list) || json_array_size(list) > ENTRIES_MAX)
                 return error_set(error, -EBADMSG, "it is damaged");
         json_array_foreach (list, i, item) {
-                const uint32_t address = address_from_text(field_text(item, "address"));
+                const uint32_t address = address_from_text(json_text(item, "address"));
 
-                if (!address || has_address(&read, address) || ledger_find(&read, field_text(item, "unit")))
+                if (!address || has_address(&read, address) || ledger_find(&read, json_text(item, "unit")))
                         return error_set(error, -EBADMSG, "its entry %zu is damaged", i + 1);
-                if (append(&read, address, field_text(item, "unit")) < 0)
+                if (append(&read, address, json_text(item, "unit")) < 0)
                         return -ENOMEM;
         }
         *ledger = read;

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/copy/fields.h"
 #include "fleet/network/document.h"
 #include "fleet/network/ledger.h"
@@ -238,7 +239,7 @@ static void tell_key(Networking *networking) {
             !registry_has_reached(networking->registry, networking->told))
                 return;
         tunnel = json_pack("{s:i, s:s, s:s, s:o*}", "format", NETWORK_FORMAT, "key",
-                           networking->key ?: field_text(own_tunnel(networking), "key"), "address",
+                           networking->key ?: json_text(own_tunnel(networking), "key"), "address",
                            networking->self->address, "problem", problem ? json_string(problem) : NULL);
         if (json_equal(tunnel, own_tunnel(networking)))
                 return;
@@ -403,7 +404,7 @@ uint64_t networking_ask(Networking *networking) {
 
 bool networking_has_served(const Networking *networking, uint64_t ticket) {
         return networking->served >= ticket && networking->key &&
-               str_equals(field_text(own_tunnel(networking), "key"), networking->key);
+               str_equals(json_text(own_tunnel(networking), "key"), networking->key);
 }
 
 const char *networking_problem(const Networking *networking) {

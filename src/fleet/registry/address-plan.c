@@ -6,6 +6,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
+
 #define ADDRESS(a, b) ((uint32_t)(a) << 24 | (uint32_t)(b) << 16)
 
 enum { PREFIX_MIN = 12, PREFIX_MAX = 20, MTU_MIN = 576, MTU_MAX = 9000 };
@@ -87,7 +89,7 @@ int address_plan_change(AddressPlan *plan, const json_t *json, Error *error) {
         const json_t *range = json_object_get(json, "range");
         AddressPlan changed = *plan;
 
-        if ((range && read_range(json_string_value(range) ?: "", &changed, error) < 0) ||
+        if ((range && read_range(json_as_text(range), &changed, error) < 0) ||
             read_number(json, "port", 1, UINT16_MAX, &changed.port, error) < 0 ||
             read_number(json, "mtu", MTU_MIN, MTU_MAX, &changed.mtu, error) < 0)
                 return -EINVAL;

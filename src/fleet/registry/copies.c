@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/registry/internal.h"
 #include "fleet/registry/runs.h"
 #include "fleet/registry/stage.h"
@@ -83,7 +84,7 @@ int registry_transfer_case(const Registry *registry, const RegistryTransfer *kno
                 .transfer = transfer,
                 .epoch = registry_epoch(registry),
                 .volumes = calloc(json_object_size(transfer->volumes), sizeof(*found.volumes)),
-                .job = job && field_amount(job->json, "asked") == known->index ? job->json : NULL,
+                .job = job && json_amount(job->json, "asked") == known->index ? job->json : NULL,
                 .has_copy = registry_note(&registry->copies, transfer->from, transfer->copy),
         };
         const char *name;
@@ -134,7 +135,7 @@ const RegistryNote *registry_best_copy(const Registry *registry, const char *vol
                 const Merit merit = {
                         .elsewhere = anywhere || !known || !str_equals(known->record.machine, note->machine),
                         .present = holder && holder->present,
-                        .generation = field_amount(note->manifest.volumes, volume),
+                        .generation = json_amount(note->manifest.volumes, volume),
                         .rank = copy_rank(&note->manifest),
                 };
 

@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "fleet/registry/copies.h"
 
 static int admit_copy(const Registry *registry, const char *sender, json_t *asked, Error *error) {
@@ -16,7 +17,7 @@ static int admit_copy(const Registry *registry, const char *sender, json_t *aske
                 const RegistryVolume *volume = registry_volume(registry, name);
 
                 if (!volume || !volume_is_settled_on(&volume->record, registry_epoch(registry), sender) ||
-                    volume->record.generation != field_amount(volumes, name))
+                    volume->record.generation != json_amount(volumes, name))
                         return error_set(error, -EINVAL, "the sender is not the home of volume %s", name);
         }
         return 0;
@@ -24,11 +25,11 @@ static int admit_copy(const Registry *registry, const char *sender, json_t *aske
 
 static int admit_transfer(const Registry *registry, const char *machine, const char *sender, json_t *asked,
                           Error *error) {
-        const RegistryTransfer *known = registry_transfer(registry, field_text(asked, "transfer"));
+        const RegistryTransfer *known = registry_transfer(registry, json_text(asked, "transfer"));
         const Transfer *transfer = known ? &known->record : NULL;
         _cleanup_transfer_case_ TransferCase facts = {0};
 
-        if (!transfer || known->index != field_amount(asked, "asked") || !transfer_replaces_data(transfer) ||
+        if (!transfer || known->index != json_amount(asked, "asked") || !transfer_replaces_data(transfer) ||
             (transfer->step != STEP_SENDING && transfer->step != STEP_FINISHING) ||
             !str_equals(transfer->from, sender) || !str_equals(transfer->to, machine))
                 return error_set(error, -EINVAL, "no transfer expects this data here at present");
@@ -41,6 +42,6 @@ static int admit_transfer(const Registry *registry, const char *machine, const c
 
 int registry_admit_intake(const Registry *registry, const char *machine, const char *sender, json_t *asked,
                           Error *error) {
-        return *field_text(asked, "transfer") ? admit_transfer(registry, machine, sender, asked, error)
-                                              : admit_copy(registry, sender, asked, error);
+        return *json_text(asked, "transfer") ? admit_transfer(registry, machine, sender, asked, error)
+                                             : admit_copy(registry, sender, asked, error);
 }

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "fleet/copy/fields.h"
 #include "fleet/registry/internal.h"
 
@@ -40,7 +41,7 @@ static void clear_grants(Map *grants) {
 static json_t *load(const char *value) {
         json_auto_t *json = value ? json_loads(value, 0, NULL) : NULL;
 
-        return field_amount(json, "format") == NETWORK_FORMAT ? take_ptr(json) : NULL;
+        return json_amount(json, "format") == NETWORK_FORMAT ? take_ptr(json) : NULL;
 }
 
 static int take_settings(RegistryNetwork *network, const char *value, uint64_t index) {
@@ -72,8 +73,8 @@ static int read_holder(GrantKind kind, const char *value, char **ret) {
 
         if (!json)
                 return 0;
-        *ret = kind == GRANT_BLOCK ? strdup(field_text(json, "machine"))
-                                   : str_printf("%s %s", field_text(json, "network"), field_text(json, "name"));
+        *ret = kind == GRANT_BLOCK ? strdup(json_text(json, "machine"))
+                                   : str_printf("%s %s", json_text(json, "network"), json_text(json, "name"));
         return *ret ? 0 : -ENOMEM;
 }
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/json-write.h"
+#include "base/json.h"
 #include "fleet/registry/internal.h"
 
 enum { RUNS_FORMAT = 1 };
@@ -31,12 +32,8 @@ void trial_record_deinit(TrialRecord *record) {
         *record = (TrialRecord){0};
 }
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 static uint64_t number_of(const json_t *object, const char *key) {
-        json_int_t value = json_integer_value(json_object_get(object, key));
+        json_int_t value = json_int(object, key);
 
         return value > 0 ? min_of((uint64_t)value, (uint64_t)UINT32_MAX) : 0;
 }
@@ -49,7 +46,7 @@ int done_record_read(const char *json, DoneRecord *ret) {
 
         record.unreadable = number_of(object, "format") != RUNS_FORMAT || !json_is_array(hashes);
         json_array_foreach (hashes, i, hash)
-                if (!record.unreadable && string_list_add(&record.hashes, json_string_value(hash) ?: "") < 0) {
+                if (!record.unreadable && string_list_add(&record.hashes, json_as_text(hash)) < 0) {
                         done_record_deinit(&record);
                         return -ENOMEM;
                 }
@@ -60,7 +57,7 @@ int done_record_read(const char *json, DoneRecord *ret) {
 static bool read_hash(const json_t *object, const char *key, char ret[UNIT_HASH_HEX_SIZE]) {
         UnitHash hash;
 
-        if (unit_hash_from_hex(slice_from(text_of(object, key)), &hash) < 0)
+        if (unit_hash_from_hex(slice_from(json_text(object, key)), &hash) < 0)
                 return false;
         unit_hash_to_hex(&hash, ret);
         return true;
@@ -71,15 +68,15 @@ int trial_record_read(const char *json, TrialRecord *ret) {
         TrialRecord record = {
                 .steady = number_of(object, "steadyMsec") * USEC_PER_MSEC,
                 .timeout = number_of(object, "timeoutMsec") * USEC_PER_MSEC,
-                .why = strdup(text_of(object, "why")),
-                .machine = strdup(text_of(object, "machine")),
+                .why = strdup(json_text(object, "why")),
+                .machine = strdup(json_text(object, "machine")),
         };
 
         if (!record.why || !record.machine) {
                 trial_record_deinit(&record);
                 return -ENOMEM;
         }
-        while (record.state < TRIAL_UNREADABLE && !str_equals(text_of(object, "state"), trial_states[record.state]))
+        while (record.state < TRIAL_UNREADABLE && !str_equals(json_text(object, "state"), trial_states[record.state]))
                 record.state++;
         if (number_of(object, "format") != RUNS_FORMAT || !read_hash(object, "from", record.from) ||
             !read_hash(object, "to", record.to))

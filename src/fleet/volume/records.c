@@ -7,6 +7,7 @@
 
 #include "base/array.h"
 #include "base/json-write.h"
+#include "base/json.h"
 
 enum { RECORD_FORMAT = 2 };
 
@@ -19,15 +20,11 @@ static const char *const state_names[] = {
 static const char *const content_names[] = {
         [VOLUME_NOTHING] = "nothing", [VOLUME_EMPTY] = "empty", [VOLUME_DATA] = "data"};
 
-static const char *text_of(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
 /* The position of the member's value among `words`, or `count`. */
 static size_t word_of(const json_t *object, const char *key, const char *const *words, size_t count) {
         size_t i = 0;
 
-        while (i < count && !str_equals(text_of(object, key), words[i]))
+        while (i < count && !str_equals(json_text(object, key), words[i]))
                 i++;
         return i;
 }
@@ -72,20 +69,20 @@ int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to
 static VolumeState read_state(const json_t *object, uint64_t *ret_generation) {
         size_t state = word_of(object, "state", state_names, ARRAY_SIZE(state_names));
         bool homeless = state == VOLUME_OPEN || state == VOLUME_RELEASED || state == VOLUME_REMOVED;
-        const json_int_t format = json_integer_value(json_object_get(object, "format"));
+        const json_int_t format = json_int(object, "format");
 
         if (format > RECORD_FORMAT)
                 return VOLUME_NEWER;
         if (state == ARRAY_SIZE(state_names) ||
             !read_number(object, "generation", VOLUME_GENERATION_MAX, ret_generation) ||
-            homeless != !*text_of(object, "machine") || (state != VOLUME_OPEN && *ret_generation == 0) ||
+            homeless != !*json_text(object, "machine") || (state != VOLUME_OPEN && *ret_generation == 0) ||
             format_of((VolumeState)state, *ret_generation) > max_of(format, (json_int_t)1))
                 return VOLUME_UNREADABLE;
         return (VolumeState)state;
 }
 
 VolumeRecord volume_record_from_json(const json_t *object) {
-        VolumeRecord record = {.machine = text_of(object, "machine"), .epoch = text_of(object, "epoch")};
+        VolumeRecord record = {.machine = json_text(object, "machine"), .epoch = json_text(object, "epoch")};
 
         record.state = read_state(object, &record.generation);
         return record;
@@ -138,8 +135,8 @@ int volume_report_read(const char *text, VolumeReport *ret) {
             !read_number(object, "seen", VOLUME_GENERATION_MAX, &report.found.seen))
                 return -EBADMSG;
         report.found.content = (VolumeContent)content;
-        report.epoch = strdup(text_of(object, "epoch"));
-        report.problem = strdup(text_of(object, "problem"));
+        report.epoch = strdup(json_text(object, "epoch"));
+        report.problem = strdup(json_text(object, "problem"));
         if (!report.epoch || !report.problem) {
                 volume_report_deinit(&report);
                 return -ENOMEM;
@@ -243,14 +240,14 @@ int census_write(const Census *census, Buffer *to) {
 
 int census_read(const char *text, Census *ret) {
         json_auto_t *object = json_loads(text, 0, NULL);
-        _cleanup_census_ Census census = {.incomplete = json_is_true(json_object_get(object, "incomplete"))};
+        _cleanup_census_ Census census = {.incomplete = json_flag(object, "incomplete")};
         json_t *machines = json_object_get(object, "machines"), *entry;
         const char *id;
 
         if (!json_is_object(machines))
                 return -EBADMSG;
         json_object_foreach (machines, id, entry)
-                if (census_put(&census, id, text_of(entry, "hostname"), text_of(entry, "epoch")) < 0)
+                if (census_put(&census, id, json_text(entry, "hostname"), json_text(entry, "epoch")) < 0)
                         return -ENOMEM;
         *ret = census;
         census = (Census){0};
