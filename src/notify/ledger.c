@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/json.h"
 #include "notify/fields.h"
 #include "notify/message.h"
 #include "notify/sight.h"
@@ -62,7 +63,7 @@ static bool has_lasted(Step *step, json_t *entry, const char *key, int64_t span)
 
 static void see_present(Step *step, json_t *entry, const json_t *problem) {
         const int64_t patience =
-                max_of(step->look->after, (int64_t)(notify_flag(problem, "planned") ? NOTIFY_PLANNED_SEC : 0));
+                max_of(step->look->after, (int64_t)(json_flag(problem, "planned") ? NOTIFY_PLANNED_SEC : 0));
         const int64_t news = notify_number(entry, "news");
 
         put(step, entry, "gone", 0);
@@ -139,12 +140,12 @@ static json_t *describe(const Step *step, const NotifyTopic *topic, const char *
         const bool is_active = notify_number(entry, "active");
         json_auto_t *subject = notify_clean_text(json_text(entry, "subject"));
 
-        return json_pack("{s:s, s:O, s:o, s:o, s:o, s:I, s:o*}", "topic", topic->name, "subject", subject, "title",
-                         json_sprintf("%s%s%s", topic->before, json_string_value(subject) ?: "",
-                                      is_active ? topic->lasts : topic->ended),
-                         "text", notify_clean_text(json_text(problem ?: entry, "text")), "next",
-                         notify_clean_text(json_text(problem, "next")), "since", notify_number(entry, "since"), "until",
-                         is_active ? NULL : json_integer(notify_number(entry, "gone")));
+        return json_pack(
+                "{s:s, s:O, s:o, s:o, s:o, s:I, s:o*}", "topic", topic->name, "subject", subject, "title",
+                json_sprintf("%s%s%s", topic->before, json_as_text(subject), is_active ? topic->lasts : topic->ended),
+                "text", notify_clean_text(json_text(problem ?: entry, "text")), "next",
+                notify_clean_text(json_text(problem, "next")), "since", notify_number(entry, "since"), "until",
+                is_active ? NULL : json_integer(notify_number(entry, "gone")));
 }
 
 static void count_up(Step *step, json_t *object, const char *key) {

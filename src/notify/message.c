@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "notify/fields.h"
 
 enum { LINE_BYTES_MAX = 500, ADVISED_MAX = 3, COUNTS_BYTES = 150 };

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "notify/fields.h"
 #include "notify/message.h"
 

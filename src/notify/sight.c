@@ -4,6 +4,7 @@
  */
 #include "notify/sight.h"
 
+#include "base/json.h"
 #include "notify/fields.h"
 
 const NotifyTopic notify_topics[] = {
@@ -65,7 +66,7 @@ static bool is_planned(const Looking *looking, const char *kind, const char *id)
         size_t i;
 
         json_array_foreach (fact(looking, "fleet", "machines"), i, machine)
-                if (notify_flag(machine, "rebooting") &&
+                if (json_flag(machine, "rebooting") &&
                     (is_among("unplaced waiting copy", kind) ||
                      (is_among("machine-down daemon", kind) && str_equals(json_text(machine, "id"), id))))
                         return true;
@@ -103,7 +104,7 @@ static void find_unknown(Looking *looking) {
         json_t *item;
         size_t i;
 
-        if (!notify_flag(looking->report, "unitsCurrent"))
+        if (!json_flag(looking->report, "unitsCurrent"))
                 for (const NotifyTopic *topic = notify_topics; topic->name; topic++)
                         add_unknown(looking, topic->name, NULL);
         if (!fact(looking, "volumes", "volumes"))
@@ -116,7 +117,7 @@ static void find_unknown(Looking *looking) {
                 if (is_among("down unknown no-fleet", json_text(item, "state")))
                         add_unknown(looking, "disk", identify(looking, json_text(item, "name")));
         json_array_foreach (fact(looking, "volumes", "volumes"), i, item)
-                if (!notify_flag(item, "present"))
+                if (!json_flag(item, "present"))
                         add_unknown(looking, "copy", json_text(item, "name"));
         json_array_foreach (fact(looking, "fleet", "troubles"), i, item)
                 if (str_equals(json_text(item, "condition"), "held"))
@@ -136,7 +137,7 @@ json_t *notify_sight_of_cluster(const json_t *facts, const json_t *report, const
                 const char *kind = json_text(problem, "kind");
 
                 /* Old facts raise no alarm, but the reason why they are old does. */
-                if (!notify_flag(report, "unitsCurrent") && !str_equals(kind, "daemon"))
+                if (!json_flag(report, "unitsCurrent") && !str_equals(kind, "daemon"))
                         continue;
                 for (const NotifyTopic *topic = notify_topics; topic->name; topic++)
                         if (is_among(topic->kinds, kind))

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "base/random.h"
 #include "notify/fields.h"
 #include "notify/ledger.h"

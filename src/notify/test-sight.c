@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "notify/fields.h"
 #include "notify/sight.h"
 
@@ -40,7 +41,7 @@ static void test_reboot_explains_only_its_own_problems(void **state) {
 
         (void)state;
         json_object_foreach (json_object_get(sight, "problems"), key, problem)
-                (void)buffer_printf(&found, "%s=%d ", key, notify_flag(problem, "planned"));
+                (void)buffer_printf(&found, "%s=%d ", key, json_flag(problem, "planned"));
         assert_string_equal(text_of(&found), "machine/2=1 machine/1=0 unit/a=0 unit/b=1 backup/=0 ");
 }
 

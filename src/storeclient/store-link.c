@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/json-write.h"
+#include "base/json.h"
 #include "net/http-wait.h"
 #include "net/member-list.h"
 #include "storeclient/http-internal.h"
@@ -170,7 +171,7 @@ int store_link_list_members(StoreLink *link, json_t **ret, Error *error) {
 }
 
 uint64_t store_member_id(const json_t *member) {
-        return strtoull(json_string_value(json_object_get(member, "id")) ?: "", NULL, 16);
+        return strtoull(json_text(member, "id"), NULL, 16);
 }
 
 int store_link_add_member(StoreLink *link, const char *peer_url, uint64_t *ret_id, Error *error) {

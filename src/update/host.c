@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <glob.h>
 
+#include "base/json.h"
 #include "cluster/http-link.h"
 #include "cluster/rules/paths.h"
 #include "os/file.h"
@@ -124,7 +125,7 @@ static bool has_units_to_wait_for(const json_t *machine) {
         size_t i;
 
         json_array_foreach (json_object_get(machine, "left"), i, unit)
-                if (json_is_true(json_object_get(unit, "home")))
+                if (json_flag(unit, "home"))
                         return true;
         return json_array_size(json_object_get(machine, "ending")) > 0;
 }
@@ -138,7 +139,7 @@ static int drain(System *system, bool on, Error *error) {
 
         if (r >= 0)
                 r = http_link_do(&link, "GET", FLEET_SELF, NULL, &machine, error);
-        if (r >= 0 && on && json_is_true(json_object_get(machine, "rebooting")))
+        if (r >= 0 && on && json_flag(machine, "rebooting"))
                 return has_units_to_wait_for(machine) ? UNITS_BUSY : UNITS_DONE;
         if (r >= 0)
                 r = http_link_do(&link, "PUT", FLEET_SELF, on ? "{\"rebooting\":true}" : "{\"rebooting\":false}", NULL,

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "storeclient/http-storeclient.h"
 #include "storeclient/store-link.h"
 
@@ -65,7 +66,7 @@ static bool is_other_voter(const View *view, const json_t *member) {
 }
 
 static const char *first_url(const json_t *member, const char *kind) {
-        return json_string_value(json_array_get(json_object_get(member, kind), 0)) ?: "";
+        return json_item(json_object_get(member, kind), 0);
 }
 
 static bool is_healthy(const View *view, const json_t *member, TlsContext *tls) {

@@ -3,6 +3,7 @@
 
 #include "app/publish.h"
 #include "app/test-project.h"
+#include "base/json.h"
 #include "fleet/unit/validate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
@@ -39,7 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                 check_unit(project.name, app_unit_name(project.name, service, 1, "service").text, text, 2);
                 if (json_object_get(record, "timer"))
                         check_unit(project.name, app_unit_name(project.name, service, 1, "timer").text,
-                                   app_text(record, "timer"), 0);
+                                   json_text(record, "timer"), 0);
         }
         return 0;
 }

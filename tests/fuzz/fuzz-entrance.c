@@ -2,6 +2,7 @@
  * settings, and HAProxy's "servers". */
 #include <assert.h>
 
+#include "base/json.h"
 #include "cluster/rules/text.h"
 #include "entrance/failure.h"
 #include "entrance/haproxy.h"

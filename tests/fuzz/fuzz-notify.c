@@ -2,6 +2,7 @@
 #include <assert.h>
 
 #include "base/encode.h"
+#include "base/json.h"
 #include "notify/fields.h"
 #include "notify/ledger.h"
 #include "notify/message.h"

@@ -1,10 +1,10 @@
 /* The input is read as restic's variables, as sealed settings, as restic's list of snapshots, and as each note in the store. */
 #include <assert.h>
 
+#include "base/json.h"
 #include "cli/offsite/notes.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"
-#include "cluster/rules/text.h"
 
 enum { NOW = 1800000000, KEEP = 30 * 24 * 3600 };
 

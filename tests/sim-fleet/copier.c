@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "transfers.h"
 
 #define TEMPORARY (-EAGAIN)
@@ -46,7 +47,7 @@ static bool has_data(const FakeDirectory *directory) {
 }
 
 uint64_t shelf_stamp(const Shelf *shelf, const char *id, const char *volume) {
-        return field_amount(json_object_get(json_object_get(shelf->copies, id), "stamps"), volume);
+        return json_amount(json_object_get(json_object_get(shelf->copies, id), "stamps"), volume);
 }
 
 bool shelf_has(const Shelf *shelf, const char *volume, uint64_t stamp) {
@@ -58,7 +59,7 @@ bool shelf_has(const Shelf *shelf, const char *volume, uint64_t stamp) {
                           : field_word(value, "reason", copy_reason_names, COPY_REASONS) <= COPY_DEPLOY)
                         return true;
         json_object_foreach (shelf->asides, id, value)
-                if (stamp && field_amount(value, volume) == stamp)
+                if (stamp && json_amount(value, volume) == stamp)
                         return true;
         return false;
 }
@@ -76,7 +77,7 @@ static void store_copy(Shelf *shelf, const CopierJob *job, const char *id, const
         (void)json_object_set_new(shelf->copies, id,
                                   json_pack("{si,ss,sI,ss,so,sI,sO}", "format", COPY_FORMAT, "id", id, "at",
                                             (json_int_t)(job->read_at / 1000), "reason", reason, "volumes", volumes,
-                                            "keepSec", (json_int_t)field_amount(job->json, "keepSec"), "stamps",
+                                            "keepSec", (json_int_t)json_amount(job->json, "keepSec"), "stamps",
                                             stamps));
         shelf->changed = true;
         world_tell(shelf->machine->world, shelf->machine, "has the copy %s", id);
@@ -96,18 +97,18 @@ static void set_paused(CopierJob *job, bool paused) {
 /* ---- sending ---- */
 
 static bool fills_volumes(const CopierJob *job) {
-        return *field_text(job->json, "transfer");
+        return *json_text(job->json, "transfer");
 }
 
 static int read_source(CopierJob *job, json_t *stamps, Error *error) {
-        const char *copy = fills_volumes(job) ? field_text(job->json, "copy") : "";
+        const char *copy = fills_volumes(job) ? json_text(job->json, "copy") : "";
 
         for (size_t i = 0; i < GROUP_VOLUMES; i++) {
                 const FakeDirectory *directory = directory_of(job->shelf->machine, i);
                 const uint64_t stamp = *copy ? shelf_stamp(job->shelf, copy, group_volumes[i]) : directory->data;
 
                 if (*copy ? !stamp
-                          : directory->mark != field_amount(json_object_get(job->json, "volumes"), group_volumes[i]))
+                          : directory->mark != json_amount(json_object_get(job->json, "volumes"), group_volumes[i]))
                         return error_set(error, -ENODATA, "the data is not on this machine");
                 (void)json_object_set_new(stamps, group_volumes[i], json_integer((json_int_t)stamp));
         }
@@ -131,9 +132,9 @@ static int choose_holder(CopierJob *job, Error *error) {
         size_t i;
 
         json_array_foreach (json_object_get(job->json, "holders"), i, holder) {
-                Machine *machine = &world->machines[world_machine(world, field_text(holder, "id"))];
+                Machine *machine = &world->machines[world_machine(world, json_text(holder, "id"))];
 
-                if ((!job->holder || field_is_true(holder, "hasCopy")) && ask(job, machine, NULL) == AGAIN)
+                if ((!job->holder || json_flag(holder, "hasCopy")) && ask(job, machine, NULL) == AGAIN)
                         job->holder = machine;
         }
         if (!job->holder)
@@ -143,11 +144,11 @@ static int choose_holder(CopierJob *job, Error *error) {
 }
 
 static int open_volume(CopierJob *job, size_t volume, Error *error) {
-        const uint64_t generation = field_amount(job->json, "generation");
+        const uint64_t generation = json_amount(job->json, "generation");
         FakeDirectory *directory = directory_of(job->holder, volume);
 
-        if (field_amount(job->holder->shelf->committed, field_text(job->json, "transfer")) >=
-            field_amount(job->json, "asked"))
+        if (json_amount(job->holder->shelf->committed, json_text(job->json, "transfer")) >=
+            json_amount(job->json, "asked"))
                 return ENDED;
         if (directory->incoming != generation && has_data(directory))
                 return error_set(error, -EEXIST, "other files have appeared");
@@ -158,9 +159,9 @@ static int open_volume(CopierJob *job, size_t volume, Error *error) {
 static int commit_volume(CopierJob *job, size_t volume, Error *error) {
         FakeDirectory *directory = directory_of(job->holder, volume);
 
-        if (directory->incoming != field_amount(job->json, "generation"))
+        if (directory->incoming != json_amount(job->json, "generation"))
                 return error_set(error, TEMPORARY, "the volume is no longer what was being filled");
-        directory->data = field_amount(job->stamps, group_volumes[volume]);
+        directory->data = json_amount(job->stamps, group_volumes[volume]);
         directory->whole = true;
         return AGAIN;
 }
@@ -169,10 +170,10 @@ static int send_volumes(CopierJob *job, size_t step, Error *error) {
         if (step < GROUP_VOLUMES)
                 return open_volume(job, step, error);
         if (step == GROUP_VOLUMES)
-                return field_is_true(job->json, "final") ? read_source(job, job->stamps, error) : ENDED;
+                return json_flag(job->json, "final") ? read_source(job, job->stamps, error) : ENDED;
         if (step <= (size_t)2 * GROUP_VOLUMES)
                 return commit_volume(job, step - GROUP_VOLUMES - 1, error);
-        (void)json_object_set(job->holder->shelf->committed, field_text(job->json, "transfer"),
+        (void)json_object_set(job->holder->shelf->committed, json_text(job->json, "transfer"),
                               json_object_get(job->json, "asked"));
         return step == 2 * GROUP_VOLUMES + 1 ? AGAIN : ENDED; /* the answer may still be lost */
 }
@@ -190,7 +191,7 @@ static int send_copy(CopierJob *job, size_t step, Error *error) {
         if (step > 2)
                 return ENDED;
         copy_id_make(job->read_at, random_u64(&world->chance), id);
-        store_copy(job->holder->shelf, job, id, field_text(job->json, "reason"), job->stamps);
+        store_copy(job->holder->shelf, job, id, json_text(job->json, "reason"), job->stamps);
         world_count(world, COUNT_COPIES);
         tell(job, json_pack("{ss}", "copy", id));
         copying_touch(job->holder->copying);
@@ -218,7 +219,7 @@ static void commit_aside(CopierJob *job, const char *id, const char *reason) {
 }
 
 static int aside_step(CopierJob *job) {
-        const char *id = field_text(job->json, "id");
+        const char *id = json_text(job->json, "id");
         FakeDirectory *directory;
 
         if (json_object_get(job->shelf->copies, id))
@@ -229,11 +230,11 @@ static int aside_step(CopierJob *job) {
                         json_pack("{sI,sI}", group_volumes[0], (json_int_t)directory_of(job->shelf->machine, 0)->mark,
                                   group_volumes[1], (json_int_t)directory_of(job->shelf->machine, 1)->mark));
         if (job->step == GROUP_VOLUMES) {
-                commit_aside(job, id, field_text(job->json, "reason"));
+                commit_aside(job, id, json_text(job->json, "reason"));
                 return ENDED;
         }
         directory = directory_of(job->shelf->machine, job->step);
-        if (!has_data(directory) || (directory->incoming == field_amount(job->json, "generation") && directory->whole))
+        if (!has_data(directory) || (directory->incoming == json_amount(job->json, "generation") && directory->whole))
                 return AGAIN;
         if (directory->incoming == 0 || directory->whole) {
                 json_auto_t *added = json_pack("{s{sI}}", id, group_volumes[job->step], (json_int_t)directory->data);
@@ -245,7 +246,7 @@ static int aside_step(CopierJob *job) {
 }
 
 static int drop_step(CopierJob *job) {
-        const uint64_t generation = field_amount(job->json, "generation");
+        const uint64_t generation = json_amount(job->json, "generation");
         FakeDirectory *directory;
 
         if (job->step == GROUP_VOLUMES)
@@ -260,7 +261,7 @@ static int drop_step(CopierJob *job) {
 
 static void put_back(CopierJob *job, const char *id, const char *volume, FakeDirectory *directory) {
         Shelf *shelf = job->shelf;
-        const uint64_t mark = field_amount(json_object_get(shelf->marks, id), volume);
+        const uint64_t mark = json_amount(json_object_get(shelf->marks, id), volume);
         json_t *stamps = json_object_get(json_object_get(shelf->copies, id), "stamps");
 
         if (stamps) {
@@ -270,14 +271,14 @@ static void put_back(CopierJob *job, const char *id, const char *volume, FakeDir
         }
         stamps = json_object_get(shelf->asides, id);
         if (has_data(directory) || !json_object_get(stamps, volume) || mark == 0 ||
-            mark != field_amount(json_object_get(job->json, "back"), volume))
+            mark != json_amount(json_object_get(job->json, "back"), volume))
                 return;
-        *directory = (FakeDirectory){.content = VOLUME_DATA, .mark = mark, .data = field_amount(stamps, volume)};
+        *directory = (FakeDirectory){.content = VOLUME_DATA, .mark = mark, .data = json_amount(stamps, volume)};
         (void)json_object_del(stamps, volume);
 }
 
 static int sweep_step(CopierJob *job) {
-        _cleanup_free_ char *id = str_printf("%s" COPY_REPLACED_SUFFIX, field_text(job->json, "transfer"));
+        _cleanup_free_ char *id = str_printf("%s" COPY_REPLACED_SUFFIX, json_text(job->json, "transfer"));
         FakeDirectory *directory;
 
         if (job->step == GROUP_VOLUMES) {
@@ -285,7 +286,7 @@ static int sweep_step(CopierJob *job) {
                 return ENDED;
         }
         directory = directory_of(job->shelf->machine, job->step);
-        if (directory->incoming == field_amount(job->json, "generation"))
+        if (directory->incoming == json_amount(job->json, "generation"))
                 *directory = (FakeDirectory){0};
         if (json_object_size(json_object_get(job->json, "back")) > 0)
                 put_back(job, id, group_volumes[job->step], directory);
@@ -305,7 +306,7 @@ static int delete_step(CopierJob *job) {
 /* ---- the seam ---- */
 
 static int take_step(CopierJob *job, Error *error) {
-        const char *kind = field_text(job->json, "do");
+        const char *kind = json_text(job->json, "do");
 
         if (job->cancelled)
                 return error_set(error, TEMPORARY, "it was killed");
@@ -361,7 +362,7 @@ static int start_job(Copier *copier, json_t *json, const CopierEvents *events, v
                            .events = events,
                            .userdata = userdata,
                            .stamps = json_object()};
-        world_tell(job->shelf->machine->world, job->shelf->machine, "begins the job %s", field_text(json, "do"));
+        world_tell(job->shelf->machine->world, job->shelf->machine, "begins the job %s", json_text(json, "do"));
         go_on(job->shelf->machine->world, job);
         *ret = job;
         return 0;

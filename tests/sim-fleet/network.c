@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 
+#include "base/json.h"
 #include "fleet/copy/fields.h"
 #include "fleet/network/ledger.h"
 
@@ -54,7 +55,7 @@ static const json_t *find_in(const Site *site, const char *list, const char *key
         size_t i;
 
         json_array_foreach (json_object_get(site->document, list), i, item)
-                if (str_equals(field_text(item, key), value))
+                if (str_equals(json_text(item, key), value))
                         return item;
         return NULL;
 }
@@ -69,7 +70,7 @@ static bool lets_pass(const Site *site, const Container *a, const Container *b) 
 static void check_container(World *world, const Site *site, const Container *one) {
         const json_t *member = find_in(site, "members", "address", one->address.text);
 
-        if (!str_equals(field_text(member, "unit"), one->unit))
+        if (!str_equals(json_text(member, "unit"), one->unit))
                 world_violate(world, "%s runs, and its machine's document has taken %s from it", one->unit,
                               one->address.text);
         for (size_t i = 0; i < world->plan.machines; i++) {
@@ -95,9 +96,9 @@ static void check_site(World *world, const Site *site) {
                 if (*site->containers[i].unit)
                         check_container(world, site, &site->containers[i]);
         json_array_foreach (json_object_get(site->document, "services"), i, service)
-                if (find_in(site, "services", "address", field_text(service, "address")) != service ||
-                    find_in(site, "services", "name", field_text(service, "name")) != service)
-                        world_violate(world, "a document has %s or its address twice", field_text(service, "name"));
+                if (find_in(site, "services", "address", json_text(service, "address")) != service ||
+                    find_in(site, "services", "name", json_text(service, "name")) != service)
+                        world_violate(world, "a document has %s or its address twice", json_text(service, "name"));
 }
 
 /* Two guests of a tenant may share a name. */
@@ -132,7 +133,7 @@ void network_watch_start(Machine *machine, const char *unit) {
                 return;
         }
         (void)snprintf(container->unit, sizeof(container->unit), "%s", unit);
-        container->address = address_text(address_from_text(field_text(member, "address")), 0);
+        container->address = address_text(address_from_text(json_text(member, "address")), 0);
         world_tell(machine->world, machine, "%s has %s", unit, container->address.text);
         world_count(machine->world, COUNT_ADDRESSES);
         check_container(machine->world, site, container);
@@ -337,7 +338,7 @@ static const char *why_unreached(const Site *from, const Container *container, s
         json_array_foreach (networking_routes(from->networking), i, route) {
                 const json_t *backends = json_object_get(route, "backends");
 
-                if (str_starts_with(field_text(route, "host"), name) && json_array_size(backends) == namesakes &&
+                if (str_starts_with(json_text(route, "host"), name) && json_array_size(backends) == namesakes &&
                     lists(backends, "address", container->address.text))
                         return NULL;
         }

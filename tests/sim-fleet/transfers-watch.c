@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "transfers.h"
 
 #define SAY(...) ((void)snprintf(ret, size, __VA_ARGS__), false)
@@ -216,7 +217,7 @@ bool transfers_are_settled(World *world, char *ret, size_t size) {
                 if ((int)i != home && writes(&world->machines[i]))
                         return SAY("units still run on %.4s", world->machines[i].id);
         if (!copy || str_equals(copy->machine, volume->record.machine) ||
-            field_amount(copy->manifest.volumes, volume->name) != volume->record.generation)
+            json_amount(copy->manifest.volumes, volume->name) != volume->record.generation)
                 return SAY("no other machine has a copy of the present data");
         return disks_are_tidy(world, ret, size);
 }

@@ -3,16 +3,13 @@
 #include <errno.h>
 #include <jansson.h>
 
+#include "base/json.h"
 #include "store/import/etcd-time.h"
 #include "store/tree/restore.h"
 
 int etcd_answer_begin(Tree *tree, uint64_t index) {
         tree->index = max_of(index, (uint64_t)1);
         return 0;
-}
-
-static uint64_t number_of(const json_t *object, const char *key) {
-        return (uint64_t)json_integer_value(json_object_get(object, key));
 }
 
 static bool is_there(const Tree *tree, Slice path) {
@@ -28,11 +25,11 @@ static int make_node(const json_t *object, Slice path, Tree *tree) {
         WallUsec at;
         int r = 0;
 
-        node = node_new(path_name(path), json_is_true(json_object_get(object, "dir")));
+        node = node_new(path_name(path), json_flag(object, "dir"));
         if (!node)
                 return -ENOMEM;
-        node->created = number_of(object, "createdIndex");
-        node->modified = max_of(number_of(object, "modifiedIndex"), node->created);
+        node->created = (uint64_t)json_int(object, "createdIndex");
+        node->modified = max_of((uint64_t)json_int(object, "modifiedIndex"), node->created);
         tree->index = max_of(tree->index, node->modified); /* it was written while the answers came */
         if (expiration)
                 r = etcd_time_parse(expiration, &at);
@@ -51,7 +48,7 @@ static int make_node(const json_t *object, Slice path, Tree *tree) {
 
 static int load(const json_t *object, Tree *tree) {
         const json_t *key = json_object_get(object, "key"), *child;
-        _cleanup_free_ char *path = str_printf(TREE_KEYS "%s", json_string_value(key) ?: "");
+        _cleanup_free_ char *path = str_printf(TREE_KEYS "%s", json_as_text(key));
         size_t i;
         int r = 0;
 
@@ -86,7 +83,7 @@ static int make_above(Slice path, Tree *tree) {
 
 int etcd_answer_load(Slice json, Tree *tree, Error *error) {
         json_t *root = json_loadb(json.data, json.length, JSON_ALLOW_NUL, NULL), *node = json_object_get(root, "node");
-        _cleanup_free_ char *path = str_printf(TREE_KEYS "%s", json_string_value(json_object_get(node, "key")) ?: "");
+        _cleanup_free_ char *path = str_printf(TREE_KEYS "%s", json_text(node, "key"));
         int r = path ? 0 : -ENOMEM;
 
         if (r >= 0 && (!json_is_object(node) || path_check(slice_from(path)) != PATH_OK))

@@ -3,20 +3,13 @@
 #include <errno.h>
 #include <jansson.h>
 
+#include "base/json.h"
 #include "store/import/etcd-time.h"
 #include "store/tree/restore.h"
 
 #define JSON_FLAGS JSON_ALLOW_NUL
 
 /* ---- nodes ---- */
-
-static Slice text_of(const json_t *string) {
-        return json_is_string(string) ? (Slice){json_string_value(string), json_string_length(string)} : (Slice){"", 0};
-}
-
-static uint64_t number_of(const json_t *object, const char *key) {
-        return (uint64_t)json_integer_value(json_object_get(object, key));
-}
 
 static int load_node(const json_t *object, Slice path, Tree *tree) {
         _cleanup_(node_freep) Node *node = NULL;
@@ -28,13 +21,13 @@ static int load_node(const json_t *object, Slice path, Tree *tree) {
         node = node_new(path_name(path), json_is_object(json_object_get(object, "Children")));
         if (!node)
                 return -ENOMEM;
-        node->created = number_of(object, "CreatedIndex");
-        node->modified = max_of(number_of(object, "ModifiedIndex"), node->created);
-        r = etcd_time_parse(json_string_value(json_object_get(object, "ExpireTime")) ?: "", &expiry);
+        node->created = (uint64_t)json_int(object, "CreatedIndex");
+        node->modified = max_of((uint64_t)json_int(object, "ModifiedIndex"), node->created);
+        r = etcd_time_parse(json_text(object, "ExpireTime"), &expiry);
         if (r > 0)
                 r = node_set_expiry(node, expiry);
         if (r >= 0 && !node->dir)
-                r = value_new(text_of(json_object_get(object, "Value")), &node->value);
+                r = value_new(json_as_slice(json_object_get(object, "Value")), &node->value);
         if (r >= 0)
                 r = tree_restore_node(tree, path, node);
         if (r >= 0)
@@ -70,21 +63,21 @@ static int load_side(const json_t *object, EventNode *side) {
         const char *expiration = json_string_value(json_object_get(object, "expiration"));
         int r = 0;
 
-        side->created = number_of(object, "createdIndex");
-        side->modified = number_of(object, "modifiedIndex");
-        side->dir = json_is_true(json_object_get(object, "dir"));
+        side->created = (uint64_t)json_int(object, "createdIndex");
+        side->modified = (uint64_t)json_int(object, "modifiedIndex");
+        side->dir = json_flag(object, "dir");
         side->has_value = json_is_string(value);
         if (expiration)
                 r = etcd_time_parse(expiration, &side->expiry);
         side->has_expiry = r > 0;
-        return r < 0 ? r : side->has_value ? value_new(text_of(value), &side->value) : 0;
+        return r < 0 ? r : side->has_value ? value_new(json_as_slice(value), &side->value) : 0;
 }
 
 static int load_event(const json_t *object, History *history) {
         _cleanup_event_ Event *event = NULL;
         const json_t *node = json_object_get(object, "node"), *previous = json_object_get(object, "prevNode");
-        const char *action = json_string_value(json_object_get(object, "action")) ?: "";
-        Slice path = text_of(json_object_get(node, "key"));
+        const char *action = json_text(object, "action");
+        Slice path = json_as_slice(json_object_get(node, "key"));
         EventAction kind = EVENT_SET;
         int r;
 
@@ -95,7 +88,7 @@ static int load_event(const json_t *object, History *history) {
         event = event_new(kind, path);
         if (!event)
                 return -ENOMEM;
-        event->refresh = json_is_true(json_object_get(object, "refresh"));
+        event->refresh = json_flag(object, "refresh");
         event->has_previous = json_is_object(previous);
         r = load_side(node, &event->node);
         if (r >= 0 && event->has_previous)
@@ -103,8 +96,9 @@ static int load_event(const json_t *object, History *history) {
         if (r < 0)
                 return r;
         /* what TTLs are counted from */
-        event->time =
-                event->node.has_expiry ? event->node.expiry - (WallUsec)(number_of(node, "ttl") * USEC_PER_SEC) : 0;
+        event->time = event->node.has_expiry
+                              ? event->node.expiry - (WallUsec)((uint64_t)json_int(node, "ttl") * USEC_PER_SEC)
+                              : 0;
         if (event_index(event) == 0 || (history->length > 0 && event_index(event) != history_newest(history) + 1))
                 history_clear(history); /* a gap: what lies before it helps nobody */
         if (event_index(event) > 0)
@@ -115,7 +109,7 @@ static int load_event(const json_t *object, History *history) {
 /* A ring: "Size" events from "Front" on. */
 static int load_history(json_t *queue, Tree *tree) {
         json_t *events = json_object_get(queue, "Events");
-        size_t size = (size_t)number_of(queue, "Size"), front = (size_t)number_of(queue, "Front"),
+        size_t size = (size_t)(uint64_t)json_int(queue, "Size"), front = (size_t)(uint64_t)json_int(queue, "Front"),
                room = json_array_size(events);
         int r = 0;
 
@@ -143,9 +137,9 @@ static void load_stats(const json_t *stats, TreeStats *s) {
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(counts); i++)
-                *counts[i].count = (OperationCount){.success = number_of(stats, counts[i].success),
-                                                    .fail = number_of(stats, counts[i].fail)};
-        s->expired = number_of(stats, "expireCount");
+                *counts[i].count = (OperationCount){.success = (uint64_t)json_int(stats, counts[i].success),
+                                                    .fail = (uint64_t)json_int(stats, counts[i].fail)};
+        s->expired = (uint64_t)json_int(stats, "expireCount");
 }
 
 int etcd_tree_load(Slice json, Tree *tree, Error *error) {
@@ -161,7 +155,7 @@ int etcd_tree_load(Slice json, Tree *tree, Error *error) {
         top = json_object_get(root, "Root");
         hub = json_object_get(json_object_get(root, "WatcherHub"), "EventHistory");
         tree_restore_begin(tree);
-        tree->index = number_of(root, "CurrentIndex");
+        tree->index = (uint64_t)json_int(root, "CurrentIndex");
         load_stats(json_object_get(root, "Stats"), &tree->stats);
         r = json_is_object(top) ? load_children(top, &path, tree) : -EBADMSG;
         if (r >= 0)

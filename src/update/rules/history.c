@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/json.h"
+
 const char *const outcome_names[OUTCOMES] = {"bad", "untried", "rolled-back"};
 
 static bool copy_text(const char *text, char to[static UPDATE_HISTORY_TEXT_MAX]) {
@@ -56,7 +58,7 @@ static bool read_history(json_t *json, UpdateHistory *history) {
 
 int update_history_parse(Slice text, UpdateHistory *ret, Error *error) {
         json_auto_t *json = json_loadb(text.data, text.length, 0, NULL);
-        json_int_t format = json_integer_value(json_object_get(json, "format"));
+        json_int_t format = json_int(json, "format");
         UpdateHistory history = {0};
 
         if (format > 1)
