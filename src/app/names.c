@@ -5,6 +5,8 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
+#include "base/json.h"
+
 int app_name_check(const char *name, Error *error) {
         const size_t length = strlen(name);
 
@@ -74,18 +76,11 @@ int app_digest_json(const json_t *value, char ret[static APP_DIGEST_TEXT]) {
         return text ? app_digest(slice_from(text), ret) : -ENOMEM;
 }
 
-bool app_list_has(const json_t *array, const char *text) {
-        for (size_t i = 0; i < json_array_size(array); i++)
-                if (str_equals(app_item(array, i), text))
-                        return true;
-        return false;
-}
-
 int app_list_add(json_t *array, const char *text) {
-        return app_list_has(array, text) || json_array_append_new(array, json_string(text)) == 0 ? 0 : -ENOMEM;
+        return json_has_text(array, text) || json_array_append_new(array, json_string(text)) == 0 ? 0 : -ENOMEM;
 }
 
 void app_list_join(const json_t *array, const char *separator, Buffer *to) {
         for (size_t i = 0; i < json_array_size(array); i++)
-                (void)buffer_printf(to, "%s%s", i > 0 ? separator : "", app_item(array, i));
+                (void)buffer_printf(to, "%s%s", i > 0 ? separator : "", json_item(array, i));
 }

@@ -62,21 +62,6 @@ void app_put_instance(const char *text, unsigned instance, Buffer *to);
 int app_digest(Slice bytes, char ret[static APP_DIGEST_TEXT]);
 int app_digest_json(const json_t *value, char ret[static APP_DIGEST_TEXT]);
 
-/* A member as text, and "" if it is none. */
-static inline const char *app_text(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
-static inline json_int_t app_number(const json_t *object, const char *key) {
-        return json_integer_value(json_object_get(object, key));
-}
-
-static inline const char *app_item(const json_t *array, size_t index) {
-        return json_string_value(json_array_get(array, index)) ?: "";
-}
-
-bool app_list_has(const json_t *array, const char *text);
-
 /* Appends the text unless the array has it. -ENOMEM. */
 int app_list_add(json_t *array, const char *text);
 

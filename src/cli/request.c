@@ -59,13 +59,3 @@ void cli_tls_deinit(CliTls *tls) {
         free(tls->key_file);
         free(tls->ca_file);
 }
-
-json_t *cli_find(const json_t *list, const char *key, const char *value) {
-        json_t *entry;
-        size_t i;
-
-        json_array_foreach (list, i, entry)
-                if (str_equals(cli_text(entry, key), value))
-                        return entry;
-        return NULL;
-}

@@ -30,21 +30,3 @@ int cli_tls_open(CliTls *tls, Error *error);
 
 /* Once the loop has ended. */
 void cli_tls_deinit(CliTls *tls);
-
-/* A member of an object as text; "" when it is none. Borrowed. */
-static inline const char *cli_text(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
-/* A member of an object as a whole number; 0 when it is none. */
-static inline long long cli_number(const json_t *object, const char *key) {
-        return json_integer_value(json_object_get(object, key));
-}
-
-/* Whether a member of an object is true. */
-static inline bool cli_flag(const json_t *object, const char *key) {
-        return json_is_true(json_object_get(object, key));
-}
-
-/* The first object of an array whose member `key` is that text, or NULL. Borrowed. */
-json_t *cli_find(const json_t *list, const char *key, const char *value);

@@ -15,6 +15,7 @@
  */
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/map.h"
 #include "compose/compose.h"
 #include "yaml/tree.h"
@@ -89,12 +90,8 @@ json_t *model_member(Loader *l, json_t *object, const char *key);
 /* The text of a node for a message, unless it came from a variable. */
 const char *model_shown(const ComposeProject *project, const json_t *node);
 
-static inline const char *text_of(const json_t *node) {
-        return json_string_value(node) ?: "";
-}
-
 static inline const char *text_at(const json_t *object, const char *key) {
-        return text_of(json_object_get(object, key));
+        return json_as_text(json_object_get(object, key));
 }
 
 /* The text behind `prefix`, or NULL. */

@@ -2,6 +2,7 @@
 /* What the readers of meta-data in JSON share. */
 #include <jansson.h>
 
+#include "base/json.h"
 #include "boot/config/metadata.h"
 
 static inline void json_dropp(json_t **json) {
@@ -9,13 +10,8 @@ static inline void json_dropp(json_t **json) {
 }
 #define _cleanup_json_ _cleanup_(json_dropp)
 
-/* The text of a string; "" for anything else, and for NULL. Borrowed. */
-static inline Slice text_of(const json_t *value) {
-        return json_is_string(value) ? (Slice){json_string_value(value), json_string_length(value)} : (Slice){"", 0};
-}
-
 static inline Slice member(const json_t *object, const char *name) {
-        return text_of(json_object_get(object, name));
+        return json_as_slice(json_object_get(object, name));
 }
 
 /* NULL with `error`, which names the document as `what`: the text is not a JSON object. */

@@ -1,6 +1,5 @@
 #pragma once
 /* Small helpers for texts in arrays of a fixed size and in buffers. */
-#include "base/json.h"
 #include "base/secret.h"
 
 /* Copies as much as fits. */

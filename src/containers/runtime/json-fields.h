@@ -6,7 +6,6 @@
 #include <jansson.h>
 
 #include "base/error.h"
-#include "base/json.h"
 #include "base/str.h"
 
 enum { JSON_STRING_MAX = 131072 /* as the kernel takes a variable */, JSON_LIST_MAX = 4096 };

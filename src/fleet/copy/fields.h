@@ -2,25 +2,14 @@
 /* Members of the JSON objects that describe copies, transfers and jobs. What is missing counts as "", 0 or false. */
 #include <jansson.h>
 
+#include "base/json.h"
 #include "base/str.h"
-
-static inline const char *field_text(const json_t *object, const char *key) {
-        return json_string_value(json_object_get(object, key)) ?: "";
-}
-
-static inline uint64_t field_amount(const json_t *object, const char *key) {
-        return (uint64_t)max_of(json_integer_value(json_object_get(object, key)), (json_int_t)0);
-}
-
-static inline bool field_is_true(const json_t *object, const char *key) {
-        return json_is_true(json_object_get(object, key));
-}
 
 /* The position of the member's value among `words`, or `count`. */
 static inline size_t field_word(const json_t *object, const char *key, const char *const *words, size_t count) {
         size_t i = 0;
 
-        while (i < count && !str_equals(field_text(object, key), words[i]))
+        while (i < count && !str_equals(json_text(object, key), words[i]))
                 i++;
         return i;
 }
