@@ -1,5 +1,5 @@
 #pragma once
-/* For buffers that hold a key or another secret. */
+/* For buffers and strings that hold a key or another secret. */
 #include "base/buffer.h"
 
 /* Wipes the content before its memory is released. */
@@ -10,3 +10,12 @@ static inline void secret_deinit(Buffer *buffer) {
 }
 
 #define _cleanup_secret_ _cleanup_(secret_deinit)
+
+/* Wipes a key or a secret before its memory is released. */
+static inline void secret_freep(char **text) {
+        if (*text)
+                explicit_bzero(*text, strlen(*text));
+        free(take_ptr(*text));
+}
+
+#define _cleanup_secret_text_ _cleanup_(secret_freep)

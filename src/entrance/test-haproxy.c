@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/json.h"
-#include "cluster/rules/text.h"
+#include "base/text.h"
 #include "entrance/haproxy.h"
 
 static json_t *route(const char *host, const char *path, const char *address) {

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cluster/rules/text.h"
+#include "base/text.h"
 #include "entrance/failure.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"

@@ -3,7 +3,7 @@
 #include <assert.h>
 
 #include "base/json.h"
-#include "cluster/rules/text.h"
+#include "base/text.h"
 #include "entrance/failure.h"
 #include "entrance/haproxy.h"
 #include "entrance/plan.h"

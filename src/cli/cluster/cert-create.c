@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "cli/cluster/cluster.h"
 #include "cluster/clients.h"
 #include "os/file.h"

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/secret.h"
 #include "cli/cluster/cluster.h"
 #include "cli/table.h"
 #include "cluster/clients.h"

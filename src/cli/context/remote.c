@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "cli/context/context-internal.h"
 #include "cli/verb.h"
 #include "os/file.h"

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "cli/context/context-internal.h"
 #include "cli/group.h"
 #include "cli/table.h"

@@ -4,10 +4,11 @@
 
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/secret.h"
+#include "base/text.h"
 #include "cli/confirm.h"
 #include "cli/containers/login.h"
 #include "cli/entrance/verbs.h"
-#include "cluster/rules/text.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
 #include "os/file.h"

@@ -1,8 +1,8 @@
 /* list, show, local-ca */
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/entrance/verbs.h"
 #include "cli/group.h"
-#include "cluster/rules/text.h"
 
 int entrance_request_state(FleetGroup *group, CliAnswer *ret) {
         return files_request(group, &(FilesRequest){.method = "GET", .resource = "entrance"}, ret);

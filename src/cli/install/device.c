@@ -6,9 +6,9 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "base/text.h"
 #include "boot/session.h"
 #include "cli/install/firmware.h"
-#include "cluster/rules/text.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

@@ -7,8 +7,8 @@
 #include <strings.h>
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/install/printable.h"
-#include "cluster/rules/text.h"
 
 enum { LINE_WIDTH = 79, GAP = 2, MODEL_WIDTH = 24, CONTENT_WIDTH_MIN = 12 };
 

@@ -6,12 +6,13 @@
 #include <signal.h>
 #include <sys/file.h>
 
+#include "base/secret.h"
+#include "base/text.h"
 #include "cli/install/config.h"
 #include "cli/install/device.h"
 #include "cli/install/firmware.h"
 #include "cli/install/printable.h"
 #include "cli/install/questions.h"
-#include "cluster/rules/text.h"
 #include "os/run-program.h"
 
 typedef struct Install {

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "cluster/rules/admit.h"
 #include "cluster/rules/port.h"
 #include "cluster/system.h"

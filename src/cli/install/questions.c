@@ -6,12 +6,12 @@
 #include <termios.h>
 
 #include "base/random.h"
+#include "base/text.h"
 #include "cli/install/device.h"
 #include "cli/install/invitation.h"
 #include "cli/install/keys.h"
 #include "cli/install/printable.h"
 #include "cli/verb.h"
-#include "cluster/rules/text.h"
 
 enum { ANSWER_MAX = 4097 }; /* a terminal's longest line, and NUL */
 

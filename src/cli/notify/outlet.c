@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "base/random.h"
+#include "base/secret.h"
 #include "cli/machine/daemons.h"
 #include "cluster/rules/paths.h"
 #include "fleet/files/bundle.h"

@@ -3,6 +3,7 @@
 
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/secret.h"
 #include "cli/app/app.h"
 #include "cli/files/files.h"
 #include "cli/notify/notify.h"

@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/fleet/copies.h"
 #include "cli/offsite/settings.h"
 #include "cluster/rules/keys.h"
-#include "cluster/rules/text.h"
 
 enum { RETRY_SEC = 600, GRACE_SEC = 900 };
 

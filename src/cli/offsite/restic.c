@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"
-#include "cluster/rules/text.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

@@ -7,6 +7,7 @@
 #include "app/names.h"
 #include "base/encode.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/backup/target.h"
 #include "cli/context/context.h"
 #include "cli/files/files.h"
@@ -17,7 +18,6 @@
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"
-#include "cluster/rules/text.h"
 #include "os/file.h"
 
 /* fleet passes over this name, and a rename within one directory cannot cross file systems. */

@@ -5,12 +5,12 @@
 
 #include "app/names.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/backup/backup.h"
 #include "cli/fleet/copies.h"
 #include "cli/fleet/volumes.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/snapshots.h"
-#include "cluster/rules/text.h"
 #include "os/file.h"
 
 #define WORK OFFSITE_DIRECTORY "/work"

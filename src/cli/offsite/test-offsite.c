@@ -8,10 +8,10 @@
 #include <cmocka.h>
 
 #include "base/json.h"
+#include "base/text.h"
 #include "cli/offsite/notes.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"
-#include "cluster/rules/text.h"
 
 enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 20000 * DAY + 12 * HOUR };
 

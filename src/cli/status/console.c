@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/encode.h"
+#include "base/text.h"
 #include "base/version.h"
 #include "boot/config/late.h"
 #include "boot/session.h"
@@ -20,7 +21,6 @@
 #include "cli/status/console-cluster.h"
 #include "cli/status/console-text.h"
 #include "cli/status/status.h"
-#include "cluster/rules/text.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

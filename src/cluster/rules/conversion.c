@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/secret.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/machine.h"
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/secret.h"
 #include "cluster/rules/admit.h"
 #include "cluster/rules/keeper.h"
 #include "cluster/rules/keys.h"

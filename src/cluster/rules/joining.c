@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "cluster/rules/admit.h"
 #include "cluster/rules/founding.h"
 #include "cluster/rules/hello.h"

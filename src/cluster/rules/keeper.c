@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "cluster/rules/hello.h"
 #include "cluster/rules/keeper-internal.h"
 #include "cluster/rules/keys.h"

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <strings.h>
 
+#include "base/secret.h"
 #include "cluster/rules/admit.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/renewal-internal.h"

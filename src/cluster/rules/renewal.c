@@ -5,6 +5,7 @@
 #include <openssl/sha.h>
 
 #include "base/encode.h"
+#include "base/secret.h"
 #include "cluster/rules/keeper-internal.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/machine.h"

@@ -4,8 +4,8 @@
  * each machine. Every machine also has a copy on its disk, by which it recognises the others when the store cannot be reached.
  */
 #include "base/json.h"
+#include "base/text.h"
 #include "cluster/rules/system.h"
-#include "cluster/rules/text.h"
 
 #define RECORDS_KEY "/_faering/machines"
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "base/secret.h"
 #include "cluster/rules/conversion.h"
 #include "cluster/rules/founding.h"
 #include "cluster/rules/keys.h"

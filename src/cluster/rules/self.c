@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "base/secret.h"
+
 void self_deinit(Self *self) {
         free(self->trusted);
         free(self->certificate);

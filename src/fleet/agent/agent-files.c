@@ -6,6 +6,7 @@
 #include <pwd.h>
 
 #include "base/files-paths.h"
+#include "base/secret.h"
 #include "base/wire.h"
 #include "fleet/agent/sealing.h"
 #include "fleet/files/unpack.h"

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <libgen.h>
 
+#include "base/secret.h"
 #include "fleet/agent/sealing-internal.h"
 #include "net/worker.h"
 #include "storeclient/http-storeclient.h"

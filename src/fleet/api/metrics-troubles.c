@@ -3,7 +3,7 @@
 
 #include "base/json.h"
 #include "base/metrics-text.h"
-#include "cluster/rules/text.h"
+#include "base/text.h"
 #include "entrance/plan.h"
 #include "fleet/api/conditions.h"
 #include "fleet/api/copies.h"

@@ -1,6 +1,7 @@
 /* secrets: which workers may have secrets. logins: the cluster's log-ins for registries. */
 #include <errno.h>
 
+#include "base/secret.h"
 #include "fleet/api/sealed.h"
 
 #define ENGINE_SOCKET "/run/faering/containers.sock"

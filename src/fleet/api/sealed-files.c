@@ -1,6 +1,7 @@
 /* files: adds, shows, lists and removes bundles. files-key: replaces their key. sealed: serves a worker what is its own. */
 #include <errno.h>
 
+#include "base/secret.h"
 #include "entrance/settings.h"
 #include "fleet/api/sealed.h"
 #include "fleet/files/bundle.h"

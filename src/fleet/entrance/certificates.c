@@ -11,8 +11,9 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/random.h"
+#include "base/secret.h"
+#include "base/text.h"
 #include "cluster/pem.h"
-#include "cluster/rules/text.h"
 #include "entrance/host.h"
 
 CLEANUP_DEFINE(BIGNUM, BN_free)

@@ -3,7 +3,8 @@
 
 #include "base/files-paths.h"
 #include "base/log.h"
-#include "cluster/rules/text.h"
+#include "base/secret.h"
+#include "base/text.h"
 #include "entrance/settings.h"
 #include "fleet/entrance/internal.h"
 #include "os/file.h"

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "cluster/rules/text.h"
+#include "base/text.h"
 #include "entrance/haproxy.h"
 #include "entrance/settings.h"
 #include "fleet/entrance/internal.h"

@@ -12,7 +12,7 @@
 #include <sys/un.h>
 
 #include "base/encode.h"
-#include "cluster/rules/text.h"
+#include "base/text.h"
 #include "entrance/haproxy.h"
 #include "entrance/settings.h"
 #include "fleet/entrance/task.h"

@@ -6,7 +6,8 @@
 
 #include "base/encode.h"
 #include "base/json.h"
-#include "cluster/rules/text.h"
+#include "base/secret.h"
+#include "base/text.h"
 #include "entrance/failure.h"
 #include "fleet/entrance/certificates.h"
 #include "fleet/entrance/task.h"

@@ -9,6 +9,7 @@
 
 #include "base/encode.h"
 #include "base/random.h"
+#include "base/secret.h"
 #include "base/wire.h"
 
 #define FORMAT "1"

@@ -6,6 +6,7 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
+#include "base/secret.h"
 #include "base/wire.h"
 #include "fleet/files/bundle.h"
 #include "fleet/files/vault.h"

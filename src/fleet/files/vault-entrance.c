@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "fleet/files/vault.h"
 #include "storeclient/node-walk.h"
 

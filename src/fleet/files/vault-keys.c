@@ -11,6 +11,7 @@
 #include <sys/file.h>
 
 #include "base/json.h"
+#include "base/secret.h"
 #include "fleet/files/vault.h"
 #include "os/file.h"
 

@@ -1,6 +1,6 @@
 #pragma once
 /* Small helpers for texts in arrays of a fixed size and in buffers. */
-#include "base/secret.h"
+#include "base/buffer.h"
 
 /* Copies as much as fits. */
 static inline void text_copy(char *to, size_t size, const char *from) {
@@ -21,12 +21,3 @@ static inline const char *text_of(Buffer *buffer) {
 static inline void text_list(Buffer *list, const char *name) {
         (void)buffer_printf(list, "%s%s", buffer_length(list) > 0 ? ", " : "", name);
 }
-
-/* Wipes a key or a secret before its memory is released. */
-static inline void secret_freep(char **text) {
-        if (*text)
-                explicit_bzero(*text, strlen(*text));
-        free(take_ptr(*text));
-}
-
-#define _cleanup_secret_text_ _cleanup_(secret_freep)
