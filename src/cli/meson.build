@@ -1,7 +1,6 @@
 cli_sources = files(
   'confirm.c',
   'group.c',
-  'request.c',
   'table.c',
   'verb.c',
 )

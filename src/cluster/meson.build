@@ -13,6 +13,7 @@ cluster_sources = files(
   'system-services.c',
   'system-store.c',
   'system.c',
+  'tls-files.c',
   'http-link.c',
 )
 cluster_dependencies = [cluster_rules_dep, invitation_dep, daemon_dep, storeclient_dep, os_dep, net_dep]

@@ -20,6 +20,7 @@ net_sources = files(
   'http-server.c',
   'http-wait.c',
   'http.c',
+  'json-call.c',
   'own-address.c',
   'relay.c',
   'splice.c',

@@ -43,7 +43,7 @@ void app_deinit(App *app);
 int app_out_of_memory(const App *app);
 
 /* fleet_request() with a body of JSON, which may be NULL, and a formatted target. The answer replaces the one in `ret`. */
-int app_request(FleetGroup *group, const char *method, const json_t *body, CliAnswer *ret, const char *format, ...)
+int app_request(FleetGroup *group, const char *method, const json_t *body, JsonAnswer *ret, const char *format, ...)
         _printf_(5, 6);
 
 /* ---- records.c ---- */

@@ -289,7 +289,7 @@ static int send_uploads(Applying *run) {
 static int begin_trial(Applying *run, Step *step) {
         const json_int_t timeout =
                 str_equals(step->kind, "job") ? 0 : json_int(step->record, "healthMsec") + TRIAL_MARGIN_MSEC;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *options = NULL, *body = NULL;
         int code = app_check_lock(run->app) ?: app_parse_unit(run->app, step->text, &options, NULL);
 
@@ -304,7 +304,7 @@ static int begin_trial(Applying *run, Step *step) {
 }
 
 static int begin_restart(Applying *run, Step *step) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
 
         step->phase = PHASE_STOPPING;

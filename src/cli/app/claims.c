@@ -98,7 +98,7 @@ static int check_external(App *app, const char *name) {
         code = app_list_machines(app->group, &machines);
         for (size_t i = 0; code == 0 && i < machines.length; i++) {
                 _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machines.items[i]);
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 if (engine && containers_ask_about(engine, "GET", "volumes", name, "", NULL, &answer) == 0 &&
                     answer.status == 200)

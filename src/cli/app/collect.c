@@ -37,7 +37,7 @@ static int abandon_oldest(App *app) {
 }
 
 static int remove_version(App *app, long long number, const json_t *needed) {
-        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
         json_auto_t *version = NULL;
         const json_t *record;
         const char *name;
@@ -49,7 +49,7 @@ static int remove_version(App *app, long long number, const json_t *needed) {
         json_object_foreach (json_object_get(version, "services"), name, record) {
                 _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", json_text(record, "bundle"));
 
-                cli_answer_deinit(&answer);
+                json_answer_deinit(&answer);
                 if (code == 0 && target &&
                     !json_object_get(needed, json_text(record, "bundle"))) /* 409: some unit still has it */
                         code = fleet_request_any(app->group, "DELETE", target, NULL, &answer);
@@ -89,14 +89,14 @@ static int collect_store(App *app, json_t *needed) {
 
 static void remove_quietly(ContainersGroup *engine, const char *kind, const char *name, const char *query) {
         _cleanup_free_ char *target = containers_target(kind, name, query);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error;
 
         if (target)
                 (void)containers_ask(engine, "DELETE", target, NULL, &answer, &error);
 }
 
-static void list_own(const App *app, ContainersGroup *engine, const char *path, CliAnswer *ret) {
+static void list_own(const App *app, ContainersGroup *engine, const char *path, JsonAnswer *ret) {
         _cleanup_free_ char *filters = str_printf("{\"label\":[\"" APPLICATION_LABEL "=%s\"]}", app->name);
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
@@ -121,7 +121,7 @@ static bool belongs_here(const App *app, const json_t *container, const char *ma
 
 /* A network without running containers can go at any time, but a service that is about to start would then fail. */
 static void collect_containers(const App *app, ContainersGroup *engine, const char *machine, const json_t *needed) {
-        _cleanup_cli_answer_ CliAnswer containers = {0}, networks = {0}, volumes = {0};
+        _cleanup_json_answer_ JsonAnswer containers = {0}, networks = {0}, volumes = {0};
         _cleanup_free_ char *incoming = str_printf("%s.incoming.", app->name);
         json_auto_t *used = json_array();
         const json_t *item;
@@ -151,7 +151,7 @@ static void collect_containers(const App *app, ContainersGroup *engine, const ch
 /* The image itself goes with its last tag. One that has another name, such as "postgres:16", stays. */
 static void collect_images(const App *app, ContainersGroup *engine, const json_t *needed) {
         _cleanup_free_ char *prefix = str_printf(APP_REPOSITORY ":%s.", app->name);
-        _cleanup_cli_answer_ CliAnswer images = {0};
+        _cleanup_json_answer_ JsonAnswer images = {0};
         const json_t *image;
         size_t i;
 

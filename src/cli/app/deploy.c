@@ -64,7 +64,7 @@ static int finish_service(Deploy *deploy, const char *service, const char *versi
 
 /* Counts the machines of the list that may have secrets; with `ids` NULL, all that may. */
 static int count_trusted(App *app, const StringList *ids, size_t *ret) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *machine;
         size_t i;
         const int code = fleet_request_own(app->group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
@@ -79,7 +79,7 @@ static int count_trusted(App *app, const StringList *ids, size_t *ret) {
 static int begin_sealing(App *app) {
         const Usec end = clock_monotonic() + VOTERS_SEC * USEC_PER_SEC;
         json_auto_t *body = json_pack("{s:i, s:[]}", "format", 1, "files");
-        _cleanup_cli_answer_ CliAnswer made = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer made = {0}, answer = {0};
         _cleanup_string_list_ StringList voters = {0};
         size_t count;
         int code = count_trusted(app, NULL, &count);
@@ -99,7 +99,7 @@ static int begin_sealing(App *app) {
 static int seal(Deploy *deploy, const char *service, json_t *files, bool look) {
         App *app = &deploy->app;
         json_auto_t *body = json_pack("{s:i, s:O}", "format", 1, "files", files);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = body ? app_request(app->group, "POST", body, &answer, "/faering/v1/files/%s%s",
                                       app_container_name(app->name, service, 0).text, look ? "?look=true" : "")
                         : app_out_of_memory(app);

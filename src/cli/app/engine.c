@@ -101,7 +101,7 @@ static int listen_unseen(Gateway *gateway) {
 
 static int gateway_start(Gateway *gateway, const char *machine, Error *error) {
         ContainersGroup *group = &gateway->group;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int r = listen_unseen(gateway);
 
         if (r < 0)
@@ -142,14 +142,14 @@ static ContainersGroup *engine_new(FleetGroup *fleet, const char *machine, Error
 ContainersGroup *app_engine_at(FleetGroup *fleet, const char *host, Error *error) {
         _cleanup_app_engine_ ContainersGroup *engine = (ContainersGroup *)gateway_new(fleet);
         HttpCallSpec ping = {.target = "/_ping", .head_timeout = HEAD_SEC * USEC_PER_SEC};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         if (!engine)
                 return NULL;
         engine->endpoint_text = strdup(host);
         ping.url = &engine->endpoint;
         if (!engine->endpoint_text || containers_connect(engine, error) < 0 ||
-            cli_request(&engine->loop, engine->http, &ping, &answer, error) < 0)
+            json_call(&engine->loop, engine->http, &ping, &answer, error) < 0)
                 return NULL;
         return take_ptr(engine);
 }
@@ -188,7 +188,7 @@ ContainersGroup *app_engine_close(ContainersGroup *engine) {
         (void)uv_loop_close(&engine->loop);
         if (gateway->socket >= 0)
                 (void)close(gateway->socket);
-        cli_tls_deinit(&engine->tls);
+        tls_files_deinit(&engine->tls);
         free(engine->endpoint_text);
         free(gateway->target);
         free(gateway);
@@ -206,7 +206,7 @@ int app_list_machines(FleetGroup *fleet, StringList *ids) {
 
 int app_list_image_servers(FleetGroup *fleet, StringList *ids) {
         _cleanup_string_list_ StringList present = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *record;
         size_t i;
         int code = fleet_request_own(fleet, "GET", "/faering/v1/image-servers", NULL, "records", &answer)

@@ -57,7 +57,7 @@ static bool is_foreign(const char *image, const char *machine) {
 }
 
 /* Leaves `ret` without an architecture if no machine has the image. */
-static void inspect_image(App *app, const char *name, json_t *machines, CliAnswer *ret) {
+static void inspect_image(App *app, const char *name, json_t *machines, JsonAnswer *ret) {
         const json_t *machine;
         const char *id;
 
@@ -74,7 +74,7 @@ static void inspect_image(App *app, const char *name, json_t *machines, CliAnswe
 static void check_architecture(App *app, const char *service, const json_t *work, const char *image, json_t *machines) {
         const bool is_free = json_array_size(json_object_get(json_object_get(work, "unit"), "machines")) == 0;
         _cleanup_buffer_ Buffer names = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer found = {0};
+        _cleanup_json_answer_ JsonAnswer found = {0};
         const char *id, *architecture;
         const json_t *machine;
 

@@ -93,7 +93,7 @@ static const char *place_of(const Forecast *forecast, const char *unit) {
 }
 
 /* With `last`, the units of later services that have no machine yet are only submitted. */
-static int ask(const Forecast *forecast, const char *last, CliAnswer *ret) {
+static int ask(const Forecast *forecast, const char *last, JsonAnswer *ret) {
         json_auto_t *units = json_array();
         json_auto_t *body = json_pack("{s:b, s:O, s:O, s:O}", "admit", !last, "units", units, "destroy",
                                       forecast->destroy, "homes", forecast->homes);
@@ -145,7 +145,7 @@ static int choose_homes(Forecast *forecast) {
                 const char *service = json_item(order, i);
                 const json_t *record = app_service(forecast->version, service);
                 const unsigned replicas = app_replicas(forecast->app, forecast->version, service);
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 int code;
 
                 if (!app_is_spread(record) || json_array_size(json_object_get(record, "volumes")) == 0 ||
@@ -210,7 +210,7 @@ int app_forecast(App *app, const json_t *version, bool *ret_differs) {
                                                         .units = json_object(),
                                                         .destroy = json_array(),
                                                         .homes = app->homes ? json_copy(app->homes) : json_object()};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *value;
         const char *unit;
         int code = list_units(&forecast);
@@ -239,7 +239,7 @@ int app_forecast_rows(App *app, const json_t *version, const StringList *only, j
                                                         .units = json_object(),
                                                         .destroy = json_array(),
                                                         .homes = json_object()};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = list_units(&forecast);
 
         if (code != 0)

@@ -50,7 +50,7 @@ static int add_site(App *app, const char *directory, json_t *site, json_t *sites
 }
 
 static int read_lists(App *app, ContainersGroup *engine, json_t *site) {
-        _cleanup_cli_answer_ CliAnswer containers = {0}, volumes = {0};
+        _cleanup_json_answer_ JsonAnswer containers = {0}, volumes = {0};
         const int code = containers_request(engine, "GET", "/containers/json?all=1", NULL, &containers)
                                  ?: containers_request(engine, "GET", "/volumes", NULL, &volumes);
 
@@ -166,7 +166,7 @@ static int find_docker(App *app, const char *directory, const char *here, const 
         _cleanup_free_ char *host = docker_host();
         Error error = {.text = "out of memory"};
         _cleanup_app_engine_ ContainersGroup *engine = host ? app_engine_at(app->group, host, &error) : NULL;
-        _cleanup_cli_answer_ CliAnswer info = {0};
+        _cleanup_json_answer_ JsonAnswer info = {0};
         const bool is_here = engine && engine->endpoint.scheme == URL_UNIX;
         json_auto_t *site = NULL;
         int code = engine ? containers_request(engine, "GET", "/info", NULL, &info) : 0;
@@ -185,7 +185,7 @@ static int find_on(App *app, const char *directory, const char *machine, bool is
         _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machine);
         json_auto_t *site = json_pack("{s:s, s:s, s:b}", "name", fleet_machine_label(machine).text, "machine", machine,
                                       "isHere", is_here);
-        _cleanup_cli_answer_ CliAnswer info = {0};
+        _cleanup_json_answer_ JsonAnswer info = {0};
         int code;
 
         if (!engine) {

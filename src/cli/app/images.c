@@ -30,12 +30,12 @@ static void resolver_deinit(Resolver *resolver) {
         (void)app_engine_close(resolver->engine);
 }
 
-static int inspect(ContainersGroup *engine, const char *name, CliAnswer *ret) {
+static int inspect(ContainersGroup *engine, const char *name, JsonAnswer *ret) {
         return containers_ask_about(engine, "GET", "images", name, "/json", NULL, ret);
 }
 
 static int tag(ContainersGroup *engine, const char *name, const char *as) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", as);
         int code = action ? containers_ask_about(engine, "POST", "images", name, action, NULL, &answer) : CLI_FAILED;
 
@@ -49,7 +49,7 @@ static int pull_image(ContainersGroup *engine, const char *name, const char *pla
 }
 
 int app_provide_image(ContainersGroup *engine, const json_t *image) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const char *use = json_text(image, "use");
         int code;
 
@@ -180,7 +180,7 @@ static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loade
                 _cleanup_app_engine_ ContainersGroup *other =
                         i > 0 ? app_engine_try(resolver->app->group, resolver->servers.items[i]) : NULL;
                 ContainersGroup *engine = i > 0 ? other : resolver->engine;
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 int code = engine ? inspect(engine, name, &answer) : 0;
 
                 if (code != 0 && i == 0)
@@ -197,7 +197,7 @@ static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loade
 static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, json_t **ret) {
         const char *name = json_text(wanted, "name");
         const bool may_pull = !str_equals(json_text(wanted, "pull"), "never");
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = connect_first(resolver) ?: upgrades && may_pull ? 0 : fix_present(resolver, wanted, false, ret);
 
         if (code != 0 || *ret)
@@ -268,7 +268,7 @@ static int run_build(Resolver *resolver, const json_t *wanted, const char *name)
 static int build(Resolver *resolver, const char *service, const json_t *wanted, json_t **ret) {
         App *app = resolver->app;
         _cleanup_free_ char *name = str_printf(APP_REPOSITORY ":%s.building", app->name);
-        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
         int code = name ? connect_first(resolver) : app_out_of_memory(app);
 
         if (code != 0)

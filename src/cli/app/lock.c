@@ -55,12 +55,12 @@ static void keep(const App *app, int pipe) {
         http = spec.target && uv_loop_init(&loop) == 0 ? http_client_new(&loop, http_client_config(app->group->http))
                                                        : NULL;
         while (http && !ends) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error;
 
                 ends = poll(&(struct pollfd){.fd = pipe, .events = POLLIN}, 1, RENEW_MSEC) > 0;
                 spec.method = ends ? "DELETE" : "PUT";
-                ends |= cli_request(&loop, http, &spec, &answer, &error) == 0 && answer.status == 409;
+                ends |= json_call(&loop, http, &spec, &answer, &error) == 0 && answer.status == 409;
         }
         _exit(0);
 }
@@ -81,7 +81,7 @@ static int start_keeper(App *app) {
 }
 
 static int tell_holder(App *app) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = app_request(app->group, "GET", NULL, &answer, LOCKS "%s", app->name);
         const char *holder = json_text(json_array_get(json_object_get(answer.json, "records"), 0), "value");
 
@@ -103,7 +103,7 @@ int app_lock(App *app) {
         if (!holder)
                 return app_out_of_memory(app);
         for (bool is_first = true;; is_first = false) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 int code = fleet_request_any(app->group, "PUT", target, holder, &answer);
 
                 if (code != 0)
@@ -141,7 +141,7 @@ void app_unlock(App *app) {
 }
 
 int app_check_lock(App *app) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *target = NULL;
         struct timespec time;
         Usec now;

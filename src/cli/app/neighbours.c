@@ -67,7 +67,7 @@ static int note_foreign_bridges(App *app, const json_t *names) {
                 _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machines.items[i]);
 
                 for (size_t k = 0; engine && k < json_array_size(names); k++) {
-                        _cleanup_cli_answer_ CliAnswer answer = {0};
+                        _cleanup_json_answer_ JsonAnswer answer = {0};
                         const char *name = json_item(names, k);
 
                         if (containers_ask_about(engine, "GET", "networks", name, "", NULL, &answer) == 0 &&

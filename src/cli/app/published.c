@@ -21,7 +21,7 @@ static bool uses_network(const json_t *version) {
 }
 
 static int read_routes(App *app, const json_t *version) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const int code = app->routes ? 0 : app_request(app->group, "GET", NULL, &answer, "/faering/v1/routes");
 
         if (code != 0 || app->routes)

@@ -28,7 +28,7 @@ int app_out_of_memory(const App *app) {
         return CLI_FAILED;
 }
 
-int app_request(FleetGroup *group, const char *method, const json_t *body, CliAnswer *ret, const char *format, ...) {
+int app_request(FleetGroup *group, const char *method, const json_t *body, JsonAnswer *ret, const char *format, ...) {
         _cleanup_free_ char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         va_list args;
@@ -36,7 +36,7 @@ int app_request(FleetGroup *group, const char *method, const json_t *body, CliAn
         va_start(args, format);
         (void)buffer_vprintf(&target, format, args);
         va_end(args);
-        cli_answer_deinit(ret);
+        json_answer_deinit(ret);
         if (buffer_string(&target) && (text || !body))
                 return fleet_request(group, method, buffer_string(&target), text, ret);
         fleet_complain(group, "out of memory");
@@ -46,7 +46,7 @@ int app_request(FleetGroup *group, const char *method, const json_t *body, CliAn
 /* *ret has each record by its name. Its member "index" is the store's. */
 static int read_records(FleetGroup *group, const char *resource, const char *name, json_t **ret) {
         _cleanup_free_ char *target = str_printf("/faering/v1/%s%s%s", resource, *name ? "/" : "", name);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *all = json_object();
         json_t *record;
         size_t i;
@@ -151,7 +151,7 @@ int app_open(App *app, FleetGroup *group, const char *name, bool changes) {
 }
 
 int app_write_version(App *app, const json_t *version) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
 
         code = app_check_lock(app);
@@ -162,7 +162,7 @@ int app_write_version(App *app, const json_t *version) {
 }
 
 int app_write_head(App *app) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = app_check_lock(app)
                            ?: app_request(app->group, "PUT", app->head, &answer,
                                           "/faering/v1/applications/%s?index=%lld", app->name, (long long)app->index);
@@ -225,7 +225,7 @@ int app_set_scale(App *app, const json_t *version, const char *argument) {
 
 int app_read_bundle(App *app, const char *bundle, json_t **ret) {
         _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = target ? fleet_request_any(app->group, "GET", target, NULL, &answer) : app_out_of_memory(app);
 
         *ret = code == 0 && answer.status == 200 ? json_incref(json_object_get(answer.json, "files")) : NULL;
@@ -236,7 +236,7 @@ int app_read_bundle(App *app, const char *bundle, json_t **ret) {
 
 void app_record_event(App *app, const char *action, const char *reason, const char *phrase, ...) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT, body = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         JsonWriter json = json_writer(&body);
         va_list args;
 

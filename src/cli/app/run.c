@@ -68,7 +68,7 @@ static int remove_one_off(App *app, ContainersGroup *engine, const char *unit) {
         const AppName service = app_service_of(app, unit, &number);
         const json_t *volumes = json_object_get(
                 app_service(app->current, service.text) ?: app_service(app->pending, service.text), "volumes");
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         if (engine)
                 (void)containers_ask_about(engine, "DELETE", "containers",
@@ -91,7 +91,7 @@ int app_sweep_one_offs(App *app) {
 
         json_object_foreach (app->units, unit, entry) {
                 _cleanup_app_engine_ ContainersGroup *engine = NULL;
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 unsigned number;
                 const AppName service = app_service_of(app, unit, &number);
                 int code;
@@ -209,7 +209,7 @@ static int change_body(const OneOff *run, const json_t *found, json_t *body, Err
 
 static int create_again(OneOff *run, ContainersGroup *engine) {
         _cleanup_free_ char *target = str_printf("/containers/create?name=%s", run->container.text);
-        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
         Error error = {.text = "out of memory"};
         int code = containers_ask_about(engine, "GET", "containers", run->container.text, "/json", NULL, &found);
         json_t *body = json_object_get(found.json, "Config");
@@ -221,7 +221,7 @@ static int create_again(OneOff *run, ContainersGroup *engine) {
                 return CLI_FAILED;
         }
         code = containers_ask_about(engine, "DELETE", "containers", run->container.text, "", NULL, &answer);
-        cli_answer_deinit(&answer);
+        json_answer_deinit(&answer);
         return code ?: containers_request(engine, "POST", target, body, &answer);
 }
 

@@ -91,7 +91,7 @@ static void name_conflicts(App *app, const json_t *version, const json_t *before
         const char *service;
 
         json_object_foreach (json_object_get(version, "services"), service, record) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 const char *machine = app_machine_of(app, service, 1);
                 Slice rest, path;
 

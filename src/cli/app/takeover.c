@@ -537,7 +537,7 @@ static void print_copy(const char *name, const char *machine, const json_t *copy
 
 static int print_offer(const Takeover *takeover) {
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
-        _cleanup_cli_answer_ CliAnswer usage = {0};
+        _cleanup_json_answer_ JsonAnswer usage = {0};
         json_auto_t *measured = NULL;
         const json_t *copy;
         const char *name;

@@ -37,7 +37,7 @@ static Holder holder_of(const App *app, const char *side, const char *query) {
 }
 
 static int holder_remove(ContainersGroup *engine, const Holder *holder) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         return containers_ask_about(engine, "DELETE", "containers", holder->name, "?force=1", NULL, &answer)
                        ?: containers_ask_about(engine, "DELETE", "images", holder->image, "", NULL, &answer);
@@ -51,12 +51,12 @@ static int holder_make(App *app, ContainersGroup *engine, const Holder *holder, 
                             *create = str_printf("/containers/create?name=%s", holder->name);
         const HttpCallSpec spec = {
                 .url = &engine->endpoint, .method = "POST", .target = import, .body = {empty, sizeof(empty)}};
-        _cleanup_cli_answer_ CliAnswer imported = {0}, created = {0};
+        _cleanup_json_answer_ JsonAnswer imported = {0}, created = {0};
         Error error = ERROR_NONE;
 
         if (!body || !import || !create)
                 return app_out_of_memory(app);
-        if (cli_request(&engine->loop, engine->http, &spec, &imported, &error) < 0)
+        if (json_call(&engine->loop, engine->http, &spec, &imported, &error) < 0)
                 return containers_complain_unreachable(engine, &error);
         return imported.status >= 400 ? containers_complain(engine, &imported)
                                       : containers_request(engine, "POST", create, body, &created);
@@ -187,7 +187,7 @@ static int prepare(App *app, ContainersGroup *from, ContainersGroup *to, const j
         json_auto_t *mounts =
                 json_pack("[{s:s, s:s, s:s, s:{s:b}}]", "Type", "volume", "Source", json_text(body, "Name"), "Target",
                           TRANSFER_PLACE, "VolumeOptions", "NoCopy", true);
-        _cleanup_cli_answer_ CliAnswer removed = {0}, created = {0};
+        _cleanup_json_answer_ JsonAnswer removed = {0}, created = {0};
         const int code = containers_ask_about(to, "DELETE", "volumes", json_text(body, "Name"), "", NULL, &removed);
 
         if (code != 0 || removed.status == 409)

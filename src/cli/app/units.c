@@ -14,7 +14,7 @@ enum { WAIT_SEC = 10, SHORT_WAIT_MSEC = 50 };
 static int read_units(App *app, bool with_texts, bool *ret_has_new) {
         _cleanup_free_ char *target =
                 str_printf("/faering/v1/instances?prefix=%s%s", app->name, with_texts ? "&text=true" : "");
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *units = json_object();
         json_t *entry;
         size_t i;
@@ -59,7 +59,7 @@ int app_look(App *app) {
 int app_wait(App *app, Usec until) {
         const Usec now = clock_monotonic();
         const Usec left = until == 0 ? WAIT_SEC * USEC_PER_SEC : until > now ? until - now : 0;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
 
         cli_flush();
@@ -194,7 +194,7 @@ int app_parse_unit(const App *app, const char *text, json_t **ret_options, char 
 }
 
 int app_put_unit(App *app, const char *unit, const char *text, const char *desired) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *options = NULL, *body = NULL;
         int code = app_check_lock(app);
 
@@ -261,7 +261,7 @@ int app_stop_units(App *app, const StringList *units, bool destroy) {
                 void *next;
 
                 json_object_foreach_safe(left, next, unit, asked) {
-                        _cleanup_cli_answer_ CliAnswer answer = {0};
+                        _cleanup_json_answer_ JsonAnswer answer = {0};
 
                         if (code != 0 || !json_is_true(asked) ||
                             !instance_has_stopped(json_object_get(app->units, unit)))

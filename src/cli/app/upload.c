@@ -108,7 +108,7 @@ int app_copy_to_volume(App *app, ContainersGroup *engine, const json_t *image, c
                           json_text(image, "use"), "Cmd", "true", "Labels", APPLICATION_LABEL, app->name, "HostConfig",
                           "NetworkMode", "none", "Mounts", "Type", "volume", "Source", volume, "Target", "/.upload",
                           "VolumeOptions", "NoCopy", true, "Labels", APPLICATION_LABEL, app->name);
-        _cleanup_cli_answer_ CliAnswer created = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer created = {0}, answer = {0};
         _cleanup_free_ char *target = NULL;
         int code = body ? app_provide_image(engine, image) : app_out_of_memory(app);
 

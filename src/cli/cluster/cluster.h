@@ -2,8 +2,8 @@
 /* `faering cluster`: what concerns all machines at once. */
 #include "cli/context/context.h"
 #include "cli/group.h"
-#include "cli/request.h"
 #include "cluster/rules/commands.h"
+#include "net/json-call.h"
 
 typedef struct ClusterGroup {
         const char *program;

@@ -6,8 +6,8 @@
 #include "cli/cluster/cluster.h"
 #include "cli/cluster/files-key.h"
 #include "cli/confirm.h"
-#include "cli/request.h"
 #include "cluster/rules/self.h"
+#include "net/json-call.h"
 
 #define ENGINE_SOCKET "unix:///run/faering/containers.sock"
 #define ENGINE_PATIENCE (20 * USEC_PER_SEC)
@@ -17,10 +17,10 @@ static void end_network(ClusterGroup *group) {
         Url engine;
         const HttpCallSpec spec = {
                 .url = &engine, .method = "DELETE", .target = "/faering/network", .head_timeout = ENGINE_PATIENCE};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         if (url_parse(ENGINE_SOCKET, 0, &engine, NULL) == 0 &&
-            cli_request(&group->loop, group->http, &spec, &answer, NULL) == 0 && answer.status >= 500)
+            json_call(&group->loop, group->http, &spec, &answer, NULL) == 0 && answer.status >= 500)
                 cli_complain(group->program, "the cluster network stays on this machine: %s",
                              json_text(answer.json, "message"));
 }

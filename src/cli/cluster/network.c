@@ -18,7 +18,7 @@ static void options_deinit(NetworkOptions *options) {
 }
 
 /* `change` NULL only reads. Returns the exit code. */
-static int ask(FleetGroup *group, const json_t *change, CliAnswer *answer) {
+static int ask(FleetGroup *group, const json_t *change, JsonAnswer *answer) {
         _cleanup_free_ char *body = change ? json_dumps(change, JSON_COMPACT) : NULL;
         const int code = fleet_request_any(group, change ? "PUT" : "GET", "/faering/v1/network", body, answer);
 
@@ -117,7 +117,7 @@ static int change_network(FleetGroup *group, const json_t *network, const Networ
         json_auto_t *change = json_pack("{s:o*, s:o*, s:o*}", "range",
                                         options->range ? json_string(options->range) ?: json_null() : NULL, "port",
                                         to_value(options->port), "mtu", to_value(options->mtu));
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = {"out of memory"};
 
         if (!change || confirm_change(network, options, &error) < 0) {
@@ -139,7 +139,7 @@ int cluster_verb_network(void *userdata, int argc, char **argv) {
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &given.yes, NULL},
                 VERB_FORM_OPTION(given.as_json),
                 {0}};
-        _cleanup_cli_answer_ CliAnswer before = {0}, after = {0};
+        _cleanup_json_answer_ JsonAnswer before = {0}, after = {0};
         _cleanup_string_list_ StringList arguments = {0};
         const json_t *network;
         int code;

@@ -14,7 +14,7 @@
 #define ASK_TIMEOUT (3 * USEC_PER_SEC)
 
 static int ask(ClusterGroup *group, const Url *url, const char *method, const char *target, const char *body,
-               CliAnswer *ret, Error *error) {
+               JsonAnswer *ret, Error *error) {
         const HttpCallSpec spec = {
                 .url = url,
                 .method = method,
@@ -25,7 +25,7 @@ static int ask(ClusterGroup *group, const Url *url, const char *method, const ch
                 .head_timeout = ASK_TIMEOUT,
                 .idle_timeout = ASK_TIMEOUT,
         };
-        int r = cli_request(&group->loop, group->http, &spec, ret, error);
+        int r = json_call(&group->loop, group->http, &spec, ret, error);
 
         if (r < 0)
                 return r;
@@ -38,12 +38,12 @@ static int ask(ClusterGroup *group, const Url *url, const char *method, const ch
                 r = error_set(error, -EACCES, "%s",
                               *json_text(ret->json, "message") ? json_text(ret->json, "message")
                                                                : "the answer is invalid");
-        cli_answer_deinit(ret);
+        json_answer_deinit(ret);
         return r;
 }
 
 /* The first address at which this machine's store answers. */
-static int find_store(ClusterGroup *group, Url *ret, CliAnswer *ret_guard, Error *error) {
+static int find_store(ClusterGroup *group, Url *ret, JsonAnswer *ret_guard, Error *error) {
         _cleanup_free_ Url *urls = NULL;
         size_t count = 0;
         int r = url_parse_list(group->store, 2379, &urls, &count, error);
@@ -78,7 +78,7 @@ static void add_visitors(Table *table, const char *member, const json_t *guard) 
 
 /* Each member knows only those who came to it. */
 static int collect(ClusterGroup *group, const Url *store, Table *table) {
-        _cleanup_cli_answer_ CliAnswer members = {0};
+        _cleanup_json_answer_ JsonAnswer members = {0};
         Error error = ERROR_NONE;
         json_t *member;
         int silent = 0;
@@ -90,7 +90,7 @@ static int collect(ClusterGroup *group, const Url *store, Table *table) {
         }
         json_array_foreach (json_object_get(members.json, "members"), i, member) {
                 const char *text = json_item(json_object_get(member, "clientURLs"), 0);
-                _cleanup_cli_answer_ CliAnswer guard = {0};
+                _cleanup_json_answer_ JsonAnswer guard = {0};
                 Url url;
 
                 if (url_parse(text, 2379, &url, &error) >= 0 &&
@@ -126,7 +126,7 @@ static void print_visitors(const Table *table) {
 
 /* Closes it: with certificates plain HTTP ends, too. */
 static int close_cluster(ClusterGroup *group, const Url *store, Error *error) {
-        _cleanup_cli_answer_ CliAnswer closed = {0};
+        _cleanup_json_answer_ JsonAnswer closed = {0};
         int r = conversion_check(group->system, error);
 
         if (r == -ENOENT)
@@ -160,7 +160,7 @@ static int follow_conversion(const ClusterGroup *group, Error *error) {
 
 static int look_and_close(ClusterGroup *group, bool convert, bool finish, Error *error) {
         static const char *const columns[] = {"ADDRESS", "LAST KEY", "REQUESTS", "LAST", "MEMBER"};
-        _cleanup_cli_answer_ CliAnswer guard = {0};
+        _cleanup_json_answer_ JsonAnswer guard = {0};
         _cleanup_table_ Table table;
         const char *mode;
         Url store;

@@ -112,7 +112,7 @@ int containers_verb_rm(void *userdata, int argc, char **argv) {
 int containers_verb_rename(void *userdata, int argc, char **argv) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
         _cleanup_free_ char *action = NULL, *target = NULL;
         int code;
@@ -140,7 +140,7 @@ int containers_verb_wait(void *userdata, int argc, char **argv) {
                 return code;
         for (size_t i = 0; i < arguments.length; i++) {
                 _cleanup_free_ char *target = containers_target("containers", arguments.items[i], "/wait");
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 if (!target || containers_request(group, "POST", target, NULL, &answer) != 0)
                         failed = CLI_FAILED;

@@ -39,7 +39,7 @@ int containers_verb_commit(void *userdata, int argc, char **argv) {
                  NULL},
                 {0},
         };
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         json_t *body;
         int code;

@@ -11,8 +11,8 @@ enum { PORT_PLAIN = 2375, PORT_TLS = 2376 };
  * on that the far side has closed, so connections are not kept over a pause. */
 enum { REUSE_SEC = 2 };
 
-/* docker's own places: $DOCKER_CERT_PATH, or ~/.docker. A file that is not there leaves the choice to cli_tls_open(). */
-static int take_docker_files(CliTls *tls) {
+/* docker's own places: $DOCKER_CERT_PATH, or ~/.docker. A file that is not there leaves the choice to tls_files_open(). */
+static int take_docker_files(TlsFiles *tls) {
         const char *path = getenv("DOCKER_CERT_PATH"), *home = getenv("HOME");
         const struct {
                 char **target;
@@ -61,7 +61,7 @@ int containers_connect(ContainersGroup *group, Error *error) {
         if (r >= 0 && group->endpoint.scheme == URL_HTTPS) {
                 r = take_docker_files(&group->tls);
                 if (r >= 0)
-                        r = cli_tls_open(&group->tls, error);
+                        r = tls_files_open(&group->tls, error);
         }
         if (r < 0)
                 return r;

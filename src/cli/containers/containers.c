@@ -124,7 +124,7 @@ void containers_pause(ContainersGroup *group, unsigned milliseconds) {
                 (void)uv_run(&group->loop, UV_RUN_ONCE);
 }
 
-int containers_ask(ContainersGroup *group, const char *method, const char *target, json_t *body, CliAnswer *ret,
+int containers_ask(ContainersGroup *group, const char *method, const char *target, json_t *body, JsonAnswer *ret,
                    Error *error) {
         _cleanup_free_ char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
         const HttpCallSpec spec = {
@@ -139,7 +139,7 @@ int containers_ask(ContainersGroup *group, const char *method, const char *targe
         };
 
         for (;;) {
-                int r = cli_request(&group->loop, group->http, &spec, ret, error);
+                int r = json_call(&group->loop, group->http, &spec, ret, error);
 
                 /* nobody has heard the request: it can be sent again */
                 if ((r != -ECONNREFUSED && r != -ENOENT) || !containers_in_unit())
@@ -151,7 +151,7 @@ int containers_ask(ContainersGroup *group, const char *method, const char *targe
         }
 }
 
-int containers_complain(const ContainersGroup *group, const CliAnswer *answer) {
+int containers_complain(const ContainersGroup *group, const JsonAnswer *answer) {
         const char *message = json_text(answer->json, "message");
 
         cli_complain(group->program, "Error response from daemon: %s", *message ? message : answer->body ?: "");
@@ -167,7 +167,7 @@ int containers_complain_unreachable(const ContainersGroup *group, const Error *e
         return CLI_FAILED;
 }
 
-int containers_request(ContainersGroup *group, const char *method, const char *target, json_t *body, CliAnswer *ret) {
+int containers_request(ContainersGroup *group, const char *method, const char *target, json_t *body, JsonAnswer *ret) {
         Error error = ERROR_NONE;
         int code;
 
@@ -176,7 +176,7 @@ int containers_request(ContainersGroup *group, const char *method, const char *t
         if (ret->status < 400)
                 return 0;
         code = containers_complain(group, ret);
-        cli_answer_deinit(ret);
+        json_answer_deinit(ret);
         return code;
 }
 
@@ -197,11 +197,11 @@ void containers_add_query(Buffer *target, const char *name, const char *value) {
 }
 
 int containers_ask_about(ContainersGroup *group, const char *method, const char *kind, const char *name, const char *action,
-                         json_t *body, CliAnswer *ret) {
+                         json_t *body, JsonAnswer *ret) {
         _cleanup_free_ char *target = containers_target(kind, name, action);
         Error error = ERROR_NONE;
 
-        cli_answer_deinit(ret);
+        json_answer_deinit(ret);
         if (!target || containers_ask(group, method, target, body, ret, &error) < 0)
                 return containers_complain_unreachable(group, &error);
         return ret->status < 400 || ret->status == 404 || ret->status == 409 ? 0 : containers_complain(group, ret);
@@ -218,7 +218,7 @@ int containers_each_with(ContainersGroup *group, const StringList *names, const 
 
         for (size_t i = 0; i < names->length; i++) {
                 _cleanup_free_ char *target = containers_target(kind, names->items[i], action);
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
                 json_t *warning;
                 size_t at;
@@ -333,7 +333,7 @@ int containers_group_main(const char *program, int argc, char **argv) {
                 http_client_close(group.http);
         (void)uv_run(&group.loop, UV_RUN_DEFAULT);
         (void)uv_loop_close(&group.loop);
-        cli_tls_deinit(&group.tls);
+        tls_files_deinit(&group.tls);
         free(group.endpoint_text);
         return code;
 }

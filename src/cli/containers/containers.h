@@ -1,9 +1,10 @@
 #pragma once
 /* What the verbs of `faering containers` (and docker) share: the engine's address, requests, how things are shown. */
 #include "base/json.h"
-#include "cli/request.h"
 #include "cli/table.h"
 #include "cli/verb.h"
+#include "cluster/tls-files.h"
+#include "net/json-call.h"
 
 /* docker's exit codes of run, exec and start; else a container's own. */
 enum {
@@ -22,7 +23,7 @@ typedef struct ContainersGroup {
         Url endpoint;
         char *endpoint_text;
         const char *kind; /* "container", "image", "system" or "builder" before the verb; NULL: none */
-        CliTls tls;
+        TlsFiles tls;
         bool uses_tls; /* for an address at tcp:// */
         bool keeps_signals;  /* --sig-proxy=false */
         bool stops_container, was_stopped; /* by SIGTERM, in "run --from" */
@@ -44,10 +45,10 @@ int containers_group_main(const char *program, int argc, char **argv);
 int containers_connect(ContainersGroup *group, Error *error);
 
 /* 0 with an answer below 400; else the exit code, after what went wrong was said. `body`: JSON, or NULL. */
-int containers_request(ContainersGroup *group, const char *method, const char *target, json_t *body, CliAnswer *ret);
+int containers_request(ContainersGroup *group, const char *method, const char *target, json_t *body, JsonAnswer *ret);
 
 /* As above, but says nothing: the caller does with containers_complain(). -errno: nobody answered. */
-int containers_ask(ContainersGroup *group, const char *method, const char *target, json_t *body, CliAnswer *ret,
+int containers_ask(ContainersGroup *group, const char *method, const char *target, json_t *body, JsonAnswer *ret,
                    Error *error);
 
 /*
@@ -60,7 +61,7 @@ bool containers_in_unit(void);
 void containers_pause(ContainersGroup *group, unsigned milliseconds);
 
 /* "PROGRAM: Error response from daemon: …". Returns CLI_FAILED. */
-int containers_complain(const ContainersGroup *group, const CliAnswer *answer);
+int containers_complain(const ContainersGroup *group, const JsonAnswer *answer);
 int containers_complain_unreachable(const ContainersGroup *group, const Error *error);
 
 /* "/containers/NAME/ACTION", encoded; the caller frees. NULL without memory. */
@@ -68,7 +69,7 @@ char *containers_target(const char *kind, const char *name, const char *action);
 
 /* A request for such a target, whose answer replaces the one in `ret`. The statuses 404 and 409 are left to the caller. 0 or the exit code. */
 int containers_ask_about(ContainersGroup *group, const char *method, const char *kind, const char *name, const char *action,
-                         json_t *body, CliAnswer *ret);
+                         json_t *body, JsonAnswer *ret);
 
 /* Does the same to each of the arguments and prints those that it was done to. The exit code. */
 int containers_each(ContainersGroup *group, const StringList *names, const char *method, const char *kind,

@@ -8,7 +8,6 @@
 #include "base/json.h"
 #include "cli/containers/credential-helper.h"
 #include "cli/containers/docker-config.h"
-#include "cli/request.h"
 
 #define TOKEN_USER "<token>" /* a helper's mark for an identity token */
 

@@ -19,7 +19,7 @@ static int parse(const ContainersGroup *group, const Option *options, OptionsFla
         return -1;
 }
 
-static int get(ContainersGroup *group, const char *kind, const char *name, const char *action, CliAnswer *ret) {
+static int get(ContainersGroup *group, const char *kind, const char *name, const char *action, JsonAnswer *ret) {
         _cleanup_free_ char *target = containers_target(kind, name, action);
 
         return target ? containers_request(group, "GET", target, NULL, ret) : CLI_FAILED;
@@ -28,7 +28,7 @@ static int get(ContainersGroup *group, const char *kind, const char *name, const
 int containers_verb_diff(void *userdata, int argc, char **argv) {
         static const char kinds[] = "CAD"; /* changed, added, deleted */
         _cleanup_string_list_ StringList names = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *change;
         size_t i;
         int code;
@@ -81,7 +81,7 @@ static char *ps_options(const StringList *names) {
 
 int containers_verb_top(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList names = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *action = NULL;
         _cleanup_table_ Table table = {0};
         json_t *titles, *row, *cell;
@@ -136,7 +136,7 @@ int containers_verb_history(void *userdata, int argc, char **argv) {
                 {"ID", "IMAGE", false},  {"CreatedSince", "CREATED", false}, {"CreatedBy", "CREATED BY", false},
                 {"Size", "SIZE", false}, {"Comment", "COMMENT", false},      {0}};
         _cleanup_string_list_ StringList names = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *format = NULL;
         bool whole = false, human = true, quiet = false;
         const Option options[] = {

@@ -96,7 +96,7 @@ static int follow(ContainersGroup *group, const char *target, const char *format
         if (events.r < 0) {
                 code = containers_complain_unreachable(group, &events.error);
         } else if (events.done && events.status != 200) {
-                _cleanup_cli_answer_ CliAnswer answer = {
+                _cleanup_json_answer_ JsonAnswer answer = {
                         .status = events.status, .json = json_loads(buffer_string(&events.rest) ?: "", 0, NULL)};
 
                 code = containers_complain(group, &answer);

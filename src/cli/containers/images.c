@@ -77,7 +77,7 @@ int containers_verb_images(void *userdata, int argc, char **argv) {
                 {0},
         };
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         Error error = ERROR_NONE;
         json_t *image;
@@ -112,7 +112,7 @@ int containers_verb_images(void *userdata, int argc, char **argv) {
 int containers_verb_tag(void *userdata, int argc, char **argv) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer action = BUFFER_INIT;
         _cleanup_free_ char *text = NULL, *target = NULL;
         Error error = ERROR_NONE;
@@ -156,7 +156,7 @@ int containers_verb_rmi(void *userdata, int argc, char **argv) {
         for (size_t i = 0; i < arguments.length; i++) {
                 _cleanup_free_ char *query = str_printf("?force=%d&noprune=%d", force, no_prune);
                 _cleanup_free_ char *target = query ? containers_target("images", arguments.items[i], query) : NULL;
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
                 const char *what;
                 json_t *row, *name;
@@ -177,7 +177,7 @@ int containers_verb_rmi(void *userdata, int argc, char **argv) {
 /* ---- the engine ---- */
 
 static int format_version(ContainersGroup *group, const char *format) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = containers_request(group, "GET", "/version", NULL, &answer);
         json_t *both = code == CLI_OK ? json_pack("{s:{s:s}, s:O}", "Client", "Version", FAERING_VERSION, "Server", answer.json) : NULL;
 
@@ -195,7 +195,7 @@ int containers_verb_version(void *userdata, int argc, char **argv) {
                 {0},
         };
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *component;
         size_t at;
         int code;
@@ -235,7 +235,7 @@ int containers_verb_info(void *userdata, int argc, char **argv) {
                 {0},
         };
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
 
         if (verb_parse(verb_find(containers_verbs, "info", false), group->program, options, OPTIONS_GNU, argc, argv,

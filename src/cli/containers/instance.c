@@ -39,7 +39,7 @@ static int provide_image(Making *making) {
         const char *use = json_text(making->body, "Image"), *tag = json_text(image, "tag");
         const char *platform = *json_text(image, "platform") ? json_text(image, "platform") : NULL;
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = action ? containers_ask_about(making->group, "GET", "images", use, "/json", NULL, &answer)
                           : out_of_memory(making);
 
@@ -89,7 +89,7 @@ static bool has_options(const json_t *volume, const json_t *wanted) {
 static int provide_volumes(Making *making) {
         const char *folder = json_text(making->plan, "folder");
         json_auto_t *own = json_pack("{s:s, s:{s:s}}", "Name", folder, "Labels", APPLICATION_LABEL, making->app);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *volume;
         size_t i;
         int code;
@@ -121,7 +121,7 @@ static int provide_volumes(Making *making) {
 static int merge_seed(Making *making, const json_t *entry) {
         const char *incoming = json_text(entry, "incoming");
         Seed seed = {.volume = making->folder, .to = json_text(entry, "to"), .mirror = json_flag(entry, "mirror")};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *from = NULL, *mark = NULL, *key = NULL;
         Error error = {.text = "out of memory"};
         int r = *incoming ? containers_ask_about(making->group, "GET", "volumes", incoming, "", NULL, &answer) : 0;
@@ -173,7 +173,7 @@ static int provide_files(Making *making) {
 static int provide_network(Making *making, const json_t *entry) {
         json_t *body = json_object_get(entry, "create");
         const char *name = json_text(body, "Name"), *settings;
-        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
         int code = containers_ask_about(making->group, "GET", "networks", name, "", NULL, &found);
         bool is_there = found.status == 200 && str_equals(json_text(found.json, "Name"), name);
 
@@ -257,7 +257,7 @@ static bool joins_another(const json_t *body) {
         return json_array_size(json_object_get(host, "VolumesFrom")) > 0;
 }
 
-static void print_warnings(const CliAnswer *answer) {
+static void print_warnings(const JsonAnswer *answer) {
         const json_t *warnings = json_object_get(answer->json, "Warnings");
 
         for (size_t i = 0; i < json_array_size(warnings); i++)
@@ -269,7 +269,7 @@ static int restore_memory_limits(Making *making, const json_t *container) {
         const json_t *wanted = json_object_get(making->body, "HostConfig"),
                      *kept = json_object_get(container, "HostConfig");
         const json_int_t limit = json_int(wanted, "Memory"), reservation = json_int(wanted, "MemoryReservation");
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *body = NULL;
         int code;
 
@@ -290,7 +290,7 @@ static int restore_memory_limits(Making *making, const json_t *container) {
 
 /* *ret_id stays NULL unless the container of an earlier start can run again. */
 static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
-        _cleanup_cli_answer_ CliAnswer found = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
         int code = containers_ask_about(making->group, "GET", "containers", making->name, "/json", NULL, &found);
         const char *id = json_text(found.json, "Id"),
                    *failure = json_text(json_object_get(found.json, "State"), "Error");
@@ -323,7 +323,7 @@ static int provide_container(Making *making, char **ret_id) {
         json_t *labels = json_object_get(making->body, "Labels");
         json_auto_t *all = complete_body(making) < 0 ? NULL : json_pack("[O, O]", making->plan, making->networks);
         _cleanup_buffer_ Buffer action = BUFFER_INIT, conflicts = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         char digest[APP_DIGEST_TEXT];
         size_t i;
         int code = all && app_digest_json(all, digest) == 0 ? look_at_earlier(making, digest, ret_id)

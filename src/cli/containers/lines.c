@@ -91,7 +91,7 @@ static int result(Lines *lines) {
         if (lines->r < 0)
                 return containers_complain_unreachable(lines->group, &lines->error);
         if (lines->status >= 400) {
-                _cleanup_cli_answer_ CliAnswer answer = {
+                _cleanup_json_answer_ JsonAnswer answer = {
                         .status = lines->status, .json = json_loads(buffer_string(&lines->rest) ?: "", 0, NULL)};
 
                 return containers_complain(lines->group, &answer);

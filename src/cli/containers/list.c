@@ -201,7 +201,7 @@ int containers_verb_ps(void *userdata, int argc, char **argv) {
                 {0},
         };
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
         json_t *row;
         size_t i;
@@ -242,7 +242,7 @@ static int compare_naturally(const void *a, const void *b) {
 int containers_verb_port(void *userdata, int argc, char **argv) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, lines = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *target = NULL, *wanted = NULL;
         json_t *ports, *list, *one;
         const char *name;
@@ -295,7 +295,7 @@ static int inspect_one(ContainersGroup *group, const char *name, const char *typ
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
                 _cleanup_free_ char *target =
                         containers_target(kinds[i][1], name, size && i == 0 ? "/json?size=1" : kinds[i][2]);
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
 
                 if (type && !str_equals(type, kinds[i][0]))

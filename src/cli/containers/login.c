@@ -79,7 +79,7 @@ int login_complete(const char *program, bool from_stdin, int usage, char **user,
 
 static int log_in(ContainersGroup *group, const char *registry, const char *user, const char *password) {
         json_t *body = json_pack("{s:s, s:s, s:s}", "username", user, "password", password, "serveraddress", registry);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
         bool plain;
         int code = body ? containers_request(group, "POST", "/auth", body, &answer) : CLI_FAILED;

@@ -68,11 +68,11 @@ static int show_logs(ContainersGroup *group, const char *target, bool raw) {
         if (logs.r < 0) {
                 code = containers_complain_unreachable(group, &logs.error);
         } else if (logs.status != 200) {
-                CliAnswer answer = {.status = logs.status,
+                JsonAnswer answer = {.status = logs.status,
                                     .json = json_loads(buffer_string(&logs.refusal) ?: "", 0, NULL)};
 
                 code = containers_complain(group, &answer);
-                cli_answer_deinit(&answer);
+                json_answer_deinit(&answer);
         }
         buffer_deinit(&logs.refusal);
         return code;
@@ -93,7 +93,7 @@ int containers_verb_logs(void *userdata, int argc, char **argv) {
                 {0},
         };
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer query = BUFFER_INIT;
         int code;
 
@@ -142,7 +142,7 @@ static json_t *exec_body(const ExecOptions *options, const StringList *arguments
 
 static int exec_exit_code(ContainersGroup *group, const char *id) {
         _cleanup_free_ char *target = str_printf("/exec/%s/json", id);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         if (!target || containers_request(group, "GET", target, NULL, &answer) != 0)
                 return CONTAINERS_EXIT_ENGINE;
@@ -157,7 +157,7 @@ static int exec_start(ContainersGroup *group, const char *id, const ExecOptions 
         int code;
 
         if (options->detach) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 code = target ? containers_request(group, "POST", target, body, &answer) : CLI_FAILED;
                 json_decref(body);
@@ -170,7 +170,7 @@ static int exec_start(ContainersGroup *group, const char *id, const ExecOptions 
                 return CONTAINERS_EXIT_CANNOT_RUN;
         if (options->tty && containers_terminal_size(&rows, &columns)) {
                 _cleanup_free_ char *resize = str_printf("/exec/%s/resize?h=%u&w=%u", id, rows, columns);
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 if (resize)
                         (void)containers_ask(group, "POST", resize, NULL, &answer, NULL);
@@ -185,7 +185,7 @@ static int exec_start(ContainersGroup *group, const char *id, const ExecOptions 
 
 static int exec_run(ContainersGroup *group, const ExecOptions *options, const StringList *arguments) {
         _cleanup_free_ char *target = containers_target("containers", arguments->items[0], "/exec");
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *environment = NULL, *body = NULL;
         Error error = ERROR_NONE;
         int code;

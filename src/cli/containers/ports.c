@@ -1,7 +1,6 @@
 #include "cli/containers/ports.h"
 
 #include "base/json.h"
-#include "cli/request.h"
 
 typedef struct PortRange {
         const char *address, *protocol; /* address "": not published */

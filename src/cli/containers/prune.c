@@ -51,7 +51,7 @@ static int prune(ContainersGroup *group, const Kind *kind, const StringList *fil
                  uint64_t *freed) {
         _cleanup_string_list_ StringList all = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
         int r = 0, code;
 
@@ -181,7 +181,7 @@ int containers_verb_df(void *userdata, int argc, char **argv) {
                 {"Size", "SIZE", false}, {"Reclaimable", "RECLAIMABLE", false}, {0}};
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *format = NULL;
         const Option options[] = {
                 {"format", 0, OPTION_STRING, "TEMPLATE", NULL, "output format, such as {{.Size}}, or json", &format,

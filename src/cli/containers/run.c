@@ -227,7 +227,7 @@ static int create(ContainersGroup *group, const ContainersSpec *spec, const char
             containers_pull(group, image, spec->platform, spec->quiet, stderr) != 0)
                 return CONTAINERS_EXIT_ENGINE;
         for (int attempt = 0; target && attempt < 2; attempt++) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 if (containers_ask(group, "POST", target, body, &answer, &error) < 0) {
                         (void)containers_complain_unreachable(group, &error);
@@ -346,7 +346,7 @@ int containers_verb_create(void *userdata, int argc, char **argv) {
 /* ---- run ---- */
 
 /* What the engine says when a command cannot be started decides the exit code, as docker has it. */
-static int start_exit_code(const CliAnswer *answer) {
+static int start_exit_code(const JsonAnswer *answer) {
         const char *message = json_text(answer->json, "message");
 
         if (strstr(message, "executable file not found") || strstr(message, "no such file or directory") ||
@@ -360,7 +360,7 @@ static int start_exit_code(const CliAnswer *answer) {
 
 static int start(ContainersGroup *group, const char *id) {
         _cleanup_free_ char *target = containers_target("containers", id, "/start");
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
 
         if (!target || containers_ask(group, "POST", target, NULL, &answer, &error) < 0) {
@@ -376,7 +376,7 @@ static int start(ContainersGroup *group, const char *id) {
 /* The stream ends alike when the container does and when the detach keys were typed; only the event tells. */
 static bool has_detached(ContainersGroup *group, const ExitWait *wait) {
         _cleanup_free_ char *filters = str_printf("{\"event\":[\"detach\"],\"container\":[\"%s\"]}", wait->id);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
         (void)buffer_printf(&target, "/events?since=%.6f&until=%.6f", (double)wait->since / USEC_PER_SEC,
@@ -411,7 +411,7 @@ static int reconnect(ContainersGroup *group, const ContainersSpec *spec, const c
                      ExitWait *wait, int *ret_status) {
         _cleanup_free_ char *target = str_printf("/containers/%s/attach?stderr=1&stdout=1&stream=1", id),
                             *look = str_printf("/containers/%s/json", id);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
         const json_t *state;
 
@@ -533,7 +533,7 @@ int containers_verb_run(void *userdata, int argc, char **argv) {
 int containers_follow(ContainersGroup *group, const char *name, bool starts, bool input, const char *keys) {
         _cleanup_free_ char *target = containers_target("containers", name, "/json");
         _cleanup_containers_spec_ ContainersSpec spec = {.detach_keys = keys ? strdup(keys) : NULL};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = target ? containers_request(group, "GET", target, NULL, &answer) : CLI_FAILED;
         const json_t *config = json_object_get(answer.json, "Config");
 

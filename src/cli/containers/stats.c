@@ -105,7 +105,7 @@ static json_t *fields(const char *container, const json_t *now, const json_t *be
 
 /* One look at all of them: {"NAME":{…}}. Those that are gone are left out. */
 static int look(ContainersGroup *group, const StringList *names, bool all, json_t **ret) {
-        _cleanup_cli_answer_ CliAnswer list = {0};
+        _cleanup_json_answer_ JsonAnswer list = {0};
         json_t *found = json_object(), *row;
         _cleanup_string_list_ StringList running = {0};
         size_t i;
@@ -120,7 +120,7 @@ static int look(ContainersGroup *group, const StringList *names, bool all, json_
         for (i = 0; code == CLI_OK && i < (names->length ? names->length : running.length); i++) {
                 const char *name = names->length ? names->items[i] : running.items[i];
                 _cleanup_free_ char *target = containers_target("containers", name, "/stats?stream=0&one-shot=1");
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
 
                 if (!target || containers_ask(group, "GET", target, NULL, &answer, &error) < 0)

@@ -184,7 +184,7 @@ static int complain(ContainersStream *stream) {
         if (stream->status == 0)
                 return containers_complain_unreachable(stream->group, &stream->error);
         {
-                _cleanup_cli_answer_ CliAnswer answer = {.status = stream->status,
+                _cleanup_json_answer_ JsonAnswer answer = {.status = stream->status,
                                                          .json = json_loads(stream->refusal ?: "", 0, NULL)};
 
                 answer.body = take_ptr(stream->refusal);

@@ -72,7 +72,7 @@ static int inspect_all(ContainersGroup *group, const char *kind, const StringLis
 
         for (size_t i = 0; i < names->length; i++) {
                 _cleanup_free_ char *target = containers_target(kind, names->items[i], "");
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 if (target && containers_request(group, "GET", target, NULL, &answer) == 0)
                         (void)json_array_append(found, answer.json);
@@ -95,7 +95,7 @@ static const Verb network_verbs[];
 /* ls of networks and volumes: what is there, by their filters. */
 static int list(ContainersGroup *group, const Verb *verbs, const char *kind, int argc, char **argv, ListShown *show) {
         _cleanup_string_list_ StringList names = {0}, filters = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         _cleanup_free_ char *format = NULL;
         bool quiet = false, whole = false;
@@ -193,7 +193,7 @@ static int network_create(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList names = {0}, labels = {0}, driver_options = {0};
         _cleanup_string_list_ StringList subnets = {0}, gateways = {0}, ranges = {0}, reserved = {0};
         _cleanup_free_ char *driver = NULL;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         bool internal = false, ipv6 = false, attachable = false;
         const Option options[] = {
                 {"driver", 'd', OPTION_STRING, "NAME", NULL, "bridge, which is the only one", &driver, NULL},
@@ -260,7 +260,7 @@ static int network_inspect(void *userdata, int argc, char **argv) {
 static int network_change(ContainersGroup *group, const char *action, const StringList *names, json_t *endpoint) {
         _cleanup_free_ char *target = containers_target("networks", names->items[0], action);
         json_t *body = json_pack("{s:s, s:o}", "Container", names->items[1], "EndpointConfig", endpoint);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = target && body ? containers_request(group, "POST", target, body, &answer) : CLI_FAILED;
 
         json_decref(body);
@@ -361,7 +361,7 @@ static int volume_create(void *userdata, int argc, char **argv) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList names = {0}, labels = {0}, driver_options = {0};
         _cleanup_free_ char *name = NULL, *driver = NULL;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const Option options[] = {
                 {"name", 0, OPTION_STRING, "NAME", NULL, NULL, &name, NULL},
                 {"driver", 'd', OPTION_STRING, "NAME", NULL, "local, which is the only one", &driver, NULL},

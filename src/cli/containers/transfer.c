@@ -270,11 +270,11 @@ int containers_download_to(ContainersGroup *group, const char *target, int file)
                 cli_complain(group->program, "%s", save.error.text);
                 code = CLI_FAILED;
         } else if (save.status != 200) {
-                CliAnswer answer = {.status = save.status,
+                JsonAnswer answer = {.status = save.status,
                                     .json = json_loads(buffer_string(&save.refusal) ?: "", 0, NULL)};
 
                 code = containers_complain(group, &answer);
-                cli_answer_deinit(&answer);
+                json_answer_deinit(&answer);
         }
         buffer_deinit(&save.refusal);
         return code;

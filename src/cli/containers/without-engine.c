@@ -31,7 +31,7 @@ static bool addresses_own_engine(const ContainersGroup *group) {
 
 /* The engine's socket is asked by name: when it is missing, the group's requests go to Docker's. */
 bool containers_must_stop_without_engine(ContainersGroup *group) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
         Url engine;
         const HttpCallSpec ping = {.url = &engine,
@@ -42,7 +42,7 @@ bool containers_must_stop_without_engine(ContainersGroup *group) {
         if (!getenv("SERVICE_RESULT") || !addresses_own_engine(group) ||
             url_parse(ENDPOINT_DEFAULT, 0, &engine, &error) < 0)
                 return false;
-        return cli_request(&group->loop, group->http, &ping, &answer, &error) < 0;
+        return json_call(&group->loop, group->http, &ping, &answer, &error) < 0;
 }
 
 /* ---- finding the container ---- */

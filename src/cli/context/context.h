@@ -6,9 +6,9 @@
  */
 #include <jansson.h>
 
-#include "cli/request.h"
 #include "cli/verb.h"
 #include "cluster/system.h"
+#include "cluster/tls-files.h"
 
 #define CONTEXT_DEFAULT "default" /* this machine */
 
@@ -62,7 +62,7 @@ int context_reach(Context *context, ContextService service, Error *error);
  * counts instead of the context. 1: *ret_url, to be freed, and the files of `tls` lead to a voter of the selected
  * context, whose certificate is for AUTHORITY_VOTER_HOST. 0: no context counts.
  */
-int context_point(ContextService service, bool has_endpoint, CliTls *tls, char **ret_url, Error *error);
+int context_point(ContextService service, bool has_endpoint, TlsFiles *tls, char **ret_url, Error *error);
 
 /* ---- commands that need the CA's key, over ssh (remote.c) ---- */
 

@@ -124,7 +124,7 @@ int context_system(Context *context, System **ret, Error *error) {
         return *ret ? 0 : -ENOMEM;
 }
 
-int context_point(ContextService service, bool has_endpoint, CliTls *tls, char **ret_url, Error *error) {
+int context_point(ContextService service, bool has_endpoint, TlsFiles *tls, char **ret_url, Error *error) {
         const struct {
                 char **target;
                 const char *file;

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "cli/request.h"
+#include "base/json.h"
 
 typedef struct Row {
         const char *name;

@@ -8,7 +8,6 @@
 
 #include "base/json.h"
 #include "cli/dashboard/view.h"
-#include "cli/request.h"
 
 #define ID "2c1f9a402c1f9a402c1f9a402c1f9a40"
 

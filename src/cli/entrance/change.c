@@ -136,7 +136,7 @@ static int await_order(FleetGroup *group, const char *host) {
         const Usec deadline = clock_monotonic() + RENEW_SECONDS * USEC_PER_SEC;
 
         for (; clock_monotonic() < deadline; (void)usleep(POLL_USEC)) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
                 const int code = entrance_request_state(group, &answer);
                 const json_t *certificate = entrance_certificate(answer.json, host), *machine;
@@ -181,7 +181,7 @@ int entrance_verb_renew(void *group, int argc, char **argv) {
 int entrance_verb_add_cert(void *group, int argc, char **argv) {
         _cleanup_secret_ Buffer chain = BUFFER_INIT, key = BUFFER_INIT, names = BUFFER_INIT, day = BUFFER_INIT;
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = files_parse(group, &(FilesUsage){.least = 1, .most = 2}, argc, argv, &arguments);
         Error error = ERROR_NONE;
         json_auto_t *body = NULL;
@@ -240,7 +240,7 @@ int entrance_verb_limit(void *group, int argc, char **argv) {
 }
 
 static int remove_user(FleetGroup *group, const char *host, const char *user) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = entrance_request_state(group, &answer);
         const json_t *limits = json_object_get(json_object_get(answer.json, "settings"), "limits");
         const json_t *users = json_object_get(json_object_get(limits, host), "users");

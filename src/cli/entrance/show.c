@@ -4,7 +4,7 @@
 #include "cli/entrance/verbs.h"
 #include "cli/group.h"
 
-int entrance_request_state(FleetGroup *group, CliAnswer *ret) {
+int entrance_request_state(FleetGroup *group, JsonAnswer *ret) {
         return files_request(group, &(FilesRequest){.method = "GET", .resource = "entrance"}, ret);
 }
 
@@ -43,7 +43,7 @@ static void add_route(Table *table, const json_t *entrance, const json_t *route)
 int entrance_verb_list(void *group, int argc, char **argv) {
         static const char *const header[] = {"NAME", "OWNER", "INSTANCES", "LIMITS", "CERTIFICATE"};
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_table_ Table table = {0};
         bool as_json = false, no_legend = false;
         const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
@@ -119,7 +119,7 @@ static void print_machines(const json_t *machines) {
 
 int entrance_verb_show(void *group, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         bool as_json = false;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
         const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments)
@@ -152,7 +152,7 @@ int entrance_verb_show(void *group, int argc, char **argv) {
 
 int entrance_verb_local_ca(void *group, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const int code =
                 files_parse(group, &(FilesUsage){0}, argc, argv, &arguments) ?: entrance_request_state(group, &answer);
 

@@ -5,11 +5,11 @@
 #include "cli/entrance/entrance.h"
 
 json_t *entrance_read(FleetGroup *group) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const HttpCallSpec spec = {
                 .url = &group->endpoint, .target = ENTRANCE_RESOURCE, .head_timeout = group->request_timeout};
 
-        if (!group->http || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
+        if (!group->http || json_call(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
                 return NULL;
         return json_incref(answer.json);
 }

@@ -4,7 +4,7 @@
 #include "cli/files/files.h"
 
 /* Like entrance_read(), but it says why it fails. 0 or the exit code. */
-int entrance_request_state(FleetGroup *group, CliAnswer *ret);
+int entrance_request_state(FleetGroup *group, JsonAnswer *ret);
 
 int entrance_verb_list(void *group, int argc, char **argv);
 int entrance_verb_show(void *group, int argc, char **argv);

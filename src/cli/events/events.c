@@ -47,12 +47,12 @@ static void reader_deinit(Reader *reader) {
 }
 
 /* -EAGAIN with `error`: the daemon or the store is away. Any other refusal is told, and gives the exit code. */
-static int ask(Reader *reader, const char *target, Usec timeout, const char *key, CliAnswer *answer, Error *error) {
+static int ask(Reader *reader, const char *target, Usec timeout, const char *key, JsonAnswer *answer, Error *error) {
         FleetGroup *group = reader->group;
         const HttpCallSpec spec = {
                 .url = &group->endpoint, .target = target, .head_timeout = timeout, .idle_timeout = timeout};
 
-        if (cli_request(&group->loop, group->http, &spec, answer, error) < 0)
+        if (json_call(&group->loop, group->http, &spec, answer, error) < 0)
                 return -EAGAIN;
         if (answer->status == 503)
                 return error_set(error, -EAGAIN, "it is not in touch with the store, or is too busy");
@@ -104,7 +104,7 @@ static void print_answer(Reader *reader, const json_t *answer) {
 
 /* Waits for a change after *number, and prints what is new. Returns as ask() does. */
 static int follow_once(Reader *reader, long long *number, Error *error) {
-        _cleanup_cli_answer_ CliAnswer changes = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer changes = {0}, answer = {0};
         _cleanup_free_ char *target = make_target(reader);
         const json_t *epoch;
         char waiting[128];
@@ -135,7 +135,7 @@ static int follow_once(Reader *reader, long long *number, Error *error) {
 
 /* If no voter answers, the endpoint stays. */
 static int choose_voter(FleetGroup *group) {
-        _cleanup_(cli_tls_deinit) CliTls unused = {0};
+        _cleanup_(tls_files_deinit) TlsFiles unused = {0};
         _cleanup_free_ char *url = NULL;
         Error error = ERROR_NONE;
         const int r = context_point(CONTEXT_FLEET, false, &unused, &url, &error);
@@ -202,7 +202,7 @@ static int run(void *group, int argc, char **argv) {
                 {0},
         };
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *target = NULL;
         int code;
 

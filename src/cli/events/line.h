@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "cli/request.h"
 #include "fleet/event/text.h"
 
 enum { EVENT_LINE_MAX = 4 * EVENT_TEXT_MAX };

@@ -22,11 +22,11 @@ int files_parse(FleetGroup *group, const FilesUsage *usage, int argc, char **arg
         return CLI_USAGE;
 }
 
-int files_request(FleetGroup *group, const FilesRequest *request, CliAnswer *ret) {
+int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret) {
         _cleanup_free_ char *body = request->body ? json_dumps(request->body, JSON_COMPACT) : NULL;
-        _cleanup_cli_answer_ CliAnswer unwanted = {0};
+        _cleanup_json_answer_ JsonAnswer unwanted = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        CliAnswer *answer = ret ?: &unwanted;
+        JsonAnswer *answer = ret ?: &unwanted;
         const char *message;
         int code;
 
@@ -52,7 +52,7 @@ int files_request(FleetGroup *group, const FilesRequest *request, CliAnswer *ret
 
 int files_list(FleetGroup *group, const FilesListing *listing, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_table_ Table table = {0};
         bool as_json = false, no_legend = false;
         const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},

@@ -26,7 +26,7 @@ static int gather_argument(FilesGathered *gathered, const char *argument, Error 
 
 static int verb_add(void *group, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *bundle = json_pack("{si,s[]}", "format", 1, "files");
         FilesGathered gathered = {.files = json_object_get(bundle, "files")};
         Error error = ERROR_NONE;

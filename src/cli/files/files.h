@@ -27,7 +27,7 @@ typedef struct FilesRequest {
 } FilesRequest;
 
 /* 0 if fleet has done it. Otherwise it says why, and returns the exit code. `ret` may be NULL. */
-int files_request(FleetGroup *group, const FilesRequest *request, CliAnswer *ret);
+int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret);
 
 typedef struct FilesListing {
         const char *resource; /* its answer has an array of the same name */

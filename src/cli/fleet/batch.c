@@ -86,7 +86,7 @@ static void batch_restart_silence(FleetBatch *batch) {
 static void on_done(HttpCall *call, int r, const Error *error) {
         BatchItem *item = http_call_userdata(call);
         FleetBatch *batch = item->batch;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         item->call = NULL;
         batch->under_way--;

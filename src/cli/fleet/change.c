@@ -312,7 +312,7 @@ int fleet_stop_for_restart(FleetGroup *group, json_t *unit, const FleetWaiting *
 /* Or Once= would keep the unit from running. A 404 says that the value is false. */
 static int forget_run(FleetGroup *group, const char *name) {
         _cleanup_free_ char *target = fleet_unit_target("/faering/v1/done", name);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = target ? fleet_request(group, "DELETE", target, NULL, &answer) : CLI_FAILED;
 
         if (code != 0 || answer.status == 204 || answer.status == 404)

@@ -32,7 +32,7 @@ int fleet_follow_context(FleetGroup *group, const Verb *verb, int argc, char **a
 }
 
 bool fleet_reach_again(FleetGroup *group) {
-        _cleanup_(cli_tls_deinit) CliTls same_files = {0};
+        _cleanup_(tls_files_deinit) TlsFiles same_files = {0};
         _cleanup_free_ char *url = NULL;
         Error error = ERROR_NONE;
 

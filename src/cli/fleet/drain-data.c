@@ -16,7 +16,7 @@
 /* On its fullest disk; 0 if it cannot be asked. */
 static json_int_t ask_free_space(FleetGroup *group, const char *id) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = USAGE_TIMEOUT};
         json_int_t least = 0;
         const json_t *disk;
@@ -25,7 +25,7 @@ static json_int_t ask_free_space(FleetGroup *group, const char *id) {
         (void)buffer_append_string(&target, "/faering/v1/usage?machine=");
         (void)url_encode(&target, URL_SEGMENT, slice_from(id));
         spec.target = buffer_string(&target);
-        if (!spec.target || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
+        if (!spec.target || json_call(&group->loop, group->http, &spec, &answer, NULL) < 0)
                 return 0;
         json_array_foreach (json_object_get(answer.json, "disks"), i, disk) {
                 json_int_t room = json_int(disk, "free");
@@ -55,7 +55,7 @@ static bool is_worker(const Roster *roster, const char *id) {
 }
 
 int drain_list_targets(FleetGroup *group, json_t *targets) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_roster_ Roster roster = {0};
         int code = read_roster(group, &roster)
                            ?: fleet_request_own(group, "GET", "/faering/v1/machines", NULL, "machines", &answer);

@@ -94,7 +94,7 @@ static int add_units(Model *model, const json_t *units) {
 }
 
 static int model_read(Model *model, FleetGroup *group) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *units = NULL, *states = NULL;
         json_t *item;
         size_t i;
@@ -256,7 +256,7 @@ int dry_run_stop(FleetGroup *group, const StringList *names, bool restarts) {
 }
 
 /* Asks the scheduler, and notes the new places. */
-static int ask_plan(Model *model, const StringList *names, bool has_new, CliAnswer *ret) {
+static int ask_plan(Model *model, const StringList *names, bool has_new, JsonAnswer *ret) {
         json_auto_t *body = json_pack("{s:b, s:[]}", "admit", has_new, "units");
         _cleanup_string_list_ StringList warned = {0};
         _cleanup_free_ char *text = NULL;
@@ -310,7 +310,7 @@ static int say_start(Model *model, const char *name, const json_t *rows, bool is
 int dry_run_start(FleetLook *look, const StringList *arguments) {
         _cleanup_string_list_ StringList names = {0}, revived = {0};
         _cleanup_(model_deinit) Model model = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *new = json_array();
         bool is_stuck = false;
         int code = new ? fleet_gather_units(look, arguments, &names, new) : CLI_FAILED;

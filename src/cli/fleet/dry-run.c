@@ -55,7 +55,7 @@ int dry_run_say_rows(DryRun *run, const json_t *rows, const json_t *told) {
         json_array_foreach (rows, i, row) {
                 const char *name = json_text(row, "unit");
                 const bool moves = *json_text(row, "from") && *json_text(row, "to");
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 _cleanup_buffer_ Buffer target = BUFFER_INIT;
                 const json_t *entry;
                 int code;
@@ -128,7 +128,7 @@ static void say_state(DryRun *run, const json_t *machine, const char *state) {
 }
 
 int dry_run_machines(FleetGroup *group, const char *verb, const char *state, const StringList *ids) {
-        _cleanup_cli_answer_ CliAnswer machines = {0}, answer = {0};
+        _cleanup_json_answer_ JsonAnswer machines = {0}, answer = {0};
         _cleanup_string_list_ StringList warned = {0};
         DryRun run = {.group = group};
         json_t *machine, *rows;

@@ -116,7 +116,7 @@ void fleet_complain(const FleetGroup *group, const char *format, ...) {
 /* ---- requests ---- */
 
 /* The API keeps the sentences of fleet 1.0, and only fleetctl passes them on. */
-static void complain_in_own_words(const FleetGroup *group, const char *message, const CliAnswer *answer) {
+static void complain_in_own_words(const FleetGroup *group, const char *message, const JsonAnswer *answer) {
         static const char refusal[] = "cannot write to the store: 110: The request requires user authentication (";
         const char *cause = str_starts_with(message, refusal) ? message + strlen(refusal) : "";
 
@@ -134,7 +134,7 @@ static void complain_in_own_words(const FleetGroup *group, const char *message, 
                                answer->json || !*(answer->body ?: "") ? "" : ": ", answer->json ? "" : answer->body ?: "");
 }
 
-int fleet_complain_answer(const FleetGroup *group, const char *what, const CliAnswer *answer) {
+int fleet_complain_answer(const FleetGroup *group, const char *what, const JsonAnswer *answer) {
         const char *message = json_text(json_object_get(answer->json, "error"), "message");
 
         if (!group->old) {
@@ -159,11 +159,11 @@ int fleet_complain_unanswered(const FleetGroup *group, int r, const Error *error
         return CLI_FAILED;
 }
 
-int fleet_request(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer) {
+int fleet_request(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret_answer) {
         return fleet_request_for(group, NULL, method, target, body, ret_answer);
 }
 
-int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer) {
+int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret_answer) {
         const HttpCallSpec spec = {
                 .url = &group->endpoint,
                 .method = method,
@@ -174,7 +174,7 @@ int fleet_request_any(FleetGroup *group, const char *method, const char *target,
         };
         Error error = ERROR_NONE;
 
-        int r = cli_request(&group->loop, group->http, &spec, ret_answer, &error);
+        int r = json_call(&group->loop, group->http, &spec, ret_answer, &error);
 
         if (r < 0)
                 return fleet_complain_unanswered(group, r, &error);
@@ -184,25 +184,25 @@ int fleet_request_any(FleetGroup *group, const char *method, const char *target,
                 return 0;
         }
         r = fleet_complain_foreign(group, ret_answer);
-        cli_answer_deinit(ret_answer);
+        json_answer_deinit(ret_answer);
         return r;
 }
 
 int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
-                      CliAnswer *ret_answer) {
+                      JsonAnswer *ret_answer) {
         int code = fleet_request_any(group, method, target, body, ret_answer);
 
         if (code != 0 || ret_answer->status < 400 || ret_answer->status == 404)
                 return code;
         code = fleet_complain_answer(group, what, ret_answer);
-        cli_answer_deinit(ret_answer);
+        json_answer_deinit(ret_answer);
         return code;
 }
 
 /* A daemon of fleet 1.0 does not know it, and gives pages of 100. */
 #define LONG_PAGES "&limit=10000"
 
-int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, CliAnswer *ret_answer) {
+int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, JsonAnswer *ret_answer) {
         int code = fleet_request(group, method, target, body, ret_answer);
         const char *message = json_text(json_object_get(ret_answer->json, "error"), "message");
 
@@ -219,7 +219,7 @@ int fleet_list(FleetGroup *group, const char *resource, const char *key, json_t 
         json_t *all = json_array();
 
         while (target) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 _cleanup_buffer_ Buffer token = BUFFER_INIT;
                 const char *next;
                 int code = fleet_request(group, "GET", target, NULL, &answer);
@@ -240,7 +240,7 @@ int fleet_list(FleetGroup *group, const char *resource, const char *key, json_t 
         }
         if (str_equals(key, "machines") && json_array_size(all) == 0) { /* a fleet that answers is registered itself */
                 json_decref(all);
-                return fleet_complain_foreign(group, &(CliAnswer){.status = 200, .body = (char[]){"{}"}});
+                return fleet_complain_foreign(group, &(JsonAnswer){.status = 200, .body = (char[]){"{}"}});
         }
         if (str_equals(key, "machines"))
                 fleet_names_load(group, all);
@@ -256,14 +256,14 @@ char *fleet_unit_target(const char *resource, const char *name) {
         return buffer_steal_string(&target, NULL);
 }
 
-int fleet_ask_of(FleetGroup *group, const char *resource, const char *name, CliAnswer *ret_answer) {
+int fleet_ask_of(FleetGroup *group, const char *resource, const char *name, JsonAnswer *ret_answer) {
         _cleanup_free_ char *target = fleet_unit_target(resource, name);
 
         return target ? fleet_request(group, "GET", target, NULL, ret_answer) : CLI_FAILED;
 }
 
 int fleet_get_of(FleetGroup *group, const char *resource, const char *name, json_t **ret) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_ask_of(group, resource, name, &answer);
 
         if (code == 0 && answer.status == 200 && json_object_size(answer.json) > 0 && !*json_text(answer.json, "name") &&
@@ -278,7 +278,7 @@ int fleet_get_unit(FleetGroup *group, const char *name, json_t **ret_unit) {
         return fleet_get_of(group, "/fleet/v1/units", name, ret_unit);
 }
 
-void fleet_print_answer(const CliAnswer *answer) {
+void fleet_print_answer(const JsonAnswer *answer) {
         const char *body = answer->body ?: "";
 
         printf("%s%s", body, str_ends_with(body, "\n") ? "" : "\n");
@@ -291,7 +291,7 @@ char *fleet_desired_body(const char *desired) {
 int fleet_set_desired(FleetGroup *group, const char *what, const char *name, const char *desired) {
         _cleanup_free_ char *target = fleet_unit_target("/fleet/v1/units", name);
         _cleanup_free_ char *body = fleet_desired_body(desired);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         return target && body ? fleet_request_for(group, what, "PUT", target, body, &answer) : CLI_FAILED;
 }
@@ -363,7 +363,7 @@ int fleet_group_connect(FleetGroup *group, Error *error) {
 
         if (r < 0)
                 return r;
-        r = cli_tls_open(&group->tls, error);
+        r = tls_files_open(&group->tls, error);
         if (r < 0)
                 return r;
         http_client_set_tls(group->http, group->tls.context);
@@ -578,7 +578,7 @@ void fleet_group_deinit(FleetGroup *group) {
         http_client_close(group->http);
         (void)uv_run(&group->loop, UV_RUN_DEFAULT);
         (void)uv_loop_close(&group->loop);
-        cli_tls_deinit(&group->tls);
+        tls_files_deinit(&group->tls);
         fleet_names_forget();
         free(group->endpoint_text);
         free(group->ssh.tunnel);

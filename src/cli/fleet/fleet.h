@@ -4,10 +4,11 @@
 #include <uv.h>
 
 #include "base/json-write.h"
-#include "cli/request.h"
 #include "cli/table.h"
 #include "cli/verb.h"
+#include "cluster/tls-files.h"
 #include "fleet/unit/unit.h"
+#include "net/json-call.h"
 
 #define FLEET_ENDPOINT_DEFAULT "unix:///run/faering/fleet.sock"
 
@@ -33,7 +34,7 @@ typedef struct FleetGroup {
         Url endpoint;
         char *endpoint_text;
         Usec request_timeout;
-        CliTls tls;
+        TlsFiles tls;
         FleetSsh ssh;
         char *tunnel_folder;  /* of an open tunnel, or NULL */
         pid_t tunnel_closer;  /* the process that closes it if this one is killed; 0: none */
@@ -65,23 +66,23 @@ void fleet_complain(const FleetGroup *group, const char *format, ...) _printf_(2
 
 /* 0 with any status that is not an error of the server (404 among them), or the exit code after saying why, behind `what`
  * ("Error starting units") if that is not NULL. */
-int fleet_request(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer);
+int fleet_request(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret_answer);
 int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
-                      CliAnswer *ret_answer);
+                      JsonAnswer *ret_answer);
 
 /* For a resource below /faering/v1 whose answer must have the member `key`. Anything else is told, and gives the exit code. */
-int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, CliAnswer *ret_answer);
+int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, JsonAnswer *ret_answer);
 
 /* 0 with any status, if the answer is one of fleet's API. */
-int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, CliAnswer *ret_answer);
+int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret_answer);
 
 /* The words for an answer that is a refusal, and for none; the exit code. */
-int fleet_complain_answer(const FleetGroup *group, const char *what, const CliAnswer *answer);
+int fleet_complain_answer(const FleetGroup *group, const char *what, const JsonAnswer *answer);
 int fleet_complain_unanswered(const FleetGroup *group, int r, const Error *error);
 
 /* Whether the answer cannot be one of fleet's API, and the words for that; the exit code. */
-bool fleet_answer_is_foreign(const CliAnswer *answer);
-int fleet_complain_foreign(const FleetGroup *group, const CliAnswer *answer);
+bool fleet_answer_is_foreign(const JsonAnswer *answer);
+int fleet_complain_foreign(const FleetGroup *group, const JsonAnswer *answer);
 
 /* Under way at a time, and kept. */
 #define FLEET_CONNECTIONS 32
@@ -111,7 +112,7 @@ char *fleet_unit_target(const char *resource, const char *name);
 
 /* What a resource ("/faering/v1/rolls") says of a unit: the answer, also a 404; or as JSON, the caller's: *ret NULL when there is
  * nothing. 0 or the exit code. */
-int fleet_ask_of(FleetGroup *group, const char *resource, const char *name, CliAnswer *ret_answer);
+int fleet_ask_of(FleetGroup *group, const char *resource, const char *name, JsonAnswer *ret_answer);
 int fleet_get_of(FleetGroup *group, const char *resource, const char *name, json_t **ret);
 
 /* One unit: *ret_unit NULL when there is none. 0 or the exit code. */
@@ -122,7 +123,7 @@ char *fleet_desired_body(const char *desired);
 #define FLEET_FORM_OPTION(json) VERB_FORM_OPTION(json)
 
 /* An answer as it came, on a line of its own. */
-void fleet_print_answer(const CliAnswer *answer);
+void fleet_print_answer(const JsonAnswer *answer);
 
 /* The unit's text out of the API's options. -ENOMEM and the errors of unitfile_add(). */
 int fleet_read_options(json_t *unit, UnitFile *file);
@@ -175,7 +176,7 @@ bool fleet_machine_is(const json_t *machine, const char *wanted);
 int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringList *ids);
 
 /* Asks /faering/v1/whatif/QUESTION about these machines. 0 or the exit code. */
-int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *ids, CliAnswer *ret);
+int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *ids, JsonAnswer *ret);
 
 /* A verb's arguments: one unit, or any number. 0, -1 after --help, or the exit code. */
 int fleet_parse_names(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, bool many,

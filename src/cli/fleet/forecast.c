@@ -39,7 +39,7 @@ static int print_units(const FleetGroup *group, json_t *answer, const char *noth
 
 /* ---- whatif ---- */
 
-int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *ids, CliAnswer *ret) {
+int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *ids, JsonAnswer *ret) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         int code;
 
@@ -74,7 +74,7 @@ static json_t *find_lost_data(const json_t *volumes, const json_t *loss) {
 
 /* An older daemon has no volumes. *ret_added: some loss has got "volumes". */
 static int add_lost_data(FleetGroup *group, json_t *losses, bool *ret_added) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_request(group, "GET", "/faering/v1/volumes", NULL, &answer);
         json_t *loss;
         size_t i;
@@ -120,7 +120,7 @@ static void print_losses(const FleetGroup *group, json_t *losses, bool drains) {
         }
 }
 
-static int ask_whatif(FleetGroup *group, const StringList *arguments, CliAnswer *ret) {
+static int ask_whatif(FleetGroup *group, const StringList *arguments, JsonAnswer *ret) {
         _cleanup_string_list_ StringList ids = {0}, names = {0};
 
         if (arguments->length == 1 && str_equals(arguments->items[0], "any-1"))
@@ -138,7 +138,7 @@ static int ask_whatif(FleetGroup *group, const StringList *arguments, CliAnswer 
 int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, told = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         bool as_json = false, has_data = false, drains;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
         json_t *losses, *loss;
@@ -219,7 +219,7 @@ static int add_destroyed(FleetGroup *group, const char *argument, json_t *destro
 int fleet_verb_plan(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *text = NULL;
         bool replace = false, destroy = false, as_json = false;
         const Option options[] = {{"replace", 0, OPTION_SWITCH, NULL, NULL, "assume that the files replace the units "

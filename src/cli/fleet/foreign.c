@@ -6,7 +6,7 @@
 
 enum { EXCERPT_MAX = 60 };
 
-bool fleet_answer_is_foreign(const CliAnswer *answer) {
+bool fleet_answer_is_foreign(const JsonAnswer *answer) {
         const json_t *code = json_object_get(json_object_get(answer->json, "error"), "code");
 
         if (answer->status >= 500) /* a proxy in front of fleet, and its own words are the best explanation */
@@ -17,7 +17,7 @@ bool fleet_answer_is_foreign(const CliAnswer *answer) {
         return answer->status != 201 && answer->status != 204 && !json_is_object(answer->json);
 }
 
-int fleet_complain_foreign(const FleetGroup *group, const CliAnswer *answer) {
+int fleet_complain_foreign(const FleetGroup *group, const JsonAnswer *answer) {
         const char *body = answer->body ?: "";
         int length = 0;
 

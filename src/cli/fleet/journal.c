@@ -318,7 +318,7 @@ static int add_former(Journal *journal, const char *name, bool exists) {
 
 /* One for each machine that has told of it. */
 static int add_global(Journal *journal, const char *unit) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_ask_of(journal->group, "/faering/v1/states", unit, &answer);
         json_t *state;
         size_t i;

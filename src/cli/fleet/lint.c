@@ -13,7 +13,7 @@ enum { ASK_MSEC = 2000, VERIFY_MSEC = 10000, CHANGE_VERIFIES_MAX = 4 };
 /* ---- the cluster, if one answers ---- */
 
 typedef struct Cluster {
-        CliAnswer amounts; /* /faering/v1/machines */
+        JsonAnswer amounts; /* /faering/v1/machines */
         FleetLook *look;   /* /fleet/v1/machines: its metadata; borrowed */
         LintMachine *items;
         LintCluster view;
@@ -25,17 +25,17 @@ static void cluster_deinit(Cluster *cluster) {
         for (size_t i = 0; i < cluster->view.length; i++)
                 free((void *)(uintptr_t)cluster->items[i].metadata);
         free(cluster->items);
-        cli_answer_deinit(&cluster->amounts);
+        json_answer_deinit(&cluster->amounts);
 }
 
-static int ask_quietly(FleetGroup *group, const char *target, CliAnswer *ret) {
+static int ask_quietly(FleetGroup *group, const char *target, JsonAnswer *ret) {
         const HttpCallSpec spec = {
                 .url = &group->endpoint,
                 .target = target,
                 .connect_timeout = ASK_MSEC * USEC_PER_MSEC,
                 .head_timeout = min_of(group->request_timeout, ASK_MSEC * USEC_PER_MSEC),
         };
-        int r = cli_request(&group->loop, group->http, &spec, ret, NULL);
+        int r = json_call(&group->loop, group->http, &spec, ret, NULL);
 
         return r >= 0 && ret->status != 200 ? -EREMOTEIO : r;
 }
@@ -158,7 +158,7 @@ static void add_line(const char *name, const char *line, const char *who, LintRe
 
 static void add_systemd(FleetGroup *group, const Cluster *cluster, const char *name, const char *text,
                         const StringList *settled, LintReport *report) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
         HttpCallSpec spec = {
@@ -180,7 +180,7 @@ static void add_systemd(FleetGroup *group, const Cluster *cluster, const char *n
         if (cluster->view.length == 0 || first_error(report) || !buffer_string(&body))
                 return;
         spec.body = slice_from(buffer_string(&body));
-        if (cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
+        if (json_call(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
                 return; /* a daemon that is no more, or an old one */
         if (str_equals(json_text(answer.json, "supervisor"), "embedded"))
                 who = "the supervisor";

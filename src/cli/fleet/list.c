@@ -171,7 +171,7 @@ static void machine_hostname(json_t *entry, json_t *machines, bool full, Buffer 
 }
 
 int fleet_add_details(FleetGroup *group, json_t *machines) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *machine, *own;
         size_t i, j;
         int code = fleet_request(group, "GET", "/faering/v1/machines", NULL, &answer);

@@ -61,7 +61,7 @@ size_t fleet_live_lines(void) {
         return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 2 ? size.ws_row - 1U : 0;
 }
 
-static int ask_changes(FleetGroup *group, uint64_t since, CliAnswer *ret) {
+static int ask_changes(FleetGroup *group, uint64_t since, JsonAnswer *ret) {
         _cleanup_free_ char *target = str_printf("/faering/v1/changes?since=%" PRIu64 "&wait=%d", since, WAIT_SEC);
         const HttpCallSpec spec = {
                 .url = &group->endpoint,
@@ -71,14 +71,14 @@ static int ask_changes(FleetGroup *group, uint64_t since, CliAnswer *ret) {
         };
         Error error = ERROR_NONE;
 
-        if (target && cli_request(&group->loop, group->http, &spec, ret, &error) >= 0)
+        if (target && json_call(&group->loop, group->http, &spec, ret, &error) >= 0)
                 return 0;
         fleet_complain(group, "lost the connection to faering-fleet: %s", error.text);
         return CLI_FAILED;
 }
 
 int fleet_live_wait(FleetGroup *group, uint64_t *number) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         bool first = *number == 0;
         json_int_t now;
         int code;

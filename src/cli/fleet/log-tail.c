@@ -25,7 +25,7 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
                           FILE *to) {
         _cleanup_free_ char *base = fleet_unit_target("/faering/v1/logs", unit);
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         HttpCallSpec spec = {
                 .url = &group->endpoint,
                 .connect_timeout = CONNECT_SEC * USEC_PER_SEC,
@@ -41,7 +41,7 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
                 (void)url_encode(&target, URL_SEGMENT, slice_from(machine));
         }
         spec.target = buffer_string(&target);
-        if (!base || !spec.target || cli_request(&group->loop, group->http, &spec, &answer, &error) < 0 ||
+        if (!base || !spec.target || json_call(&group->loop, group->http, &spec, &answer, &error) < 0 ||
             answer.status != 200) {
                 (void)fprintf(to, "%s(cannot read the log: %s)\n", indent,
                               answer.status ? json_text(json_object_get(answer.json, "error"), "message") : error.text);

@@ -72,7 +72,7 @@ static char *wait_target(const FleetLook *look, const char *name, const char *un
 
 void fleet_look_wait(FleetLook *look, const char *name, const char *until, uint64_t seconds) {
         _cleanup_free_ char *target = wait_target(look, name, until, seconds);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const HttpCallSpec spec = {
                 .url = &look->group->endpoint,
                 .target = target,
@@ -82,7 +82,7 @@ void fleet_look_wait(FleetLook *look, const char *name, const char *until, uint6
         json_t *state;
 
         fleet_look_again(look);
-        if (!target || cli_request(&look->group->loop, look->group->http, &spec, &answer, NULL) < 0)
+        if (!target || json_call(&look->group->loop, look->group->http, &spec, &answer, NULL) < 0)
                 return;
         look->polls = answer.status == 404;
         look->changes = (uint64_t)json_integer_value(json_object_get(answer.json, "number"));

@@ -44,7 +44,7 @@ static void add_from_roster(void) {
 void fleet_names_load(FleetGroup *group, const json_t *machines) {
         const HttpCallSpec spec = {
                 .url = &group->endpoint, .target = "/faering/v1/names", .head_timeout = NAMES_TIMEOUT};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
         const char *id;
         json_t *name;
@@ -54,7 +54,7 @@ void fleet_names_load(FleetGroup *group, const json_t *machines) {
         fleet_names_forget();
         is_loaded = true;
         add_from_roster();
-        (void)cli_request(&group->loop, group->http, &spec, &answer, &error);
+        (void)json_call(&group->loop, group->http, &spec, &answer, &error);
         json_object_foreach (json_object_get(answer.json, "names"), id, name)
                 (void)machine_names_add(&names, id, json_as_text(name));
 }

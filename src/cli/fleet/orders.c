@@ -26,7 +26,7 @@ bool fleet_machine_is(const json_t *machine, const char *wanted) {
 }
 
 int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringList *ids) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_request_own(group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
 
         for (size_t i = 0; code == 0 && i < arguments->length; i++) {
@@ -74,7 +74,7 @@ static int parse_machines(FleetGroup *group, const char *verb, const Option *opt
 static int set_state(FleetGroup *group, const char *id, const char *state) {
         _cleanup_free_ char *target = fleet_unit_target("/faering/v1/machines", id);
         _cleanup_free_ char *body = str_printf("{\"state\":\"%s\"}", state);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         return target && body ? fleet_request(group, "PUT", target, body, &answer) : CLI_FAILED;
 }
@@ -142,7 +142,7 @@ static int complain_homeless(FleetGroup *group, const char *id, json_t *left) {
         return CLI_FAILED;
 }
 
-static int get_machine(FleetGroup *group, const char *id, CliAnswer *ret) {
+static int get_machine(FleetGroup *group, const char *id, JsonAnswer *ret) {
         _cleanup_free_ char *target = fleet_unit_target("/faering/v1/machines", id);
         int code = target ? fleet_request(group, "GET", target, NULL, ret) : CLI_FAILED;
 
@@ -159,7 +159,7 @@ static int wait_drained(FleetGroup *group, const char *id, json_t *units) {
         int code = 0;
 
         for (bool again = true; again && code == 0;) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 json_t *left, *ending;
 
                 code = get_machine(group, id, &answer);
@@ -188,7 +188,7 @@ static int wait_drained(FleetGroup *group, const char *id, json_t *units) {
 
 /* Notes its units first, under its ID: they may move before the next look. */
 static int begin_drain(FleetGroup *group, const char *id, json_t *units, StringList *told) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = get_machine(group, id, &answer);
 
         (void)json_object_set(units, id, json_object_get(answer.json, "left"));
@@ -211,7 +211,7 @@ static int drain_units(FleetGroup *group, const StringList *ids, bool no_block) 
 
 /* A machine that is already draining stays so: as a cordoned one it would start its stopped units again. */
 static int cordon_if_active(FleetGroup *group, const char *id) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = get_machine(group, id, &answer);
 
         if (code != 0 || !str_equals(json_text(answer.json, "state"), "active"))
@@ -291,7 +291,7 @@ static void print_moves(json_t *moves) {
 
 static int wait_moved(FleetGroup *group) {
         for (;;) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 int code = fleet_request(group, "GET", "/faering/v1/moves", NULL, &answer);
 
                 if (code != 0 || json_array_size(json_object_get(answer.json, "moves")) == 0)
@@ -326,7 +326,7 @@ static int check_moved(FleetGroup *group, json_t *moves) {
 int fleet_verb_rebalance(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, told = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         bool dry = false, no_block = false, as_json = false;
         json_t *moves;
         int code;

@@ -9,7 +9,7 @@ enum { ASK_SEC = 8 }; /* the daemon waits less for another machine's */
 /* `machine` NULL: the one of the daemon that this command talks to. */
 static bool lacks(FleetGroup *group, const char *machine, const char *program) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         HttpCallSpec spec = {.url = &group->endpoint,
                              .head_timeout = min_of(group->request_timeout, ASK_SEC * USEC_PER_SEC)};
 
@@ -20,7 +20,7 @@ static bool lacks(FleetGroup *group, const char *machine, const char *program) {
                 (void)url_encode(&target, URL_SEGMENT, slice_from(machine));
         }
         spec.target = buffer_string(&target);
-        return spec.target && cli_request(&group->loop, group->http, &spec, &answer, NULL) >= 0 &&
+        return spec.target && json_call(&group->loop, group->http, &spec, &answer, NULL) >= 0 &&
                json_is_false(json_object_get(answer.json, "found"));
 }
 

@@ -77,7 +77,7 @@ static void print_machine(json_t *machine, bool waits) {
                 printf("  - %s\n    to change that: %s\n", json_text(obstacle, "why"), json_text(obstacle, "remedy"));
 }
 
-static int get_explanation(FleetGroup *group, const char *name, CliAnswer *ret_answer) {
+static int get_explanation(FleetGroup *group, const char *name, JsonAnswer *ret_answer) {
         int code = fleet_ask_of(group, "/faering/v1/explain", name, ret_answer);
 
         if (code == 0 && ret_answer->status == 200 && !json_object_get(ret_answer->json, "summary"))
@@ -92,7 +92,7 @@ static int get_explanation(FleetGroup *group, const char *name, CliAnswer *ret_a
 int fleet_verb_explain(void *userdata, int argc, char **argv) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *name = NULL;
         Error error = ERROR_NONE;
         bool as_json = false;
@@ -129,7 +129,7 @@ enum { USAGE_SEC = 8, LOGS_MAX = 3 /* machines of a global unit */ };
 /* Adds "usage" to the state of a unit that runs. A machine that does not answer leaves it out. */
 static void add_usage(FleetGroup *group, const char *name, json_t *state) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = USAGE_SEC * USEC_PER_SEC};
         json_t *unit;
         size_t i;
@@ -138,7 +138,7 @@ static void add_usage(FleetGroup *group, const char *name, json_t *state) {
         (void)url_encode(&target, URL_SEGMENT, slice_from(name));
         spec.target = buffer_string(&target);
         if (!spec.target || !json_is_true(json_object_get(state, "present")) || !str_equals(json_text(state, "active"), "active") ||
-            cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
+            json_call(&group->loop, group->http, &spec, &answer, NULL) < 0)
                 return;
         json_array_foreach(json_object_get(answer.json, "units"), i, unit)
                 if (str_equals(json_text(unit, "unit"), name) && json_object_get(unit, "memory"))
@@ -245,7 +245,7 @@ static bool is_active(json_t *states) {
 
 static int print_status(FleetGroup *group, const char *argument, bool as_json) {
         _cleanup_free_ char *name = NULL;
-        _cleanup_cli_answer_ CliAnswer state = {0}, own = {0}, explanation = {0};
+        _cleanup_json_answer_ JsonAnswer state = {0}, own = {0}, explanation = {0};
         json_t *unit = NULL, *states;
         int code = fleet_show_unit(group, argument, "does not exist.", &name, &unit);
 

@@ -141,7 +141,7 @@ static Outcome follow_on(Starts *starts, Started *unit, const json_t *answer, co
 /* Waits for all machines, so that each failure is reported. */
 static int follow_global(Starts *starts, Started *unit, const json_t *states) {
         FleetGroup *group = starts->look->group;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *roll = NULL;
         int code = fleet_ask_of(group, "/faering/v1/explain", unit->name, &answer)
                            ?: fleet_get_of(group, "/faering/v1/rolls", unit->name, &roll);
@@ -192,7 +192,7 @@ static int follow(Starts *starts, Started *unit) {
 /* Returns after a second at the latest, so that progress is told in time. */
 static int wait_for_change(Starts *starts) {
         _cleanup_free_ char *target = str_printf("/faering/v1/changes?since=%" PRIu64 "&wait=1", starts->changes);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
 
         (void)usleep(PAUSE_MSEC * 1000);

@@ -9,7 +9,6 @@
 
 #include "base/json.h"
 #include "cli/fleet/moment.h"
-#include "cli/request.h"
 
 enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
 

@@ -85,12 +85,12 @@ void fleet_transfer_progress(const json_t *transfer, Buffer *to) {
 
 /* ---- orders ---- */
 
-static const char *message_of(const CliAnswer *answer) {
+static const char *message_of(const JsonAnswer *answer) {
         return json_text(json_object_get(answer->json, "error"), "message");
 }
 
 /* 0 with a transfer, or with a refusal that has a reason. */
-static int post(FleetGroup *group, const json_t *order, CliAnswer *ret) {
+static int post(FleetGroup *group, const json_t *order, JsonAnswer *ret) {
         const Usec end = clock_monotonic() + ANSWERS_SEC * USEC_PER_SEC;
         _cleanup_free_ char *text = json_dumps(order, 0);
 
@@ -105,7 +105,7 @@ static int post(FleetGroup *group, const json_t *order, CliAnswer *ret) {
                         return code;
                 if (ret->status != STATUS_TOO_EARLY || clock_monotonic() >= end)
                         break;
-                cli_answer_deinit(ret);
+                json_answer_deinit(ret);
                 (void)usleep(2 * LOOK_MIN_MSEC * 1000);
         }
         if (ret->status == 404 && !*message_of(ret)) {
@@ -116,7 +116,7 @@ static int post(FleetGroup *group, const json_t *order, CliAnswer *ret) {
 }
 
 int fleet_transfer_order(FleetGroup *group, const json_t *order, json_t **ret_transfer) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = post(group, order, &answer);
 
         if (code != 0)
@@ -128,7 +128,7 @@ int fleet_transfer_order(FleetGroup *group, const json_t *order, json_t **ret_tr
 }
 
 int fleet_transfer_check(FleetGroup *group, const json_t *order, json_t **ret_transfer, Error *refusal) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *question = json_deep_copy(order);
         int code = post(group, json_object_set(question, "check", json_true()) == 0 ? question : NULL, &answer);
 
@@ -210,11 +210,11 @@ static bool differs(const json_t *a, const json_t *b, const char *key) {
 static void print_troubles(FleetGroup *group, const char *machine) {
         const HttpCallSpec spec = {
                 .url = &group->endpoint, .target = "/faering/v1/overview", .head_timeout = REQUEST_SEC * USEC_PER_SEC};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *trouble;
         size_t i;
 
-        (void)cli_request(&group->loop, group->http, &spec, &answer, NULL);
+        (void)json_call(&group->loop, group->http, &spec, &answer, NULL);
         fleet_names_apply(answer.json);
         json_array_foreach (json_object_get(answer.json, "troubles"), i, trouble)
                 if (str_equals(json_text(trouble, "machine"), machine))
@@ -268,9 +268,9 @@ static int look(Follower *follower, const char *id) {
         const Usec start = clock_monotonic();
 
         for (bool told = false;; (void)usleep(4 * LOOK_MIN_MSEC * 1000)) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
-                int r = cli_request(&group->loop, group->http, &spec, &answer, &error);
+                int r = json_call(&group->loop, group->http, &spec, &answer, &error);
                 const Usec waited = (clock_monotonic() - start) / USEC_PER_SEC;
                 bool passing = r < 0 || answer.status >= 500;
 
@@ -412,7 +412,7 @@ json_t *fleet_transfer_rejoin(json_t *transfer) {
 int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer, json_t **ret_transfer) {
         _cleanup_(follower_deinit) Follower follower = {.group = group};
         _cleanup_free_ char *target = fleet_unit_target(TRANSFERS, json_text(transfer, "id"));
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = target ? fleet_request_any(group, "DELETE", target, NULL, &answer) : CLI_FAILED;
 
         if (code != 0)

@@ -104,7 +104,7 @@ static bool describe_wait(Update *update, const UpdateTarget *target, Buffer *wh
 
 /* One look. 1: well for long enough, 0: not yet, -EREMOTEIO: it has failed, -EIO: nobody answers. */
 static int look(Update *update, const UpdateTarget *target, const char *hash, Usec now, Usec *well_since, Buffer *why) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *state;
 
         if (fleet_ask_of(update->group, "/faering/v1/states", target->unit, &answer) != 0) {

@@ -62,7 +62,7 @@ static int hash_of(json_t *unit, char hex[UNIT_HASH_HEX_SIZE]) {
 
 /* The machines where it runs; those that have the new text already come first. */
 static int add_global(Update *update, const char *name, const char *from, json_t *done) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_ask_of(update->group, "/faering/v1/explain", name, &answer);
 
         for (int pass = 0; code == 0 && pass < 2; pass++) {
@@ -164,7 +164,7 @@ static void write_machines(const Update *update, const char *unit, JsonWriter *j
 
 static int put_roll(Update *update, const UpdateTarget *target) {
         _cleanup_free_ char *path = fleet_unit_target("/faering/v1/rolls", target->unit);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
 
@@ -181,7 +181,7 @@ static int put_roll(Update *update, const UpdateTarget *target) {
 /* `reason` is for the event of going back, or "". */
 static int end_roll(FleetGroup *group, const char *unit, bool back, const char *reason) {
         _cleanup_free_ char *path = fleet_unit_target("/faering/v1/rolls", unit), *target = NULL;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer encoded = BUFFER_INIT;
 
         (void)url_encode(&encoded, URL_SEGMENT, slice_from(reason));
@@ -278,7 +278,7 @@ static int fail(Update *update, const UpdateTarget *target, const char *why) {
 
 /* Whether a global unit is not to run on the machine any more: that has died, or is another one now. */
 static bool has_left(Update *update, const UpdateTarget *target) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *machine;
         size_t i;
 
@@ -390,7 +390,7 @@ static int read_new_text(Update *update, const char *path) {
 }
 
 static int print_rolls(FleetGroup *group) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *rolls, *roll;
         size_t i;
         int code = fleet_request_own(group, "GET", "/faering/v1/rolls", NULL, "rolls", &answer);
@@ -413,7 +413,7 @@ static int print_rolls(FleetGroup *group) {
 
 /* Of each unit that is named, or whose template is; counts them in *found. */
 static int take_back_rolls(FleetGroup *group, const char *target, const StringList *arguments, size_t *found) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_request_own(group, "GET", target, NULL, "rolls", &answer);
         json_t *roll;
         size_t i;

@@ -21,7 +21,7 @@ enum {
 /* ---- requests ---- */
 
 int fleet_get_volumes(FleetGroup *group, json_t **ret) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_request(group, "GET", "/faering/v1/volumes", NULL, &answer);
 
         if (code != 0)
@@ -42,7 +42,7 @@ json_t *fleet_find_volume(json_t *all, const char *name) {
 }
 
 int fleet_get_waiting(FleetGroup *group, json_t **ret) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = fleet_request(group, "GET", "/faering/v1/waiting", NULL, &answer);
 
         if (code == 0)
@@ -52,7 +52,7 @@ int fleet_get_waiting(FleetGroup *group, json_t **ret) {
 
 static int check_knows_keys(FleetGroup *group, const UnitFile *file) {
         _cleanup_unit_requirements_ UnitRequirements requirements = {0};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
 
         if (group->knows_keys || unit_requirements_read(file, NULL, &requirements) < 0 ||
@@ -131,7 +131,7 @@ int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volum
         const Usec end = clock_monotonic() + ANSWERS_SEC * USEC_PER_SEC;
 
         while (text && target) {
-                _cleanup_cli_answer_ CliAnswer answer = {0};
+                _cleanup_json_answer_ JsonAnswer answer = {0};
                 int code = fleet_request_any(group, "POST", target, text, &answer);
 
                 if (code != 0 || answer.status < 300)

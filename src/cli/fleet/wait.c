@@ -112,7 +112,7 @@ static void complain_late(FleetGroup *group, const char *name, const char *desir
 static void tell_why(Wait *wait, json_t *unit) {
         FleetGroup *group = wait->look->group;
         _cleanup_free_ char *target = NULL;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         if (!wait->tell || clock_monotonic() < wait->tell)
                 return;

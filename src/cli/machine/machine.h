@@ -1,10 +1,10 @@
 #pragma once
 /* What the verbs for local machines share: the daemon of a directory, and calls to it and to the machines. */
-#include "cli/request.h"
 #include "cli/table.h"
 #include "cli/verb.h"
 #include "machine/machines.h"
 #include "net/http-client.h"
+#include "net/json-call.h"
 
 /* Exit codes beside those that all verbs share. */
 enum {

@@ -37,7 +37,7 @@ static int start_unit(FleetGroup *group, Error *error) {
 
 /* Somebody may have removed it already. */
 static int remove_bundle(FleetGroup *group, const char *bundle, Error *error) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
         if (!str_starts_with(bundle, UNIT_BUNDLE))
                 return 0;
@@ -208,7 +208,7 @@ int notify_verb_add(void *group, int argc, char **argv) {
 /* ---- remove ---- */
 
 static int remove_unit(FleetGroup *group, Error *error) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const int r =
                 service_from_fleet(app_request(group, "DELETE", NULL, &answer, "/fleet/v1/units/" NOTIFY_UNIT), error);
 

@@ -61,9 +61,9 @@ static int on_keys(const Keys *keys, Error *error) {
 static long long await_change(FleetGroup *group, long long number) {
         _cleanup_free_ char *target = str_printf("/faering/v1/changes?wait=60&since=%lld", number);
         const HttpCallSpec spec = {.url = &group->endpoint, .target = target, .head_timeout = CHANGE_TIMEOUT};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
 
-        if (!target || cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
+        if (!target || json_call(&group->loop, group->http, &spec, &answer, NULL) < 0)
                 return 0;
         return json_int(answer.json, "number");
 }
@@ -73,12 +73,12 @@ static Usec glimpse(FleetGroup *group) {
         const HttpCallSpec spec = {
                 .url = &group->endpoint, .target = "/faering/v1/overview", .head_timeout = CHANGE_TIMEOUT};
         const Usec began = clock_monotonic();
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *trouble;
         json_t *found;
         size_t i;
 
-        if (cli_request(&group->loop, group->http, &spec, &answer, NULL) < 0)
+        if (json_call(&group->loop, group->http, &spec, &answer, NULL) < 0)
                 return IDLE_PAUSE;
         found = atomic_exchange(&failures, NULL) ?: json_object();
         json_array_foreach (json_object_get(answer.json, "troubles"), i, trouble)

@@ -211,7 +211,7 @@ static int survey_volume(const json_t *volume, const json_t *machines, json_t *n
 }
 
 int offsite_survey(Offsite *offsite, json_t *note, Error *error) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *all = NULL;
         const json_t *volume;
         size_t i;

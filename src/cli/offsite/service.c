@@ -56,7 +56,7 @@ int service_put(System *system, const char *key, json_t *value, unsigned ttl, Er
 int service_seal(FleetGroup *group, const char *name, const char *path, Slice content, char **ret, Error *error) {
         json_auto_t *bundle = json_pack("{s:i, s:[]}", "format", 1, "files");
         FilesGathered gathered = {.files = json_object_get(bundle, "files")};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int r = bundle ? files_gather_text(&gathered, content, path, 0600, 0, 0, error) : -ENOMEM;
 
         if (r < 0)
@@ -69,7 +69,7 @@ int service_seal(FleetGroup *group, const char *name, const char *path, Slice co
 }
 
 int service_remove_bundles(FleetGroup *group, const char *name, const char *kept, Error *error) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = files_request(group, &(FilesRequest){.method = "GET", .resource = "files"}, &answer);
         const json_t *bundle;
         size_t i;
@@ -87,7 +87,7 @@ int service_remove_bundles(FleetGroup *group, const char *name, const char *kept
 
 int service_start(FleetGroup *group, const char *unit, const char *text, Error *error) {
         const App app = {.group = group, .name = "Faering"};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *options = NULL, *body = NULL;
 
         if (!text || app_parse_unit(&app, text, &options, NULL) != 0)

@@ -226,7 +226,7 @@ int offsite_verb_set(void *group, int argc, char **argv) {
 
 /* The settings go last, so that a command that was interrupted can be repeated. */
 static int turn_off(Offsite *offsite, bool yes, Error *error) {
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         int r = offsite_read_notes(offsite, READ_QUORUM, true, error);
 
         if (r < 0)

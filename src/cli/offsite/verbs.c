@@ -74,7 +74,7 @@ int offsite_request_run(Offsite *offsite, Error *error) {
 
 int offsite_unseal(FleetGroup *group, const char *bundle, const char *path, Buffer *to, Error *error) {
         _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const int r =
                 target ? service_from_fleet(fleet_request_any(group, "GET", target, NULL, &answer), error) : -ENOMEM;
         const json_t *file = json_array_get(json_object_get(answer.json, "files"), 0);

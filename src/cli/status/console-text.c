@@ -2,7 +2,6 @@
 #include "cli/status/console-text.h"
 
 #include "base/json.h"
-#include "cli/request.h"
 
 enum { LABEL_WIDTH = 11, TEXT_WIDTH = 68, LINES_MAX = 7 };
 

@@ -2,7 +2,6 @@
 #include "base/json.h"
 #include "cli/fleet/copies.h"
 #include "cli/fleet/transfers.h"
-#include "cli/request.h"
 #include "cli/status/judge.h"
 
 enum { NAMED_MAX = 5 };

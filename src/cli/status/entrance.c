@@ -1,6 +1,5 @@
 /* The entrance's part of the report: machines that cannot run it, and certificates that need attention. */
 #include "base/json.h"
-#include "cli/request.h"
 #include "cli/status/amounts.h"
 #include "cli/status/judge.h"
 #include "entrance/host.h"

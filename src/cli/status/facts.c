@@ -126,8 +126,8 @@ int facts_connect(FleetGroup *group, Error *error) {
 /* The fact gets the last word of `target`. An older daemon may not know it, and one without a majority does not answer. */
 static int add_resource(FleetGroup *group, const char *target, json_t *facts, Error *error) {
         const HttpCallSpec spec = {.url = &group->endpoint, .target = target, .head_timeout = OVERVIEW_TIMEOUT};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
-        int r = cli_request(&group->loop, group->http, &spec, &answer, error);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        int r = json_call(&group->loop, group->http, &spec, &answer, error);
 
         if (r < 0 || answer.status != 200)
                 return r;
@@ -139,13 +139,13 @@ static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
         _cleanup_(fleet_group_deinit) FleetGroup group = {0};
         const HttpCallSpec spec = {
                 .url = &group.endpoint, .target = "/faering/v1/overview", .head_timeout = OVERVIEW_TIMEOUT};
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const char *message;
         int r = facts_connect(&group, error);
 
         if (r < 0)
                 return r;
-        r = cli_request(&group.loop, group.http, &spec, &answer, error);
+        r = json_call(&group.loop, group.http, &spec, &answer, error);
         if (r < 0)
                 return r;
         message = json_text(json_object_get(answer.json, "error"), "message");

@@ -6,7 +6,6 @@
 
 #include "base/json.h"
 #include "base/machine-names.h"
-#include "cli/request.h"
 #include "cli/status/report.h"
 
 bool report_has_majority(const json_t *facts) {

@@ -1,6 +1,6 @@
 /* What the report says of the cluster network: machines where it does not work, and pairs whose tunnel is blocked. */
+#include "base/buffer.h"
 #include "base/json.h"
-#include "cli/request.h"
 #include "cli/status/judge.h"
 #include "cli/status/report.h"
 

@@ -4,7 +4,6 @@
 
 #include "base/json.h"
 #include "cli/events/line.h"
-#include "cli/request.h"
 #include "cli/status/amounts.h"
 #include "cli/status/report.h"
 #include "cli/table.h"

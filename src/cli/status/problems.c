@@ -6,7 +6,6 @@
 #include "cli/backup/record.h"
 #include "cli/fleet/memory-limits.h"
 #include "cli/offsite/notes.h"
-#include "cli/request.h"
 #include "cli/status/amounts.h"
 #include "cli/status/judge.h"
 #include "cli/status/report.h"

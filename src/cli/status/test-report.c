@@ -8,7 +8,6 @@
 
 #include "base/json.h"
 #include "cli/backup/record.h"
-#include "cli/request.h"
 #include "cli/status/report.h"
 
 enum { NOW = 1800000000, HOUR = 3600 };

@@ -2,7 +2,6 @@
 #include "cli/store/auth.h"
 
 #include "base/json.h"
-#include "cli/request.h"
 #include "cli/store/target.h"
 
 static int ask(StoreGroup *group, const StoreQuestion *question, const char *kind, const char *name,

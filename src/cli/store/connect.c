@@ -97,7 +97,7 @@ static int make_client(StoreGroup *group) {
         if (r == -EHOSTUNREACH || r == -EKEYREVOKED)
                 return store_complain(group, r == -EKEYREVOKED ? STORE_EXIT_AUTHENTICATION : STORE_EXIT_CONNECTION, error.text, error.text);
         if (r >= 0)
-                r = cli_tls_open(&group->tls, &error);
+                r = tls_files_open(&group->tls, &error);
         if (r < 0)
                 return complain_endpoints(group, &error);
         http.tls = group->tls.context;

@@ -1,7 +1,6 @@
 /* member list, add, remove and update. */
 #include "base/json-write.h"
 #include "base/json.h"
-#include "cli/request.h"
 #include "cli/store/store.h"
 #include "cli/store/target.h"
 #include "cli/table.h"

@@ -1,7 +1,6 @@
 /* role add, get, list, remove, grant, revoke. */
 #include "base/json-write.h"
 #include "base/json.h"
-#include "cli/request.h"
 #include "cli/store/auth.h"
 #include "cli/store/target.h"
 

@@ -7,10 +7,10 @@
 #include <jansson.h>
 #include <uv.h>
 
-#include "cli/request.h"
 #include "cli/store/http.h"
 #include "cli/store/verbs.h"
 #include "cli/verb.h"
+#include "cluster/tls-files.h"
 #include "storeclient/storeclient.h"
 
 /* etcdctl's exit codes. */
@@ -39,7 +39,7 @@ struct StoreGroup {
         char *output_name;
         char *endpoints, *endpoint, *peers, *discovery_srv;
         char *username;
-        CliTls tls;
+        TlsFiles tls;
         Usec timeout, total_timeout;
         bool no_sync, debug, insecure_discovery, no_legend, json, version, help;
 };

@@ -1,7 +1,6 @@
 /* user add, get, list, remove, grant, revoke, passwd. */
 #include "base/json-write.h"
 #include "base/json.h"
-#include "cli/request.h"
 #include "cli/store/auth.h"
 
 /* The body of a change, as Go writes its struct. `secret` leaves the password out, for --debug. The caller frees. */

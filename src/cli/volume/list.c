@@ -5,7 +5,7 @@
 /* The machine's answer, which is asked for once and kept in `known`. A machine that cannot tell is reported. */
 static json_t *sizes_on(FleetGroup *group, const char *id, json_t *known) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = group->request_timeout};
         Error error = ERROR_NONE;
 
@@ -14,7 +14,7 @@ static json_t *sizes_on(FleetGroup *group, const char *id, json_t *known) {
         (void)buffer_append_string(&target, "/faering/v1/volume-sizes?machine=");
         (void)url_encode(&target, URL_SEGMENT, slice_from(id));
         spec.target = buffer_string(&target);
-        if (!spec.target || cli_request(&group->loop, group->http, &spec, &answer, &error) < 0 || answer.status != 200)
+        if (!spec.target || json_call(&group->loop, group->http, &spec, &answer, &error) < 0 || answer.status != 200)
                 fleet_complain(group, "sizes on machine %.8s are not known: %s%s", id, error.text,
                                json_text(json_object_get(answer.json, "error"), "message"));
         (void)json_object_set(known, id, json_object_get(answer.json, "sizes") ?: json_null());

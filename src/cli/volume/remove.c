@@ -15,7 +15,7 @@ static int check_containers(FleetGroup *group, const json_t *volume) {
         const char *name = json_text(volume, "name"), *machine = json_text(volume, "machine");
         _cleanup_free_ char *filters = str_printf("{\"volume\":[\"%s\"]}", name);
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         const char *user;
         int code = app_engine_open(group, machine, &engine);
@@ -112,7 +112,7 @@ static void describe(const json_t *volume, const json_t *all, const json_t *chos
 
 static int delete_files(FleetGroup *group, const json_t *volume) {
         _cleanup_app_engine_ ContainersGroup *engine = NULL;
-        _cleanup_cli_answer_ CliAnswer answer = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
         const char *name = json_text(volume, "name"), *machine = json_text(volume, "machine");
         int code = app_engine_open(group, machine, &engine)
                            ?: containers_ask_about(engine, "DELETE", "volumes", name, "", NULL, &answer);

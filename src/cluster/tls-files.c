@@ -1,33 +1,18 @@
-#include "cli/request.h"
+/* Falls back to the machine's certificate, and loads the files. */
+#include "cluster/tls-files.h"
 
 #include <errno.h>
 
 #include "cluster/rules/paths.h"
-#include "net/http-wait.h"
-
-void cli_answer_deinit(CliAnswer *answer) {
-        free(answer->body);
-        json_decref(answer->json);
-        *answer = (CliAnswer){0};
-}
-
-int cli_request(uv_loop_t *loop, HttpClient *http, const HttpCallSpec *spec, CliAnswer *ret, Error *error) {
-        HttpAnswer answer;
-        int r;
-
-        *ret = (CliAnswer){0};
-        r = http_client_wait(loop, http, spec, &answer, error);
-        if (r >= 0)
-                *ret = (CliAnswer){.status = answer.status, .body = answer.body, .json = json_loads(answer.body, 0, NULL)};
-        return r;
-}
 
 /* A machine of a cluster shows its certificate where nothing else was said. */
-static int take_machine(CliTls *tls) {
+static int take_machine(TlsFiles *tls) {
         const struct {
                 char **target;
                 const char *file;
-        } files[] = {{&tls->cert_file, MACHINE_CERTIFICATE}, {&tls->key_file, MACHINE_KEY}, {&tls->ca_file, MACHINE_AUTHORITY}};
+        } files[] = {{&tls->cert_file, MACHINE_CERTIFICATE},
+                     {&tls->key_file, MACHINE_KEY},
+                     {&tls->ca_file, MACHINE_AUTHORITY}};
 
         for (size_t i = 0; i < ARRAY_SIZE(files); i++)
                 if ((*files[i].target && **files[i].target) || access(files[i].file, R_OK) < 0)
@@ -41,7 +26,7 @@ static int take_machine(CliTls *tls) {
         return 0;
 }
 
-int cli_tls_open(CliTls *tls, Error *error) {
+int tls_files_open(TlsFiles *tls, Error *error) {
         int r = take_machine(tls);
         const TlsSettings settings = {
                 .cert_file = tls->cert_file,
@@ -53,7 +38,7 @@ int cli_tls_open(CliTls *tls, Error *error) {
         return r < 0 ? r : tls_context_new(&settings, &tls->context, error);
 }
 
-void cli_tls_deinit(CliTls *tls) {
+void tls_files_deinit(TlsFiles *tls) {
         tls->context = tls_context_free(tls->context);
         free(tls->cert_file);
         free(tls->key_file);
