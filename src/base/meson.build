@@ -19,6 +19,7 @@ base_sources = files(
   'rate.c',
   'str.c',
   'suggest.c',
+  'ui.c',
   'utf16.c',
   'wire.c',
   'words.c',
@@ -37,6 +38,6 @@ base_dep = declare_dependency(link_with: libbase, include_directories: source_ro
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
   'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
-  'random', 'str', 'suggest', 'wire', 'words',
+  'random', 'str', 'suggest', 'ui', 'wire', 'words',
 ]}]
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]

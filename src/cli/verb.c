@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/suggest.h"
+#include "cli/confirm.h"
 
 enum { VERBS_MAX = 64, OPTIONS_WITH_HELP_MAX = 128 };
 
@@ -49,6 +50,17 @@ void cli_complain(const char *program, const char *format, ...) {
         (void)vfprintf(stderr, format, args);
         va_end(args);
         (void)fputc('\n', stderr);
+}
+
+void cli_ui_write(const Ui *ui, UiKind kind, const char *text) {
+        if (kind == UI_PROBLEM)
+                cli_complain(ui->program, "%s", text);
+        else
+                (void)fputs(text, kind == UI_RESULT ? stdout : stderr);
+}
+
+Ui cli_ui(const char *program) {
+        return (Ui){.program = program, .write = cli_ui_write, .flush = cli_flush, .ask = cli_ask};
 }
 
 void verb_set_finder(VerbFinder *finder) {

@@ -6,11 +6,12 @@
 #include <stdio.h>
 
 #include "base/options.h"
+#include "base/ui.h"
 
 /* Exit codes that all verbs share; groups add their own. */
 enum {
         CLI_OK = 0,
-        CLI_FAILED = 1,
+        CLI_FAILED = UI_FAILED,
         CLI_USAGE = 2,
 };
 
@@ -64,3 +65,7 @@ int cli_end(int code);
 
 /* "program: text" on stderr. */
 void cli_complain(const char *program, const char *format, ...) _printf_(2, 3);
+
+/* The terminal, for code outside src/cli. Results go to standard output, and all else to standard error. */
+Ui cli_ui(const char *program);
+void cli_ui_write(const Ui *ui, UiKind kind, const char *text);
