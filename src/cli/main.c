@@ -8,7 +8,7 @@
 #include "cli/boot/boot.h"
 #include "cli/cluster/cluster.h"
 #include "cli/containers/containers.h"
-#include "cli/context/context.h"
+#include "cli/context/verbs.h"
 #include "cli/dashboard/dashboard.h"
 #include "cli/entrance/entrance.h"
 #include "cli/events/events.h"
@@ -169,5 +169,6 @@ static int run(int argc, char **argv) {
 
 int main(int argc, char **argv) {
         (void)signal(SIGPIPE, SIG_IGN);
+        context_ui = cli_ui(PROGRAM);
         return cli_end(run(argc, argv));
 }

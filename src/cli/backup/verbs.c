@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "cli/context/context.h"
+#include "cli/context/verbs.h"
 
 #define PROGRAM "faering"
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/confirm.h"
+#include "cli/context/verbs.h"
 #include "cli/fleet/fleet.h"
 #include "cluster/rules/keys.h"
 #include "cluster/system.h"

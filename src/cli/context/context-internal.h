@@ -45,6 +45,9 @@ int context_selected_name(char ret[static CONTEXT_NAME_MAX], Error *error);
 
 bool context_is_from_option(void);
 
+/* What has selected it, for a sentence: the option, the variable or the command. */
+const char *context_selector(void);
+
 /* ---- probe.c ---- */
 
 typedef struct Findings {

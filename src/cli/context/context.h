@@ -6,7 +6,7 @@
  */
 #include <jansson.h>
 
-#include "cli/verb.h"
+#include "base/ui.h"
 #include "cluster/system.h"
 #include "cluster/tls-files.h"
 
@@ -15,6 +15,9 @@
 enum { CONTEXT_NAME_MAX = 64 };
 
 typedef struct Context Context; /* see saved.h */
+
+/* Hears what a context does on the side, such as renewing its certificate. The program sets it before all else. */
+extern Ui context_ui;
 
 /* ---- which context counts (select.c) ---- */
 
@@ -30,13 +33,6 @@ int context_selected(Context **ret, Error *error);
 
 const char *context_name(const Context *context);
 bool context_is_read_only(const Context *context);
-
-/* For a command about this machine, such as "faering host". 0 if no context is selected, or if the arguments ask for
- * help. Otherwise it says what to do, and returns the exit code. */
-int context_refuse(const char *command, int argc, char *const *argv);
-
-/* Whether one of the arguments is --help or -h. */
-bool context_asks_for_help(int argc, char *const *argv);
 
 /* ---- reaching the cluster (reach.c) ---- */
 
@@ -72,9 +68,3 @@ int context_run(Context *context, const char *const *words, const char *except, 
 
 /* The same for a command that reads `input` and prints a JSON object, which the caller releases. */
 int context_ask(Context *context, const char *const *words, Slice input, json_t **ret, Error *error);
-
-/* ---- "faering context" (verbs.c) ---- */
-
-extern const Verb context_verbs[];
-
-int context_group_main(const char *program, int argc, char **argv);

@@ -2,7 +2,6 @@
 #include <errno.h>
 
 #include "cli/context/context-internal.h"
-#include "cli/verb.h"
 
 int context_fail_revoked(const Context *context, Error *error) {
         return error_set(error, -EKEYREVOKED,
@@ -76,8 +75,8 @@ static void follow_roster(Context *context) {
 
         if (!system || roster_read(system, STORE_HERE, READ_LOCAL, &roster, &error) < 0 ||
             (roster_count_members(&roster) > 0 && context_take_roster(context, &roster, &error) < 0))
-                cli_complain("faering", "cannot update the list of machines of the context \"%s\": %s", context->name,
-                             error.text);
+                ui_complain(&context_ui, "cannot update the list of machines of the context \"%s\": %s", context->name,
+                            error.text);
 }
 
 /* 0 also if no voter answers. `follows_workers`: the list is read even if the members are the same. */
@@ -93,7 +92,7 @@ static int reach(Context *context, ContextService service, bool follows_workers,
                 if (r == -EKEYREVOKED)
                         return r;
                 if (r < 0 && *context->voter)
-                        cli_complain("faering", "%s", error->text);
+                        ui_complain(&context_ui, "%s", error->text);
                 if (r == -EBUSY) /* "cluster renew" has to run there, to finish what has locked the context out */
                         string_list_swap(&context->alive, &findings.strangers);
                 if (r < 0) {

@@ -9,7 +9,6 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "cli/context/context-internal.h"
-#include "cli/verb.h"
 #include "os/file.h"
 #include "os/run-program.h"
 
@@ -26,7 +25,7 @@ static int start(const StringList *command, int input, int output, pid_t *ret, E
 
         if (r < 0)
                 return r;
-        cli_flush();
+        context_ui.flush();
         if (input >= 0)
                 r = -posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
         if (r == 0 && output >= 0)
@@ -189,7 +188,7 @@ int context_renew(Context *context, const StringList *addresses, Error *error) {
                         error, r,
                         "the certificate of the context \"%s\" has expired or was replaced, and cannot be renewed",
                         context->name);
-        cli_complain("faering", "renewed the certificate of the context \"%s\"", context->name);
+        ui_complain(&context_ui, "renewed the certificate of the context \"%s\"", context->name);
         return 0;
 }
 

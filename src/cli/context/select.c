@@ -2,7 +2,6 @@
 #include <errno.h>
 
 #include "cli/context/context-internal.h"
-#include "cli/verb.h"
 #include "os/file.h"
 
 #define OPTION "--context"
@@ -11,6 +10,7 @@
 /* A process has one command line, and so one selection. */
 static const char *option;
 static Context *selected;
+Ui context_ui;
 
 /* Whether the argument after `word` may begin the command line of another program. `group` is NULL for the first word. */
 static bool passes_command_on(const char *group, const char *word) {
@@ -109,37 +109,8 @@ int context_selected(Context **ret, Error *error) {
         return 0;
 }
 
-bool context_asks_for_help(int argc, char *const *argv) {
-        for (int i = 1; i < argc && !str_equals(argv[i], "--"); i++)
-                if (str_equals(argv[i], "--help") || str_equals(argv[i], "-h"))
-                        return true;
-        return false;
-}
-
-/* In "containers run -h NAME" and "exec m1 ls --help" the word asks for no help. */
-static bool only_asks_for_help(int argc, char *const *argv) {
-        return (argc <= 3 && context_asks_for_help(argc, argv)) || (argc >= 2 && str_equals(argv[1], "help"));
-}
-
-int context_refuse(const char *command, int argc, char *const *argv) {
-        char name[CONTEXT_NAME_MAX];
-        Error error = ERROR_NONE;
-
-        if (only_asks_for_help(argc, argv))
-                return CLI_OK;
-        if (context_selected_name(name, &error) < 0) {
-                cli_complain(command, "%s", error.text);
-                return CLI_FAILED;
-        }
-        if (str_equals(name, CONTEXT_DEFAULT))
-                return CLI_OK;
-        cli_complain(command,
-                     "this command is about the machine that it runs on, but %s selects the context \"%s\". Log in to "
-                     "the machine that you mean (\"faering fleet ssh MACHINE\"), or use " OPTION " " CONTEXT_DEFAULT
-                     " for this one",
-                     option         ? OPTION
-                     : given_name() ? VARIABLE
-                                    : "\"faering context use\"",
-                     name);
-        return CLI_FAILED;
+const char *context_selector(void) {
+        if (option)
+                return OPTION;
+        return given_name() ? VARIABLE : "\"faering context use\"";
 }

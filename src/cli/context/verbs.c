@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "cli/context/context-internal.h"
+#include "cli/context/verbs.h"
 #include "cli/group.h"
 #include "cli/table.h"
 #include "os/file.h"

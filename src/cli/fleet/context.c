@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "cli/context/saved.h"
+#include "cli/context/verbs.h"
 
 int fleet_follow_context(FleetGroup *group, const Verb *verb, int argc, char **argv) {
         const bool has_endpoint = group->endpoint_text || (group->ssh.tunnel && *group->ssh.tunnel);

@@ -9,7 +9,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/backup/target.h"
-#include "cli/context/context.h"
+#include "cli/context/verbs.h"
 #include "cli/files/files.h"
 #include "cli/fleet/copies.h"
 #include "cli/fleet/moment.h"

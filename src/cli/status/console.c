@@ -16,7 +16,7 @@
 #include "base/version.h"
 #include "boot/config/late.h"
 #include "boot/session.h"
-#include "cli/context/context.h"
+#include "cli/context/verbs.h"
 #include "cli/group.h"
 #include "cli/status/console-cluster.h"
 #include "cli/status/console-text.h"
