@@ -5,12 +5,14 @@ base_sources = files(
   'error.c',
   'heap.c',
   'histogram.c',
+  'human.c',
   'json-count.c',
   'json-write.c',
   'log.c',
   'machine-names.c',
   'map.c',
   'metrics-text.c',
+  'moment.c',
   'oom-score.c',
   'options.c',
   'pass-files.c',
@@ -37,7 +39,8 @@ libbase = static_library('base', base_sources, include_directories: source_root,
 base_dep = declare_dependency(link_with: libbase, include_directories: source_root)
 
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep], 'names': [
-  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
+  'array', 'buffer', 'crc32c', 'encode', 'error', 'heap', 'histogram', 'human', 'json-count', 'json-write', 'machine-names', 'map', 'options', 'pass-files', 'protobuf',
   'random', 'str', 'suggest', 'ui', 'wire', 'words',
 ]}]
 unit_tests += [{'folder': 'base', 'dependencies': [base_dep, jansson], 'names': ['json']}]
+fuzzers += [{'name': 'moment', 'dependencies': [base_dep]}]

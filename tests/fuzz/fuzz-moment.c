@@ -1,8 +1,8 @@
 /* A time as people write it: it is refused with a reason, or it is not in the future. */
 #include <assert.h>
 
+#include "base/moment.h"
 #include "base/str.h"
-#include "cli/fleet/moment.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

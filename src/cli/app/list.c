@@ -2,10 +2,10 @@
 #include <errno.h>
 
 #include "app/publish.h"
+#include "base/human.h"
 #include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/verbs.h"
-#include "cli/containers/human.h"
 #include "cli/fleet/names.h"
 
 int app_print_rows(const json_t *rows, bool as_json, const char *const *columns) {

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "base/app-labels.h"
+#include "base/human.h"
 #include "base/json.h"
 #include "cli/app/claims.h"
 #include "cli/app/engine.h"
 #include "cli/app/transfer.h"
 #include "cli/confirm.h"
-#include "cli/containers/human.h"
 #include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/volume-name.h"

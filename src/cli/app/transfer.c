@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "base/app-labels.h"
+#include "base/human.h"
 #include "base/json.h"
 #include "cli/app/engine.h"
-#include "cli/containers/human.h"
 #include "os/file.h"
 
 enum { EMPTY_ARCHIVE_BYTES = 1024, TELL_SEC = 5, TICK_MSEC = 1000, NAME_BYTES = APP_NAME_MAX + 64 };

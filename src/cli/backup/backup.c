@@ -9,11 +9,11 @@
 #include "cli/backup/record.h"
 #include "cli/backup/target.h"
 #include "cli/cluster/this-machine.h"
-#include "cli/context/saved.h"
 #include "cli/group.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
 #include "cluster/system.h"
+#include "context/saved.h"
 #include "fleet/files/seal.h"
 
 enum { REFUSAL_MAX = 4096, HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };

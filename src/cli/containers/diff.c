@@ -1,9 +1,9 @@
 /* diff, export, top, history: what a container has changed, its files, its processes; the steps of an image. */
 #include <unistd.h>
 
+#include "base/human.h"
 #include "base/json.h"
 #include "cli/containers/containers.h"
-#include "cli/containers/human.h"
 #include "cli/containers/show.h"
 
 /* A verb that takes one name, or with `more` further words. 0, or -1 with the exit code. */

@@ -2,10 +2,10 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/human.h"
 #include "base/json.h"
 #include "base/version.h"
 #include "cli/containers/containers.h"
-#include "cli/containers/human.h"
 #include "cli/containers/show.h"
 
 /* ---- images ---- */

@@ -4,8 +4,8 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/human.h"
 #include "base/json.h"
-#include "cli/containers/human.h"
 
 enum { READ_SIZE = 65536, QUEUE_MAX = 1 << 20, LINE_MAX_BYTES = 1 << 20 };
 enum { LOOK_MSEC = 100 }; /* how late the loop's timers may be while the file is silent */

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <time.h>
 
+#include "base/human.h"
 #include "base/json.h"
 #include "cli/containers/containers.h"
-#include "cli/containers/human.h"
 #include "cli/containers/ports.h"
 #include "cli/containers/show.h"
 #include "cli/containers/template.h"

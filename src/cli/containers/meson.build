@@ -13,7 +13,6 @@ cli_sources += files(
   'env-file.c',
   'events.c',
   'go-types.c',
-  'human.c',
   'images.c',
   'instance.c',
   'lines.c',

@@ -2,9 +2,9 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/human.h"
 #include "base/json.h"
 #include "cli/containers/containers.h"
-#include "cli/containers/human.h"
 #include "cli/containers/show.h"
 
 /* ---- prune ---- */

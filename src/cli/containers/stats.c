@@ -1,9 +1,9 @@
 /* stats: what containers use, measured between two looks. */
 #include <unistd.h>
 
+#include "base/human.h"
 #include "base/json.h"
 #include "cli/containers/containers.h"
-#include "cli/containers/human.h"
 #include "cli/containers/show.h"
 
 enum { PERIOD_MSEC = 1000, ID_SHOWN = 12 };

@@ -6,10 +6,10 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "cli/context/context-internal.h"
 #include "cli/context/verbs.h"
 #include "cli/group.h"
 #include "cli/table.h"
+#include "context/context-internal.h"
 #include "os/file.h"
 
 typedef struct ContextGroup {

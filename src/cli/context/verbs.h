@@ -1,7 +1,7 @@
 #pragma once
 /* "faering context", and what the other commands need to know about the selected one. */
-#include "cli/context/context.h"
 #include "cli/verb.h"
+#include "context/context.h"
 
 extern const Verb context_verbs[];
 

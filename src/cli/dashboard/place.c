@@ -5,8 +5,8 @@
 
 #include "base/encode.h"
 #include "base/json.h"
-#include "cli/context/context.h"
 #include "cli/machine/daemons.h"
+#include "context/context.h"
 
 static bool has_tunnel(const Place *place) {
         return place->group->ssh.tunnel && *place->group->ssh.tunnel;

@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "cli/context/context.h"
+#include "base/moment.h"
 #include "cli/events/line.h"
 #include "cli/fleet/fleet.h"
-#include "cli/fleet/moment.h"
+#include "context/context.h"
 
 #define NOT_GIVEN UINT64_MAX
 

@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "cli/context/saved.h"
 #include "cli/context/verbs.h"
+#include "context/saved.h"
 
 int fleet_follow_context(FleetGroup *group, const Verb *verb, int argc, char **argv) {
         const bool has_endpoint = group->endpoint_text || (group->ssh.tunnel && *group->ssh.tunnel);

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "base/json.h"
-#include "cli/fleet/moment.h"
+#include "base/moment.h"
 
 enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR, ID_TIME_LENGTH = sizeof("20261227T003800Z") - 1 };
 

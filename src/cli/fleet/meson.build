@@ -17,7 +17,6 @@ cli_sources += files(
   'live.c',
   'log-tail.c',
   'look.c',
-  'moment.c',
   'names.c',
   'orders.c',
   'programs.c',

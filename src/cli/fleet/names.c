@@ -2,7 +2,7 @@
 #include "cli/fleet/names.h"
 
 #include "base/json.h"
-#include "cli/context/saved.h"
+#include "context/saved.h"
 
 #define NAMES_TIMEOUT (2 * USEC_PER_SEC)
 

@@ -10,13 +10,13 @@
 #include <sys/file.h>
 
 #include "base/json.h"
-#include "cli/context/context.h"
 #include "cli/files/files.h"
 #include "cli/notify/outlet.h"
 #include "cli/notify/wake.h"
 #include "cli/status/facts.h"
 #include "cli/status/report.h"
 #include "cluster/rules/self.h"
+#include "context/context.h"
 #include "notify/sight.h"
 #include "os/file.h"
 

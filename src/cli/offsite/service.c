@@ -5,9 +5,9 @@
 
 #include "base/json.h"
 #include "cli/app/app.h"
-#include "cli/context/context.h"
 #include "cli/files/files.h"
 #include "cli/files/gather.h"
+#include "context/context.h"
 #include "unitfile/value.h"
 
 int service_from_fleet(int code, Error *error) {

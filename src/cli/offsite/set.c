@@ -9,12 +9,12 @@
 #include "cli/app/app.h"
 #include "cli/backup/backup.h"
 #include "cli/confirm.h"
-#include "cli/context/saved.h"
 #include "cli/files/files.h"
 #include "cli/fleet/copies.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
 #include "cluster/rules/self.h"
+#include "context/saved.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX = 50 * 366 * DAY };
 

@@ -5,7 +5,6 @@
 
 #include "base/json.h"
 #include "cli/backup/record.h"
-#include "cli/context/context.h"
 #include "cli/entrance/entrance.h"
 #include "cli/fleet/ask-machines.h"
 #include "cli/offsite/notes.h"
@@ -13,6 +12,7 @@
 #include "cluster/rules/commands.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/roster.h"
+#include "context/context.h"
 #include "notify/records.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)

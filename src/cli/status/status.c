@@ -5,10 +5,10 @@
 #include <sys/ioctl.h>
 
 #include "base/json.h"
-#include "cli/context/context.h"
 #include "cli/machine/daemons.h"
 #include "cli/status/facts.h"
 #include "cli/status/report.h"
+#include "context/context.h"
 
 enum { NO_CLUSTER_HERE = 1 };
 

@@ -1,9 +1,9 @@
 /* Which endpoints are asked: those given, or found by SRV records, and behind them the members' own. */
 #include <errno.h>
 
-#include "store/cluster/srv.h"
-#include "cli/context/context.h"
 #include "cli/store/store.h"
+#include "context/context.h"
+#include "store/cluster/srv.h"
 
 #define DEFAULT_ENDPOINTS "http://127.0.0.1:2379,http://127.0.0.1:4001"
 

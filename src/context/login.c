@@ -1,5 +1,5 @@
 /* Logins, and the command lines of ssh for them. */
-#include "cli/context/login.h"
+#include "context/login.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Which context a command uses: that of --context, of FAERING_CONTEXT, or of "faering context use". */
 #include <errno.h>
 
-#include "cli/context/context-internal.h"
+#include "context/context-internal.h"
 #include "os/file.h"
 
 #define OPTION "--context"

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "cli/context/context-internal.h"
+#include "context/context-internal.h"
 #include "net/client.h"
 
 #define CONNECT_TIMEOUT (4 * USEC_PER_SEC)

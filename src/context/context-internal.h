@@ -1,6 +1,6 @@
 #pragma once
 /* What the files of this folder share. */
-#include "cli/context/saved.h"
+#include "context/saved.h"
 
 /* ---- saved.c: the files (docs/formats/cluster-clients.md) ---- */
 

@@ -1,5 +1,5 @@
 /* Each take_*() moves the cursor past what it has read. After a failure the cursor is of no use. */
-#include "cli/fleet/moment.h"
+#include "base/moment.h"
 
 #include <errno.h>
 #include <strings.h>

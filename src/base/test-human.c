@@ -1,4 +1,4 @@
-#include "cli/containers/human.h"
+#include "base/human.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

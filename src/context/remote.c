@@ -8,7 +8,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "cli/context/context-internal.h"
+#include "context/context-internal.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cli/context/context-internal.h"
+#include "context/context-internal.h"
 
 enum { WORDS_MAX = 16 };
 

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "cli/context/context-internal.h"
+#include "context/context-internal.h"
 #include "os/file.h"
 
 #define CONTEXT_FILE "context.json"

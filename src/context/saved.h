@@ -1,8 +1,8 @@
 #pragma once
 /* What a context holds. context.h leaves it out, because the type Machine of a roster is not that of local machines. */
-#include "cli/context/context.h"
-#include "cli/context/login.h"
 #include "cluster/clients.h"
+#include "context/context.h"
+#include "context/login.h"
 
 struct Context {
         char name[CONTEXT_NAME_MAX];

@@ -1,7 +1,7 @@
 /* Brings a context to a voter that answers. On the way it renews the certificate, and follows the list of machines. */
 #include <errno.h>
 
-#include "cli/context/context-internal.h"
+#include "context/context-internal.h"
 
 int context_fail_revoked(const Context *context, Error *error) {
         return error_set(error, -EKEYREVOKED,
