@@ -13,8 +13,8 @@
 #include "cli/app/upload.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/log-tail.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/names.h"
 
 enum {
         TRIAL_STEADY_MSEC = 3000,

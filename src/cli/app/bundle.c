@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "cli/app/project.h"
 #include "cli/app/upload.h"
-#include "cli/files/gather.h"
+#include "fleetclient/gather.h"
 
 /*
  * Owners and modes differ from one checkout to the next, and must not restart a service. What every user may read

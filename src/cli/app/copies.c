@@ -4,10 +4,10 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "cli/app/app.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/application-keys.h"
+#include "fleetclient/names.h"
 
 enum { FIRST_COPY_SEC = 15, LOOK_MSEC = 1250 };
 

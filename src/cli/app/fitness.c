@@ -4,9 +4,9 @@
 #include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
-#include "cli/fleet/ask-machines.h"
-#include "cli/fleet/memory-limits.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/machines.h"
+#include "fleetclient/memory-limits.h"
+#include "fleetclient/names.h"
 
 /* The answers of /faering/v1/usage, by the machine's ID. */
 static json_t *ask_machines(App *app) {

@@ -3,7 +3,7 @@
 #include "app/publish.h"
 #include "base/json.h"
 #include "cli/app/app.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 typedef struct Forecast {
         App *app;

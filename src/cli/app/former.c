@@ -8,7 +8,7 @@
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "cli/app/engine.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 #define DOCKER_FILES "/var/lib/docker"
 

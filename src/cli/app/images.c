@@ -10,7 +10,7 @@
 
 #include "base/json.h"
 #include "cli/app/engine.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 #include "os/file.h"
 
 enum { TAG_DIGITS = 16 };

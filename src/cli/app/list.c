@@ -6,7 +6,7 @@
 #include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/app/verbs.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 int app_print_rows(const json_t *rows, bool as_json, const char *const *columns) {
         _cleanup_table_ Table table = {0};

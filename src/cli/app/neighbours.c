@@ -7,7 +7,7 @@
 #include "base/app-labels.h"
 #include "base/json.h"
 #include "cli/app/engine.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 static int note(json_t *networks, const char *network, const char *kind, const char *name) {
         if (json_object_get(networks, network))

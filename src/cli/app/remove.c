@@ -4,8 +4,8 @@
 #include "cli/app/event.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/names.h"
 
 static bool is_used(const json_t *version, const char *volume) {
         const json_t *record;

@@ -13,9 +13,9 @@
 #include "cli/app/engine.h"
 #include "cli/app/transfer.h"
 #include "cli/confirm.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/volume-name.h"
+#include "fleetclient/names.h"
 
 void takeover_deinit(Takeover *takeover) {
         free(takeover->from);

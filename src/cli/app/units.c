@@ -6,7 +6,7 @@
 #include "app/placement.h"
 #include "base/json.h"
 #include "cli/app/app.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 enum { WAIT_SEC = 10, SHORT_WAIT_MSEC = 50 };
 

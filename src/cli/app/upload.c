@@ -14,7 +14,7 @@
 #include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 /* So many bytes are told apart by their content. For the rest, size and time must do. */
 #define CONTENT_MAX ((uint64_t)256 << 20)

@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "cli/files/gather.h"
+#include "fleetclient/gather.h"
 
 /* PATH goes under its last part, and TARGET=PATH under TARGET. */
 static int gather_argument(FilesGathered *gathered, const char *argument, Error *error) {

@@ -1,6 +1,5 @@
 cli_sources += files(
   'files-request.c',
   'files.c',
-  'gather.c',
   'registry.c',
 )

@@ -2,12 +2,12 @@
 #include "cli/fleet/drain-data.h"
 
 #include "base/json.h"
-#include "cli/fleet/copies.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
 #include "cluster/rules/roster.h"
 #include "context/context.h"
+#include "fleetclient/copies.h"
+#include "fleetclient/names.h"
 
 #define USAGE_TIMEOUT (3 * USEC_PER_SEC)
 

@@ -2,8 +2,8 @@
 #include "cli/fleet/dry-run.h"
 
 #include "base/json.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/names.h"
 
 void dry_run_say(DryRun *run, const char *format, ...) {
         _cleanup_free_ char *named = NULL;

@@ -6,8 +6,8 @@
 #include "base/json.h"
 #include "base/version.h"
 #include "cli/fleet/context.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/ssh.h"
+#include "fleetclient/names.h"
 
 const Verb fleet_verbs[] = {
         {"list-machines", "", "list the machines of the cluster", fleet_verb_list_machines,

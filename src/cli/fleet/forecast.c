@@ -2,8 +2,8 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/names.h"
 
 static void add_machine(Table *table, const char *id) {
         (void)table_add(table, *id ? fleet_machine_label(id).text : "-");

@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "cli/fleet/context.h"
 #include "cli/fleet/journal.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 enum {
         WAIT_SEC = 20,

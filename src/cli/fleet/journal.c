@@ -6,7 +6,7 @@
 #include "base/array.h"
 #include "base/json.h"
 #include "cli/fleet/journal.h"
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 enum {
         LINES_DEFAULT = 10,

@@ -6,9 +6,9 @@
 
 #include "base/json.h"
 #include "cli/fleet/live.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/unit.h"
+#include "fleetclient/names.h"
 
 typedef struct ListOptions {
         bool full, no_legend;

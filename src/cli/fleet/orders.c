@@ -5,8 +5,8 @@
 #include "base/json.h"
 #include "cli/fleet/drain-data.h"
 #include "cli/fleet/dry-run.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/names.h"
 
 enum { LOOK_MSEC = 100 };
 

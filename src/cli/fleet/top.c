@@ -5,8 +5,8 @@
 
 #include "base/json.h"
 #include "cli/fleet/live.h"
-#include "cli/fleet/names.h"
 #include "fleet/unit/resources.h"
+#include "fleetclient/names.h"
 
 enum {
         INTERVAL_SEC = 2,

@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "cli/fleet/copies.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/copies.h"
+#include "fleetclient/names.h"
 
 #define TRANSFERS "/faering/v1/transfers"
 #define CLEAR_LINE "\r\033[K"

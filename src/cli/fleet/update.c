@@ -6,9 +6,9 @@
 #include "base/array.h"
 #include "base/json-write.h"
 #include "base/json.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/update.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/names.h"
 
 enum { EXIT_INTERRUPTED = 3, TIMEOUT_SEC = 60, AT_ONCE_MAX = 1000 };
 

@@ -6,9 +6,9 @@
 #include "base/json.h"
 #include "cli/confirm.h"
 #include "cli/fleet/look.h"
-#include "cli/fleet/names.h"
 #include "fleet/unit/application-keys.h"
 #include "fleet/unit/run-mounts.h"
+#include "fleetclient/names.h"
 
 enum {
         STATUS_TOO_EARLY = 425,

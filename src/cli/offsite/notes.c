@@ -6,9 +6,9 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/fleet/copies.h"
 #include "cli/offsite/settings.h"
 #include "cluster/rules/keys.h"
+#include "fleetclient/copies.h"
 
 enum { RETRY_SEC = 600, GRACE_SEC = 900 };
 

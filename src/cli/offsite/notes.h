@@ -10,8 +10,8 @@
  */
 #include <jansson.h>
 
-#include "cli/fleet/copies.h"
 #include "cluster/rules/system.h"
+#include "fleetclient/copies.h"
 
 #define OFFSITE_KEYS "/_faering/offsite"
 #define OFFSITE_SETTINGS_KEY OFFSITE_KEYS "/settings"

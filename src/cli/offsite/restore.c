@@ -12,12 +12,12 @@
 #include "cli/backup/target.h"
 #include "cli/context/verbs.h"
 #include "cli/files/files.h"
-#include "cli/fleet/copies.h"
 #include "cli/fleet/volumes.h"
 #include "cli/group.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"
+#include "fleetclient/copies.h"
 #include "os/file.h"
 
 /* fleet passes over this name, and a rename within one directory cannot cross file systems. */

@@ -7,10 +7,10 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/backup/backup.h"
-#include "cli/fleet/copies.h"
 #include "cli/fleet/volumes.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/snapshots.h"
+#include "fleetclient/copies.h"
 #include "os/file.h"
 
 #define WORK OFFSITE_DIRECTORY "/work"

@@ -6,8 +6,8 @@
 #include "base/json.h"
 #include "cli/app/app.h"
 #include "cli/files/files.h"
-#include "cli/files/gather.h"
 #include "context/context.h"
+#include "fleetclient/gather.h"
 #include "unitfile/value.h"
 
 int service_from_fleet(int code, Error *error) {

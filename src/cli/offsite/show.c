@@ -6,10 +6,10 @@
 #include "base/text.h"
 #include "cli/confirm.h"
 #include "cli/files/files.h"
-#include "cli/fleet/copies.h"
 #include "cli/group.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
+#include "fleetclient/copies.h"
 
 enum { SILENCE_SEC = 90, LOOK_MSEC = 250 };
 

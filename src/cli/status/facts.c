@@ -6,13 +6,13 @@
 #include "base/json.h"
 #include "cli/backup/record.h"
 #include "cli/entrance/entrance.h"
-#include "cli/fleet/ask-machines.h"
 #include "cli/offsite/notes.h"
 #include "cli/status/report.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/roster.h"
 #include "context/context.h"
+#include "fleetclient/machines.h"
 #include "notify/records.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)

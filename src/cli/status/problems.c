@@ -4,11 +4,11 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/backup/record.h"
-#include "cli/fleet/memory-limits.h"
 #include "cli/offsite/notes.h"
 #include "cli/status/amounts.h"
 #include "cli/status/judge.h"
 #include "cli/status/report.h"
+#include "fleetclient/memory-limits.h"
 #include "notify/records.h"
 
 void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next) {

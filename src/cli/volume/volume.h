@@ -1,10 +1,10 @@
 #pragma once
 /* `faering volume`: the data that Volume= ties units to. It talks to fleet, and has that group's options. */
 #include "cli/confirm.h"
-#include "cli/fleet/copies.h"
-#include "cli/fleet/names.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/copies.h"
+#include "fleetclient/names.h"
 
 extern const Verb volume_verbs[];
 

@@ -8,9 +8,9 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "cli/files/gather.h"
 #include "fleet/files/bundle.h"
 #include "fleet/files/unpack.h"
+#include "fleetclient/gather.h"
 #include "os/file.h"
 
 static char top[] = "/tmp/test-gather-XXXXXX";

@@ -1,5 +1,5 @@
 /* The machines are asked at once, so that those which are off cost one time limit together. */
-#include "cli/fleet/ask-machines.h"
+#include "fleetclient/machines.h"
 
 #include "base/json.h"
 

@@ -1,5 +1,5 @@
 /* Walks a folder and makes the entries of a bundle of it; see gather.h. */
-#include "cli/files/gather.h"
+#include "fleetclient/gather.h"
 
 #include <errno.h>
 #include <fts.h>

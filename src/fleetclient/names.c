@@ -1,5 +1,5 @@
 /* The names come from the cluster's list of machines, which also has those that are off, and then from fleet. */
-#include "cli/fleet/names.h"
+#include "fleetclient/names.h"
 
 #include "base/json.h"
 #include "context/saved.h"

@@ -1,5 +1,5 @@
 /* Times as people write them, and the copy that each of them means. */
-#include "cli/fleet/copies.h"
+#include "fleetclient/copies.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Pure, but for the time zone. */
-#include "cli/fleet/copies.h"
+#include "fleetclient/copies.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,0 +1,14 @@
+fleetclient_sources = files(
+  'batch.c',
+  'copies.c',
+  'entrance.c',
+  'errors.c',
+  'gather.c',
+  'machines.c',
+  'names.c',
+)
+fleetclient_dependencies = [context_dep, fleet_unit_dep, fleet_files_dep]
+libfleetclient = static_library('fleetclient', fleetclient_sources, include_directories: source_root, dependencies: fleetclient_dependencies)
+fleetclient_dep = declare_dependency(link_with: libfleetclient, dependencies: fleetclient_dependencies)
+
+unit_tests += [{'folder': 'fleetclient', 'dependencies': [fleetclient_dep], 'names': ['copies', 'gather']}]
