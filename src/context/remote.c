@@ -14,7 +14,7 @@
 
 #define OUTPUT_MAX ((size_t)16 << 20)
 
-enum { EXIT_NO_PROGRAM = 127, EXIT_SSH_FAILED = 255, READ_PIECE = 4096 };
+enum { EXIT_USAGE = 2, EXIT_NO_PROGRAM = 127, EXIT_SSH_FAILED = 255, READ_PIECE = 4096 };
 
 /* ---- one ssh ---- */
 
@@ -99,7 +99,7 @@ int login_ask(const Login *login, const char *const *words, Slice input, json_t 
 
         if (code < 0)
                 return code;
-        if (code == CLI_USAGE)
+        if (code == EXIT_USAGE)
                 return error_set(error, -ENOTSUP, "%s runs a version of Faering without contexts: upgrade it",
                                  where.text);
         if (code == EXIT_NO_PROGRAM)
