@@ -1,6 +1,6 @@
 /* Changes of many units, several of them under way at a time: each waits for the store, which takes them together.
  * Requests queue behind each other in the daemon, so the time limit counts from its last answer, not from each request's start. */
-#include "cli/fleet/fleet.h"
+#include "fleetclient/batch.h"
 
 enum { BATCH_UNDER_WAY_MAX = FLEET_CONNECTIONS };
 
@@ -12,21 +12,22 @@ typedef struct BatchItem {
 } BatchItem;
 
 struct FleetBatch {
-        FleetGroup *group;
+        FleetClient *client;
         const char *what;
         const char *method;
         BatchItem *items;
         size_t length;
         size_t next, under_way;
         uv_timer_t silence;
-        int code; /* of the first that failed: no more are sent then */
+        int r; /* of the first that failed: no more are sent then */
+        Error *error;
 };
 
-FleetBatch *fleet_batch_new(FleetGroup *group, const char *what, const char *method) {
+FleetBatch *fleet_batch_new(FleetClient *client, const char *what, const char *method) {
         FleetBatch *batch = calloc(1, sizeof(*batch));
 
         if (batch)
-                *batch = (FleetBatch){.group = group, .what = what, .method = method};
+                *batch = (FleetBatch){.client = client, .what = what, .method = method};
         return batch;
 }
 
@@ -47,29 +48,23 @@ int fleet_batch_add(FleetBatch *batch, const char *name, const char *body) {
         BatchItem *item;
 
         if (!items)
-                return CLI_FAILED;
+                return -ENOMEM;
         batch->items = items;
         item = &items[batch->length++];
         *item = (BatchItem){
                 .target = fleet_unit_target("/fleet/v1/units", name), .body = body ? strdup(body) : NULL, .batch = batch};
-        return item->target && (item->body || !body) ? 0 : CLI_FAILED;
-}
-
-static void batch_fail(FleetBatch *batch, int code) {
-        if (batch->code == 0)
-                batch->code = code;
+        return item->target && (item->body || !body) ? 0 : -ENOMEM;
 }
 
 static void on_silence(uv_timer_t *timer) {
         FleetBatch *batch = container_of(timer, FleetBatch, silence);
 
-        if (batch->code == 0)
-                fleet_complain(batch->group,
+        if (batch->r == 0)
+                batch->r = error_set(batch->error, FLEET_UNREACHABLE,
                                "%s: faering-fleet has not answered for %g s. %zu of %zu changes are confirmed, and the others "
                                "may or may not be made. Repeat the command; --request-timeout sets the time limit",
-                               batch->what, (double)batch->group->request_timeout / USEC_PER_SEC,
+                               batch->what, (double)batch->client->request_timeout / USEC_PER_SEC,
                                batch->next - batch->under_way, batch->length);
-        batch_fail(batch, CLI_FAILED);
         for (size_t i = 0; i < batch->next; i++)
                 if (batch->items[i].call)
                         http_call_cancel(take_ptr(batch->items[i].call));
@@ -77,10 +72,10 @@ static void on_silence(uv_timer_t *timer) {
 }
 
 static void batch_restart_silence(FleetBatch *batch) {
-        if (batch->group->request_timeout == 0) /* no limit */
+        if (batch->client->request_timeout == 0) /* no limit */
                 return;
-        uv_update_time(&batch->group->loop);
-        (void)uv_timer_start(&batch->silence, on_silence, batch->group->request_timeout / USEC_PER_MSEC, 0);
+        uv_update_time(&batch->client->loop);
+        (void)uv_timer_start(&batch->silence, on_silence, batch->client->request_timeout / USEC_PER_MSEC, 0);
 }
 
 static void on_done(HttpCall *call, int r, const Error *error) {
@@ -91,19 +86,19 @@ static void on_done(HttpCall *call, int r, const Error *error) {
         item->call = NULL;
         batch->under_way--;
         batch_restart_silence(batch);
+        if (batch->r < 0)
+                return;
         if (r < 0) {
-                if (batch->code == 0)
-                        fleet_complain_unanswered(batch->group, r, error);
-                batch_fail(batch, CLI_FAILED);
+                batch->r = fleet_error_unanswered(batch->client, r, error, batch->error);
                 return;
         }
         answer.status = http_call_status(call);
         answer.body = slice_dup(http_call_body(call));
         answer.json = answer.body ? json_loads(answer.body, 0, NULL) : NULL;
-        if (batch->code == 0 && fleet_answer_is_foreign(&answer))
-                batch_fail(batch, fleet_complain_foreign(batch->group, &answer));
-        else if (batch->code == 0 && answer.status >= 400 && answer.status != 404)
-                batch_fail(batch, fleet_complain_answer(batch->group, batch->what, &answer));
+        if (fleet_answer_is_foreign(&answer))
+                batch->r = fleet_error_foreign(batch->client, &answer, batch->error);
+        else if (answer.status >= 400 && answer.status != 404)
+                batch->r = fleet_error_refused(batch->client, batch->what, &answer, batch->error);
 }
 
 static const HttpCallOps batch_ops = {.done = on_done};
@@ -111,29 +106,30 @@ static const HttpCallOps batch_ops = {.done = on_done};
 static void batch_send(FleetBatch *batch) {
         BatchItem *item = &batch->items[batch->next++];
         const HttpCallSpec spec = {
-                .url = &batch->group->endpoint,
+                .url = &batch->client->endpoint,
                 .method = batch->method,
                 .target = item->target,
                 .headers = item->body ? "Content-Type: application/json\r\n" : NULL,
                 .body = item->body ? slice_from(item->body) : (Slice){NULL, 0},
         };
 
-        if (http_client_call(batch->group->http, &spec, &batch_ops, item, &item->call) >= 0)
+        if (http_client_call(batch->client->http, &spec, &batch_ops, item, &item->call) >= 0)
                 batch->under_way++;
         else
-                batch_fail(batch, CLI_FAILED);
+                batch->r = -ENOMEM;
 }
 
-int fleet_batch_run(FleetBatch *batch) {
-        (void)uv_timer_init(&batch->group->loop, &batch->silence);
+int fleet_batch_run(FleetBatch *batch, Error *error) {
+        batch->error = error;
+        (void)uv_timer_init(&batch->client->loop, &batch->silence);
         batch_restart_silence(batch);
-        while (batch->under_way > 0 || (batch->code == 0 && batch->next < batch->length)) {
-                while (batch->code == 0 && batch->next < batch->length && batch->under_way < BATCH_UNDER_WAY_MAX)
+        while (batch->under_way > 0 || (batch->r == 0 && batch->next < batch->length)) {
+                while (batch->r == 0 && batch->next < batch->length && batch->under_way < BATCH_UNDER_WAY_MAX)
                         batch_send(batch);
                 if (batch->under_way > 0)
-                        (void)uv_run(&batch->group->loop, UV_RUN_ONCE);
+                        (void)uv_run(&batch->client->loop, UV_RUN_ONCE);
         }
         uv_close((uv_handle_t *)&batch->silence, NULL);
-        (void)uv_run(&batch->group->loop, UV_RUN_NOWAIT); /* lets go of the timer */
-        return batch->code;
+        (void)uv_run(&batch->client->loop, UV_RUN_NOWAIT); /* lets go of the timer */
+        return batch->r;
 }

@@ -1,15 +1,15 @@
 /* Reads the entrance's state from fleet, and puts a certificate's state into words. */
+#include "fleetclient/entrance.h"
+
 #include <time.h>
 
 #include "base/json.h"
-#include "cli/entrance/entrance.h"
 
-json_t *entrance_read(FleetGroup *group) {
+json_t *entrance_read(FleetClient *client) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        const HttpCallSpec spec = {
-                .url = &group->endpoint, .target = ENTRANCE_RESOURCE, .head_timeout = group->request_timeout};
 
-        if (!group->http || json_call(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
+        if (fleet_client_get(client, ENTRANCE_RESOURCE, NULL, client->request_timeout, &answer, NULL) < 0 ||
+            answer.status != 200)
                 return NULL;
         return json_incref(answer.json);
 }

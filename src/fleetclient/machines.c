@@ -21,7 +21,7 @@ static void on_answer(HttpCall *call, int r, const Error *error) {
                 (void)json_object_set_new(asked->answers, asked->id, json_loadb(body.data ?: "", body.length, 0, NULL));
 }
 
-json_t *fleet_ask_machines(FleetGroup *group, const char *resource, const json_t *machines) {
+json_t *fleet_ask_machines(FleetClient *client, const char *resource, const json_t *machines) {
         static const HttpCallOps ops = {.done = on_answer};
         _cleanup_free_ MachineCall *calls = calloc(json_array_size(machines) + 1, sizeof(*calls));
         json_t *answers = json_object();
@@ -31,7 +31,7 @@ json_t *fleet_ask_machines(FleetGroup *group, const char *resource, const json_t
         json_array_foreach (machines, i, machine) {
                 _cleanup_buffer_ Buffer target = BUFFER_INIT;
                 HttpCallSpec spec = {
-                        .url = &group->endpoint, .head_timeout = ANSWER_TIMEOUT, .idle_timeout = ANSWER_TIMEOUT};
+                        .url = &client->endpoint, .head_timeout = ANSWER_TIMEOUT, .idle_timeout = ANSWER_TIMEOUT};
                 HttpCall *call;
 
                 (void)buffer_printf(&target, "/faering/v1/%s%cmachine=", resource, strchr(resource, '?') ? '&' : '?');
@@ -40,9 +40,9 @@ json_t *fleet_ask_machines(FleetGroup *group, const char *resource, const json_t
                 if (!calls || !spec.target || !json_flag(machine, "present"))
                         continue;
                 calls[i] = (MachineCall){json_text(machine, "id"), answers, &pending};
-                pending += http_client_call(group->http, &spec, &ops, &calls[i], &call) >= 0;
+                pending += http_client_call(client->http, &spec, &ops, &calls[i], &call) >= 0;
         }
         while (pending > 0)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&client->loop, UV_RUN_ONCE);
         return answers;
 }

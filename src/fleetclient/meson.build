@@ -1,11 +1,15 @@
 fleetclient_sources = files(
   'batch.c',
+  'client.c',
   'copies.c',
   'entrance.c',
   'errors.c',
   'gather.c',
   'machines.c',
   'names.c',
+  'secrets.c',
+  'units.c',
+  'volumes.c',
 )
 fleetclient_dependencies = [context_dep, fleet_unit_dep, fleet_files_dep]
 libfleetclient = static_library('fleetclient', fleetclient_sources, include_directories: source_root, dependencies: fleetclient_dependencies)

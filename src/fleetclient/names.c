@@ -41,20 +41,17 @@ static void add_from_roster(void) {
 }
 
 /* A failure is not told: the command goes on with IDs, as it does with a daemon that does not know the route. */
-void fleet_names_load(FleetGroup *group, const json_t *machines) {
-        const HttpCallSpec spec = {
-                .url = &group->endpoint, .target = "/faering/v1/names", .head_timeout = NAMES_TIMEOUT};
+void fleet_names_load(FleetClient *client, const json_t *machines) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        Error error = ERROR_NONE;
         const char *id;
         json_t *name;
 
-        if (group->old || (is_loaded && !has_new_machine(machines)))
+        if (client->is_fleetctl || (is_loaded && !has_new_machine(machines)))
                 return;
         fleet_names_forget();
         is_loaded = true;
         add_from_roster();
-        (void)json_call(&group->loop, group->http, &spec, &answer, &error);
+        (void)fleet_client_get(client, "/faering/v1/names", NULL, NAMES_TIMEOUT, &answer, NULL);
         json_object_foreach (json_object_get(answer.json, "names"), id, name)
                 (void)machine_names_add(&names, id, json_as_text(name));
 }

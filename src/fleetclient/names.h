@@ -4,11 +4,11 @@
  * belong to the process. fleetctl never asks, so it goes on printing IDs.
  */
 #include "base/machine-names.h"
-#include "cli/fleet/fleet.h"
+#include "fleetclient/client.h"
 #include "fleetclient/copies.h"
 
 /* Asks unless that was done. `machines` may be NULL; if this list of the API has a machine that is new, it asks again. */
-void fleet_names_load(FleetGroup *group, const json_t *machines);
+void fleet_names_load(FleetClient *client, const json_t *machines);
 void fleet_names_forget(void);
 
 const MachineNames *fleet_names(void);

@@ -52,7 +52,9 @@ static int remove_version(App *app, long long number, const json_t *needed) {
                 json_answer_deinit(&answer);
                 if (code == 0 && target &&
                     !json_object_get(needed, json_text(record, "bundle"))) /* 409: some unit still has it */
-                        code = fleet_request_any(app->group, "DELETE", target, NULL, &answer);
+                        code = fleet_send(app->group,
+                                          &(FleetRequest){.method = "DELETE", .target = target, .takes_refusals = true},
+                                          &answer);
         }
         if (code != 0)
                 return code;

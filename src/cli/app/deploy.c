@@ -109,7 +109,7 @@ static int seal(Deploy *deploy, const char *service, json_t *files, bool look) {
         if (answer.status != 404)
                 return finish_service(deploy, service, json_text(answer.json, "version"));
         if (!look)
-                return fleet_complain_answer(app->group, NULL, &answer);
+                return fleet_complain_answer(app->group, &answer);
         return json_object_set(deploy->bundles, service, files) < 0 ? app_out_of_memory(app)
                                                                     : finish_service(deploy, service, "new");
 }

@@ -61,7 +61,7 @@ static void on_refused(HttpCall *call, int r, const Error *error) {
 static void on_connection(uv_stream_t *listener, int status) {
         static const HttpCallOps ops = {.upgraded = on_upgraded, .done = on_refused};
         Gateway *gateway = listener->data;
-        const HttpCallSpec spec = {.url = &gateway->fleet->endpoint,
+        const HttpCallSpec spec = {.url = &gateway->fleet->client.endpoint,
                                    .method = "POST",
                                    .target = gateway->target,
                                    .headers = "Connection: Upgrade\r\nUpgrade: tcp\r\n",
@@ -106,7 +106,7 @@ static int gateway_start(Gateway *gateway, const char *machine, Error *error) {
 
         if (r < 0)
                 return error_set_errno(error, r, "cannot make a socket in /tmp");
-        gateway->http = http_client_new(&group->loop, http_client_config(gateway->fleet->http));
+        gateway->http = http_client_new(&group->loop, http_client_config(gateway->fleet->client.http));
         gateway->target = str_printf("/faering/v1/engine%s%s", machine ? "?machine=" : "", machine ?: "");
         group->endpoint_text = str_printf("unix:///proc/self/fd/%d", gateway->socket);
         if (!gateway->http || !gateway->target || !group->endpoint_text)

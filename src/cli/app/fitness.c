@@ -16,7 +16,7 @@ static json_t *ask_machines(App *app) {
         (void)app_list_machines(app->group, &ids); /* it has said why */
         for (size_t i = 0; i < ids.length; i++)
                 (void)json_array_append_new(machines, json_pack("{s:s, s:b}", "id", ids.items[i], "present", true));
-        return fleet_ask_machines(app->group, "usage?units=false", machines);
+        return fleet_ask_machines(&app->group->client, "usage?units=false", machines);
 }
 
 static bool is_planned_on(App *app, const char *service, const char *machine) {

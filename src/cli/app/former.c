@@ -204,7 +204,7 @@ int former_find(App *app, const char *directory, json_t *sites) {
         _cleanup_string_list_ StringList machines = {0}, servers = {0};
         json_auto_t *known = json_array();
         int code = app_list_machines(app->group, &machines) ?: app_list_image_servers(app->group, &servers);
-        const char *here = code == 0 && app->group->endpoint.scheme == URL_UNIX && !app->group->tunnel_folder
+        const char *here = code == 0 && app->group->client.endpoint.scheme == URL_UNIX && !app->group->tunnel_folder
                                    ? servers.items[0]
                                    : "";
 

@@ -40,7 +40,7 @@ static char *own_target(const App *app) {
 
 static void keep(const App *app, int pipe) {
         static const int ignored[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
-        HttpCallSpec spec = {.url = &app->group->endpoint,
+        HttpCallSpec spec = {.url = &app->group->client.endpoint,
                              .target = own_target(app),
                              .body = slice_from(app->lock.holder),
                              .head_timeout = ANSWER_SEC * USEC_PER_SEC};
@@ -52,8 +52,9 @@ static void keep(const App *app, int pipe) {
                 (void)signal(ignored[i], SIG_IGN);
         for (int fd = 0; fd <= STDERR_FILENO; fd++) /* whoever reads the command's output must see its end */
                 (void)dup2(open("/dev/null", O_RDWR | O_CLOEXEC), fd);
-        http = spec.target && uv_loop_init(&loop) == 0 ? http_client_new(&loop, http_client_config(app->group->http))
-                                                       : NULL;
+        http = spec.target && uv_loop_init(&loop) == 0
+                       ? http_client_new(&loop, http_client_config(app->group->client.http))
+                       : NULL;
         while (http && !ends) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error;
@@ -104,7 +105,10 @@ int app_lock(App *app) {
                 return app_out_of_memory(app);
         for (bool is_first = true;; is_first = false) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
-                int code = fleet_request_any(app->group, "PUT", target, holder, &answer);
+                int code = fleet_send(
+                        app->group,
+                        &(FleetRequest){.method = "PUT", .target = target, .body = holder, .takes_refusals = true},
+                        &answer);
 
                 if (code != 0)
                         return code;
@@ -115,7 +119,7 @@ int app_lock(App *app) {
                                        "this machine's faering-fleet knows no applications; it needs a later release");
                         return CLI_FAILED;
                 }
-                code = answer.status != 409 ? fleet_complain_answer(app->group, NULL, &answer)
+                code = answer.status != 409 ? fleet_complain_answer(app->group, &answer)
                        : is_first           ? tell_holder(app)
                                             : 0;
                 if (code != 0)
@@ -153,7 +157,12 @@ int app_check_lock(App *app) {
         if (app->lock.checked > 0 && now - app->lock.checked < RENEW_MSEC * USEC_PER_MSEC)
                 return 0;
         target = own_target(app);
-        code = target ? fleet_request_any(app->group, "PUT", target, app->lock.holder, &answer)
+        code = target ? fleet_send(app->group,
+                                   &(FleetRequest){.method = "PUT",
+                                                   .target = target,
+                                                   .body = app->lock.holder,
+                                                   .takes_refusals = true},
+                                   &answer)
                       : app_out_of_memory(app);
         if (code == 0 && answer.status == 200)
                 app->lock.checked = now;
@@ -163,6 +172,6 @@ int app_check_lock(App *app) {
                         "the lock of %s ran out while this command was asleep or cut off. Run it again to continue",
                         app->name);
         else if (code == 0)
-                (void)fleet_complain_answer(app->group, NULL, &answer);
+                (void)fleet_complain_answer(app->group, &answer);
         return code == 0 && answer.status == 200 ? 0 : CLI_FAILED;
 }

@@ -128,7 +128,7 @@ json_t *app_list_published(const App *app, const json_t *version) {
         const char *name;
 
         (void)app_publish_list(version, names);
-        entrance = json_object_size(names) > 0 ? entrance_read(app->group) : NULL;
+        entrance = json_object_size(names) > 0 ? entrance_read(&app->group->client) : NULL;
         json_object_foreach (names, name, service) {
                 _cleanup_free_ char *host = slice_dup((Slice){name, strcspn(name, "/")});
                 const json_t *certificate = host ? entrance_certificate(entrance, host) : NULL;

@@ -226,7 +226,10 @@ int app_set_scale(App *app, const json_t *version, const char *argument) {
 int app_read_bundle(App *app, const char *bundle, json_t **ret) {
         _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = target ? fleet_request_any(app->group, "GET", target, NULL, &answer) : app_out_of_memory(app);
+        int code =
+                target ? fleet_send(app->group,
+                                    &(FleetRequest){.method = "GET", .target = target, .takes_refusals = true}, &answer)
+                       : app_out_of_memory(app);
 
         *ret = code == 0 && answer.status == 200 ? json_incref(json_object_get(answer.json, "files")) : NULL;
         return code;

@@ -20,13 +20,18 @@ static void options_deinit(NetworkOptions *options) {
 /* `change` NULL only reads. Returns the exit code. */
 static int ask(FleetGroup *group, const json_t *change, JsonAnswer *answer) {
         _cleanup_free_ char *body = change ? json_dumps(change, JSON_COMPACT) : NULL;
-        const int code = fleet_request_any(group, change ? "PUT" : "GET", "/faering/v1/network", body, answer);
+        const int code = fleet_send(group,
+                                    &(FleetRequest){.method = change ? "PUT" : "GET",
+                                                    .target = "/faering/v1/network",
+                                                    .body = body,
+                                                    .takes_refusals = true},
+                                    answer);
 
         if (code != 0 || answer->status < 400)
                 return code;
         fleet_complain(group, "%s",
                        answer->status == 404 ? "this machine's fleet has no cluster network: upgrade it"
-                                             : json_text(json_object_get(answer->json, "error"), "message"));
+                                             : fleet_answer_message(answer));
         return CLI_FAILED;
 }
 

@@ -2,6 +2,8 @@
 #include "base/json.h"
 #include "cli/dashboard/feed.h"
 #include "cli/status/facts.h"
+#include "cli/verb.h"
+#include "fleetclient/client.h"
 
 #define ANSWER_TIMEOUT (5 * USEC_PER_SEC)
 
@@ -19,7 +21,7 @@ typedef struct Sampled {
 } Sampled;
 
 struct Sampler {
-        FleetGroup group;
+        FleetClient fleet;
         Sampled *machines; /* ends with one without an ID */
         Error failure;     /* the daemon that passes the questions on does not answer */
 };
@@ -32,7 +34,7 @@ static void on_usage(HttpCall *call, int r, const Error *error) {
         machine->call = NULL;
         if (r < 0) {
                 machine->sampler->failure = *error;
-                uv_stop(&machine->sampler->group.loop);
+                uv_stop(&machine->sampler->fleet.loop);
                 return;
         }
         line = http_call_status(call) == 200 ? json_incref(answer)
@@ -46,7 +48,7 @@ static void on_due(uv_timer_t *timer) {
         Sampler *sampler = timer->data;
 
         for (Sampled *machine = sampler->machines; machine->id; machine++) {
-                HttpCallSpec spec = {.url = &sampler->group.endpoint,
+                HttpCallSpec spec = {.url = &sampler->fleet.endpoint,
                                      .head_timeout = ANSWER_TIMEOUT,
                                      .idle_timeout = ANSWER_TIMEOUT};
                 _cleanup_buffer_ Buffer target = BUFFER_INIT;
@@ -55,7 +57,7 @@ static void on_due(uv_timer_t *timer) {
                 (void)url_encode(&target, URL_SEGMENT, slice_from(machine->id));
                 spec.target = buffer_string(&target);
                 if (spec.target && !machine->call) /* without memory, the graph has a gap */
-                        (void)http_client_call(sampler->group.http, &spec, &ops, machine, &machine->call);
+                        (void)http_client_call(sampler->fleet.http, &spec, &ops, machine, &machine->call);
         }
 }
 
@@ -64,16 +66,16 @@ int feed_usage(const StringList *machines) {
         Sampler sampler = {.machines = list, .failure = {"out of memory"}};
         uv_timer_t timer = {.data = &sampler};
 
-        if (list && facts_connect(&sampler.group, &sampler.failure) >= 0) {
+        if (list && fleet_client_open(&sampler.fleet, &sampler.failure) >= 0) {
                 for (size_t i = 0; i < machines->length; i++)
                         list[i] = (Sampled){.sampler = &sampler, .id = machines->items[i]};
-                (void)uv_timer_init(&sampler.group.loop, &timer);
+                (void)uv_timer_init(&sampler.fleet.loop, &timer);
                 (void)uv_timer_start(&timer, on_due, SECOND_SAMPLE_MSEC, INTERVAL_MSEC);
                 on_due(&timer);
-                (void)uv_run(&sampler.group.loop, UV_RUN_DEFAULT);
+                (void)uv_run(&sampler.fleet.loop, UV_RUN_DEFAULT);
                 uv_close((uv_handle_t *)&timer, NULL);
         }
-        fleet_group_deinit(&sampler.group);
+        fleet_client_deinit(&sampler.fleet);
         cli_complain("faering", "%s", sampler.failure.text);
         return CLI_FAILED;
 }

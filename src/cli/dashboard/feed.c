@@ -13,7 +13,9 @@
 #include "cli/dashboard/view.h"
 #include "cli/machine/daemons.h"
 #include "cli/status/facts.h"
+#include "cli/verb.h"
 #include "context/context.h"
+#include "fleetclient/client.h"
 
 #define ANSWER_TIMEOUT (15 * USEC_PER_SEC)
 #define SILENCE_TIMEOUT (7 * USEC_PER_SEC) /* three beats of the stream are missing */
@@ -50,7 +52,7 @@ typedef struct Reader {
 } Reader;
 
 struct Feed {
-        FleetGroup group;
+        FleetClient fleet;
         Context *context;
         json_t *facts, *printed;
         Reader readers[ARRAY_SIZE(resources)];
@@ -76,7 +78,7 @@ static void fail(Feed *feed, const char *why) {
         if (!*feed->failure.text)
                 (void)error_set(&feed->failure, -EIO, "%s", why);
         if (feed->number > 0 || feed->is_surveyed || !feed->survey)
-                uv_stop(&feed->group.loop);
+                uv_stop(&feed->fleet.loop);
 }
 
 static void on_survey_due(uv_timer_t *timer);
@@ -156,7 +158,7 @@ static void take_survey(Feed *feed, Slice line) {
         feed->is_surveyed = true;
         print_soon(feed);
         if (*feed->failure.text)
-                uv_stop(&feed->group.loop);
+                uv_stop(&feed->fleet.loop);
 }
 
 static void on_survey_lines(void *userdata, bool is_error, Slice lines) {
@@ -190,7 +192,7 @@ static void start_survey(Feed *feed) {
 
         (void)uv_timer_stop(&feed->survey_timer);
         feed->survey = child_cancel(feed->survey);
-        r = child_start(&feed->group.loop, &(StringList){.items = (char **)words}, &ops, feed, &feed->survey);
+        r = child_start(&feed->fleet.loop, &(StringList){.items = (char **)words}, &ops, feed, &feed->survey);
         if (r < 0)
                 fail(feed, strerror(-r));
 }
@@ -198,13 +200,13 @@ static void start_survey(Feed *feed) {
 /* ---- fleet's resources ---- */
 
 static HttpCall *ask(Feed *feed, const char *target, const HttpCallOps *ops, void *userdata) {
-        const HttpCallSpec spec = {.url = &feed->group.endpoint,
+        const HttpCallSpec spec = {.url = &feed->fleet.endpoint,
                                    .target = target,
                                    .head_timeout = ANSWER_TIMEOUT,
                                    .idle_timeout = SILENCE_TIMEOUT};
         HttpCall *call = NULL;
 
-        if (!target || http_client_call(feed->group.http, &spec, ops, userdata, &call) < 0)
+        if (!target || http_client_call(feed->fleet.http, &spec, ops, userdata, &call) < 0)
                 fail(feed, "out of memory");
         return call;
 }
@@ -341,13 +343,13 @@ static void follow(Feed *feed, const Error *unreachable) {
                 timers[i + 2] = &feed->readers[i].rest;
         }
         for (size_t i = 0; i < ARRAY_SIZE(timers); i++)
-                (void)uv_timer_init(&feed->group.loop, timers[i]);
+                (void)uv_timer_init(&feed->fleet.loop, timers[i]);
         start_survey(feed);
         if (unreachable)
                 fail(feed, unreachable->text);
         else
                 (void)ask(feed, "/faering/v1/changes/stream", &ops, feed);
-        (void)uv_run(&feed->group.loop, UV_RUN_DEFAULT);
+        (void)uv_run(&feed->fleet.loop, UV_RUN_DEFAULT);
         if (feed->number == 0 && feed->is_surveyed)
                 on_print_due(&feed->print_timer);
         (void)child_cancel(feed->survey);
@@ -359,11 +361,11 @@ int feed_cluster(void) {
         const json_int_t now = clock_wall() / (WallUsec)USEC_PER_SEC;
         Feed feed = {.facts = json_pack("{s:I, s:{}}", "now", now, "versions"), .stream.limit = STREAM_LINE_MAX};
         Error error = {"out of memory"};
-        const int r = context_selected(&feed.context, &error) ?: facts_connect(&feed.group, &error);
+        const int r = context_selected(&feed.context, &error) ?: fleet_client_open(&feed.fleet, &error);
 
         if (feed.facts && (r == 0 || r == -EHOSTUNREACH))
                 follow(&feed, r < 0 ? &error : NULL);
-        fleet_group_deinit(&feed.group);
+        fleet_client_deinit(&feed.fleet);
         (void)fprintf(stderr, "%s\n", *feed.failure.text ? feed.failure.text : error.text);
         json_decref(feed.facts);
         json_decref(feed.printed);

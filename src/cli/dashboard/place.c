@@ -81,8 +81,9 @@ static int choose(Place *place, Error *error) {
                                  "FLEETCTL_ENDPOINT is set, but the dashboard needs more than fleet's API; unset it, "
                                  "and use a context or --tunnel");
         if (has_tunnel(place)) /* context_point() only refuses a --context here */
-                r = context_point(CONTEXT_FLEET, true, &place->group->tls, &place->group->endpoint_text, error)
-                            ?: fleet_group_connect(place->group, error);
+                r = context_point(CONTEXT_FLEET, true, &place->group->client.tls, &place->group->client.endpoint_text,
+                                  error)
+                            ?: fleet_client_connect(&place->group->client, error);
         else
                 r = context_selected(&context, error);
         if (r < 0)

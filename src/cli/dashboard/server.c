@@ -129,7 +129,7 @@ static int run_start(Server *server, const PageCommand *asked, Run *run, Error *
         run->shown = buffer_steal_string(&shown, NULL);
         if (!run->shown)
                 return -ENOMEM;
-        r = child_start(&server->place->group->loop, &command, &ops, run, &run->child);
+        r = child_start(&server->place->group->client.loop, &command, &ops, run, &run->child);
         return r < 0 ? error_set_errno(error, r, "cannot start %s", command.items[0]) : 0;
 }
 
@@ -264,7 +264,7 @@ static void on_signal(uv_signal_t *handle, int number) {
 int dashboard_serve(Place *place, uint16_t port) {
         static const HttpServerOps ops = {.handle = on_request};
         const Url url = {.scheme = URL_HTTP, .host = "127.0.0.1", .port = port};
-        uv_loop_t *loop = &place->group->loop;
+        uv_loop_t *loop = &place->group->client.loop;
         Server server = {.place = place};
         Error error = {"out of memory"};
         int r;

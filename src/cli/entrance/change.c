@@ -219,7 +219,7 @@ int entrance_verb_remove_cert(void *group, int argc, char **argv) {
 
 /* A misspelt name would leave the real one open. */
 static void warn_if_unpublished(FleetGroup *group, const char *host) {
-        json_auto_t *entrance = entrance_read(group);
+        json_auto_t *entrance = entrance_read(&group->client);
 
         if (entrance && !entrance_certificate(entrance, host))
                 fleet_complain(group, "%s is not published; the limit applies as soon as it is", host);

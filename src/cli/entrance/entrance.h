@@ -1,8 +1,7 @@
 #pragma once
-/* `faering entrance`, and what "deploy", "app ps" and "status" need of the entrance. All of it talks to fleet. */
+/* `faering entrance`, and what "deploy" needs of the entrance. All of it talks to fleet. */
 #include "cli/fleet/fleet.h"
-
-#define ENTRANCE_RESOURCE "/faering/v1/entrance"
+#include "fleetclient/entrance.h"
 
 /* ---- verbs.c ---- */
 
@@ -18,19 +17,3 @@ void entrance_tell_terms(const char *server);
  * chosen a CA yet, it names the CA and its terms, and asks. `yes` accepts. Declining is no failure: the local CA then
  * signs. It contacts only fleet. 0, or the exit code after it has said why. */
 int entrance_ask_terms(FleetGroup *group, const StringList *hosts, bool yes);
-
-/* ---- state.c ---- */
-
-/* The answer of GET /faering/v1/entrance (docs/formats/entrance.md), which the caller releases. NULL if this fleet
- * cannot tell: it is older, or a worker without secrets. */
-json_t *entrance_read(FleetGroup *group);
-
-/* The state of a host's certificate within that answer, which may be NULL. Borrowed; NULL if it is not known. */
-json_t *entrance_certificate(const json_t *entrance, const char *host);
-
-/* Appends a few words for a column, such as "Let's Encrypt, until 2027-03-01" or "local CA; the order failed". The
- * certificate may be NULL. Its member "problem", if it has one, is a sentence that says why and what to do. */
-void entrance_describe_certificate(const json_t *certificate, Buffer *to);
-
-/* Appends a time of the answer as a day, in UTC. */
-void entrance_format_day(const json_t *seconds, Buffer *to);

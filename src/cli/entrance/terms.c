@@ -30,7 +30,7 @@ void entrance_tell_terms(const char *server) {
 }
 
 int entrance_ask_terms(FleetGroup *group, const StringList *hosts, bool yes) {
-        json_auto_t *entrance = has_public_host(hosts) ? entrance_read(group) : NULL, *change = NULL;
+        json_auto_t *entrance = has_public_host(hosts) ? entrance_read(&group->client) : NULL, *change = NULL;
         bool accepts;
 
         if (!entrance || json_object_get(json_object_get(entrance, "settings"), "acme"))

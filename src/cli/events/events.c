@@ -47,20 +47,26 @@ static void reader_deinit(Reader *reader) {
 }
 
 /* -EAGAIN with `error`: the daemon or the store is away. Any other refusal is told, and gives the exit code. */
-static int ask(Reader *reader, const char *target, Usec timeout, const char *key, JsonAnswer *answer, Error *error) {
-        FleetGroup *group = reader->group;
-        const HttpCallSpec spec = {
-                .url = &group->endpoint, .target = target, .head_timeout = timeout, .idle_timeout = timeout};
-
-        if (json_call(&group->loop, group->http, &spec, answer, error) < 0)
-                return -EAGAIN;
+static int check_answer(FleetGroup *group, const char *key, const JsonAnswer *answer, Error *error) {
         if (answer->status == 503)
                 return error_set(error, -EAGAIN, "it is not in touch with the store, or is too busy");
         if (answer->status == 404)
                 return error_set(error, -EAGAIN, "it now runs a release without events");
         if (answer->status != 200)
-                return fleet_complain_answer(group, NULL, answer);
+                return fleet_complain_answer(group, answer);
         return json_object_get(answer->json, key) ? 0 : fleet_complain_foreign(group, answer);
+}
+
+static int ask(Reader *reader, const char *target, JsonAnswer *answer, Error *error) {
+        FleetClient *client = &reader->group->client;
+        const HttpCallSpec spec = {.url = &client->endpoint,
+                                   .target = target,
+                                   .head_timeout = client->request_timeout,
+                                   .idle_timeout = client->request_timeout};
+
+        if (json_call(&client->loop, client->http, &spec, answer, error) < 0)
+                return -EAGAIN;
+        return check_answer(reader->group, "events", answer, error);
 }
 
 /* NULL after it was told that there is no memory. */
@@ -104,20 +110,22 @@ static void print_answer(Reader *reader, const json_t *answer) {
 
 /* Waits for a change after *number, and prints what is new. Returns as ask() does. */
 static int follow_once(Reader *reader, long long *number, Error *error) {
+        const FleetWait wait = {
+                .since = (uint64_t)*number, .seconds = WAIT_SEC, .patience = PATIENCE_SEC * USEC_PER_SEC};
         _cleanup_json_answer_ JsonAnswer changes = {0}, answer = {0};
         _cleanup_free_ char *target = make_target(reader);
         const json_t *epoch;
-        char waiting[128];
         int r;
 
         if (!target)
                 return CLI_FAILED;
-        (void)snprintf(waiting, sizeof(waiting), "/faering/v1/changes?since=%lld&wait=%d", *number, WAIT_SEC);
-        r = ask(reader, waiting, (WAIT_SEC + PATIENCE_SEC) * USEC_PER_SEC, "number", &changes, error);
+        if (fleet_client_wait(&reader->group->client, &wait, &changes, error) < 0)
+                return -EAGAIN;
+        r = check_answer(reader->group, "number", &changes, error);
         if (r != 0)
                 return r;
         /* also with the same number, which a daemon that has restarted may have reached again */
-        r = ask(reader, target, reader->group->request_timeout, "events", &answer, error);
+        r = ask(reader, target, &answer, error);
         if (r != 0)
                 return r;
         *number = json_int(changes.json, "number");
@@ -140,7 +148,7 @@ static int choose_voter(FleetGroup *group) {
         Error error = ERROR_NONE;
         const int r = context_point(CONTEXT_FLEET, false, &unused, &url, &error);
 
-        if (r == -EHOSTUNREACH || (r > 0 && url_parse(url, 0, &group->endpoint, &error) >= 0))
+        if (r == -EHOSTUNREACH || (r > 0 && url_parse(url, 0, &group->client.endpoint, &error) >= 0))
                 return 0;
         fleet_complain(group, "%s", error.text);
         return CLI_FAILED;
@@ -178,9 +186,9 @@ static int follow(Reader *reader) {
                         continue;
                 number = 0;
                 (void)sleep(RETRY_SEC);
-                if (group->has_context && choose_voter(group) != 0)
+                if (group->client.has_context && choose_voter(group) != 0)
                         return CLI_FAILED;
-                uv_update_time(&group->loop);
+                uv_update_time(&group->client.loop);
         }
 }
 

@@ -3,9 +3,6 @@
 #include "cli/files/files.h"
 #include "cli/group.h"
 
-/* Megabytes take their time in the store, and a registry may be slow to answer. */
-enum { PATIENCE_SEC = 90 };
-
 int files_parse(FleetGroup *group, const FilesUsage *usage, int argc, char **argv, StringList *arguments) {
         const Verb *verb = verb_find(group->verbs, argv[0], false);
         int code;
@@ -23,31 +20,7 @@ int files_parse(FleetGroup *group, const FilesUsage *usage, int argc, char **arg
 }
 
 int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret) {
-        _cleanup_free_ char *body = request->body ? json_dumps(request->body, JSON_COMPACT) : NULL;
-        _cleanup_json_answer_ JsonAnswer unwanted = {0};
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        JsonAnswer *answer = ret ?: &unwanted;
-        const char *message;
-        int code;
-
-        (void)buffer_printf(&target, "/faering/v1/%s%s", request->resource, request->name ? "/" : "");
-        (void)url_encode(&target, URL_SEGMENT, slice_from(request->name ?: ""));
-        if (!buffer_string(&target) || (request->body && !body))
-                return CLI_FAILED;
-        if (group->request_timeout > 0)
-                group->request_timeout = max_of(group->request_timeout, PATIENCE_SEC * USEC_PER_SEC);
-        code = fleet_request_any(group, request->method, buffer_string(&target), body, answer);
-        if (code != 0 || answer->status < 400)
-                return code;
-        message = json_text(json_object_get(answer->json, "error"), "message");
-        if (*message)
-                fleet_complain(group, "%s", message);
-        else if (strchr(request->name ?: "", '/'))
-                fleet_complain(group, "%s: a name cannot contain a slash", request->name);
-        else
-                fleet_complain(group, "this machine's fleet does not know %s: upgrade it",
-                               str_starts_with(request->resource, "entrance") ? "the entrance" : "sealed files");
-        return CLI_FAILED;
+        return fleet_check(group, fleet_client_send_secret(&group->client, request, ret, &group->error));
 }
 
 int files_list(FleetGroup *group, const FilesListing *listing, int argc, char **argv) {

@@ -84,7 +84,7 @@ static int verb_replace_key(void *userdata, int argc, char **argv) {
 
         if (code != 0)
                 return max_of(code, 0);
-        group->request_timeout = 0; /* it takes as long as there are bundles */
+        group->client.request_timeout = 0; /* it takes as long as there are bundles */
         code = files_request(group, &(FilesRequest){.method = "POST", .resource = "files-key"}, NULL);
         if (code == 0)
                 printf("All bundles and log-ins are sealed with a new key. Their versions are the same.\n");

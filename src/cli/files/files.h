@@ -1,6 +1,7 @@
 #pragma once
 /* `faering files`, `faering registry`, and the verbs of `faering machine` about secrets. All of them talk to fleet. */
 #include "cli/fleet/fleet.h"
+#include "fleetclient/secrets.h"
 
 extern const Verb files_verbs[], registry_verbs[];
 
@@ -19,12 +20,6 @@ typedef struct FilesUsage {
 
 /* Reads the command line of the verb argv[0]. Returns 0, -1 after --help, or the exit code. */
 int files_parse(FleetGroup *group, const FilesUsage *usage, int argc, char **argv, StringList *arguments);
-
-typedef struct FilesRequest {
-        const char *method, *resource;
-        const char *name;   /* within the resource; may be NULL */
-        const json_t *body; /* may be NULL */
-} FilesRequest;
 
 /* 0 if fleet has done it. Otherwise it says why, and returns the exit code. `ret` may be NULL. */
 int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret);

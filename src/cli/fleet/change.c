@@ -7,6 +7,7 @@
 #include "cli/fleet/programs.h"
 #include "cli/fleet/started.h"
 #include "cli/fleet/volumes.h"
+#include "fleetclient/batch.h"
 
 typedef struct ChangeVerb {
         const char *name;
@@ -85,7 +86,7 @@ static bool has_reached(const ChangeVerb *change, json_t *unit, const FleetWaiti
 /* Asks for `desired` of each unit that has not reached it, then waits for these; their names remain in `names`. */
 static int change_units(FleetLook *look, const ChangeVerb *change, StringList *names, const FleetWaiting *waiting) {
         _cleanup_string_list_ StringList changed = {0}, global = {0}, with_volumes = {0};
-        _cleanup_fleet_batch_ FleetBatch *batch = fleet_batch_new(look->group, change->what, "PUT");
+        _cleanup_fleet_batch_ FleetBatch *batch = fleet_batch_new(&look->group->client, change->what, "PUT");
         _cleanup_free_ char *body = fleet_desired_body(change->desired);
         int code = batch && body ? 0 : CLI_FAILED;
 
@@ -99,12 +100,12 @@ static int change_units(FleetLook *look, const ChangeVerb *change, StringList *n
                             (change->submits && fleet_unit_has_volumes(unit) && string_list_add(&with_volumes, names->items[i]) < 0))
                                 code = CLI_FAILED;
                         else
-                                code = fleet_batch_add(batch, names->items[i], body);
+                                code = fleet_check(look->group, fleet_batch_add(batch, names->items[i], body));
                 }
                 json_decref(unit);
         }
         if (code == 0)
-                code = fleet_batch_run(batch);
+                code = fleet_check(look->group, fleet_batch_run(batch, &look->group->error));
         for (size_t i = 0; code == 0 && !waiting->no_block && i < with_volumes.length; i++)
                 code = fleet_wait_volumes(look->group, with_volumes.items[i], waiting);
         fleet_look_again(look);
@@ -317,7 +318,7 @@ static int forget_run(FleetGroup *group, const char *name) {
 
         if (code != 0 || answer.status == 204 || answer.status == 404)
                 return code;
-        fleet_complain(group, "cannot run %s again: %s", name, json_text(json_object_get(answer.json, "error"), "message"));
+        fleet_complain(group, "cannot run %s again: %s", name, fleet_answer_message(&answer));
         return CLI_FAILED;
 }
 
@@ -376,12 +377,12 @@ int fleet_verb_restart(void *userdata, int argc, char **argv) {
 /* ---- destroy ---- */
 
 static int destroy_units(FleetGroup *group, const StringList *names) {
-        _cleanup_fleet_batch_ FleetBatch *batch = fleet_batch_new(group, "Error destroying units", "DELETE");
+        _cleanup_fleet_batch_ FleetBatch *batch = fleet_batch_new(&group->client, "Error destroying units", "DELETE");
         int code = batch ? 0 : CLI_FAILED;
 
         for (size_t i = 0; code == 0 && i < names->length; i++)
-                code = fleet_batch_add(batch, names->items[i], NULL);
-        return code == 0 ? fleet_batch_run(batch) : code;
+                code = fleet_check(group, fleet_batch_add(batch, names->items[i], NULL));
+        return code == 0 ? fleet_check(group, fleet_batch_run(batch, &group->error)) : code;
 }
 
 /* Each once it is gone, unless nobody is to wait. */

@@ -5,6 +5,3 @@
 /* Before the group parses its endpoint: points it at a voter that answers, unless no context is selected or the user has
  * named an endpoint. `verb` and its arguments decide whether the cluster is needed. 0, or the exit code after saying why. */
 int fleet_follow_context(FleetGroup *group, const Verb *verb, int argc, char **argv);
-
-/* After the daemon has stopped answering: turns to another voter, if the endpoint came from a context. Returns whether it did. */
-bool fleet_reach_again(FleetGroup *group);

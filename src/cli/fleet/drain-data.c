@@ -15,17 +15,12 @@
 
 /* On its fullest disk; 0 if it cannot be asked. */
 static json_int_t ask_free_space(FleetGroup *group, const char *id) {
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = USAGE_TIMEOUT};
         json_int_t least = 0;
         const json_t *disk;
         size_t i;
 
-        (void)buffer_append_string(&target, "/faering/v1/usage?machine=");
-        (void)url_encode(&target, URL_SEGMENT, slice_from(id));
-        spec.target = buffer_string(&target);
-        if (!spec.target || json_call(&group->loop, group->http, &spec, &answer, NULL) < 0)
+        if (fleet_client_get(&group->client, "/faering/v1/usage?machine=", id, USAGE_TIMEOUT, &answer, NULL) < 0)
                 return 0;
         json_array_foreach (json_object_get(answer.json, "disks"), i, disk) {
                 json_int_t room = json_int(disk, "free");

@@ -1,9 +1,7 @@
 #include "cli/fleet/fleet.h"
 
 #include <errno.h>
-#include <stdarg.h>
 
-#include "base/json.h"
 #include "base/version.h"
 #include "cli/fleet/context.h"
 #include "cli/fleet/ssh.h"
@@ -102,237 +100,16 @@ static const char *spell_out(const FleetGroup *group, const char *name) {
         return str_equals(verb_spell_out(name), "list") ? "list-units" : str_equals(verb_spell_out(name), "remove") ? "destroy" : name;
 }
 
-void fleet_complain(const FleetGroup *group, const char *format, ...) {
-        _cleanup_free_ char *named = NULL;
-        va_list args;
+static void write_with_names(const Ui *ui, UiKind kind, const char *text) {
+        _cleanup_free_ char *named = kind == UI_PROBLEM ? machine_names_apply(fleet_names(), text) : NULL;
 
-        va_start(args, format);
-        named = fleet_names_format(format, args);
-        va_end(args);
+        if (kind != UI_PROBLEM || !str_equals(ui->program, "fleetctl")) {
+                cli_ui_write(ui, kind, named ?: text);
+                return;
+        }
         (void)fflush(stdout);
-        (void)fprintf(stderr, "%s%s%s\n", group->old ? "" : group->program, group->old ? "" : ": ", named ?: "out of memory");
+        (void)fprintf(stderr, "%s\n", text);
 }
-
-/* ---- requests ---- */
-
-/* The API keeps the sentences of fleet 1.0, and only fleetctl passes them on. */
-static void complain_in_own_words(const FleetGroup *group, const char *message, const JsonAnswer *answer) {
-        static const char refusal[] = "cannot write to the store: 110: The request requires user authentication (";
-        const char *cause = str_starts_with(message, refusal) ? message + strlen(refusal) : "";
-
-        if (str_equals(message, "fleet server unable to communicate with etcd"))
-                fleet_complain(group, "fleet is not in touch with the store: the cluster has no majority, or this machine has just "
-                                      "started or is cut off. \"faering status\" says which");
-        else if (str_starts_with(message, "cannot write to the store") && strstr(message, "timed out"))
-                fleet_complain(group, "%s. Without a majority the store takes no writes: see \"faering status\"", message);
-        else if (strstr(cause, "is a worker") && strrchr(cause, ')')) /* the store's own sentence says it all */
-                fleet_complain(group, "%.*s", (int)(strrchr(cause, ')') - cause), cause);
-        else if (*message)
-                fleet_complain(group, "%s", message);
-        else
-                fleet_complain(group, "faering-fleet answers with HTTP status %u%s%s", answer->status,
-                               answer->json || !*(answer->body ?: "") ? "" : ": ", answer->json ? "" : answer->body ?: "");
-}
-
-int fleet_complain_answer(const FleetGroup *group, const char *what, const JsonAnswer *answer) {
-        const char *message = json_text(json_object_get(answer->json, "error"), "message");
-
-        if (!group->old) {
-                complain_in_own_words(group, message, answer);
-                return CLI_FAILED;
-        }
-        fleet_complain(group, "%s%sgoogleapi: Error %u: %s", what ?: "", what ? ": " : "", answer->status,
-                       *message ? message : answer->body ?: "");
-        return CLI_FAILED;
-}
-
-int fleet_complain_unanswered(const FleetGroup *group, int r, const Error *error) {
-        const char *advice = "Is faering-fleet running? --endpoint selects another address";
-
-        if (r == -EACCES)
-                advice = "Only root and members of the group faering may use this socket";
-        else if (r == -ETIMEDOUT)
-                advice = "Is faering-fleet running, and does it reach the store? --request-timeout sets the time limit";
-        else if (group->ssh.tunnel && *group->ssh.tunnel)
-                advice = "Is faering-fleet running on the other machine, and is your user there root or in the group faering?";
-        fleet_complain(group, "cannot reach faering-fleet: %s. %s", error->text, advice);
-        return CLI_FAILED;
-}
-
-int fleet_request(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret_answer) {
-        return fleet_request_for(group, NULL, method, target, body, ret_answer);
-}
-
-int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret_answer) {
-        const HttpCallSpec spec = {
-                .url = &group->endpoint,
-                .method = method,
-                .target = target,
-                .headers = body ? "Content-Type: application/json\r\n" : NULL,
-                .body = body ? slice_from(body) : (Slice){NULL, 0},
-                .head_timeout = group->request_timeout,
-        };
-        Error error = ERROR_NONE;
-
-        int r = json_call(&group->loop, group->http, &spec, ret_answer, &error);
-
-        if (r < 0)
-                return fleet_complain_unanswered(group, r, &error);
-        if (!fleet_answer_is_foreign(ret_answer)) {
-                fleet_names_load(group, NULL);
-                fleet_names_apply(ret_answer->json);
-                return 0;
-        }
-        r = fleet_complain_foreign(group, ret_answer);
-        json_answer_deinit(ret_answer);
-        return r;
-}
-
-int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
-                      JsonAnswer *ret_answer) {
-        int code = fleet_request_any(group, method, target, body, ret_answer);
-
-        if (code != 0 || ret_answer->status < 400 || ret_answer->status == 404)
-                return code;
-        code = fleet_complain_answer(group, what, ret_answer);
-        json_answer_deinit(ret_answer);
-        return code;
-}
-
-/* A daemon of fleet 1.0 does not know it, and gives pages of 100. */
-#define LONG_PAGES "&limit=10000"
-
-int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, JsonAnswer *ret_answer) {
-        int code = fleet_request(group, method, target, body, ret_answer);
-        const char *message = json_text(json_object_get(ret_answer->json, "error"), "message");
-
-        if (code != 0 || json_object_get(ret_answer->json, key))
-                return code;
-        if (ret_answer->status != 404)
-                return fleet_complain_foreign(group, ret_answer);
-        fleet_complain(group, "%s", *message ? message : "this daemon does not know the command; it needs a later faering-fleet");
-        return CLI_FAILED;
-}
-
-int fleet_list(FleetGroup *group, const char *resource, const char *key, json_t **ret_array) {
-        _cleanup_free_ char *target = str_printf("/fleet/v1/%s?alt=json" LONG_PAGES, resource);
-        json_t *all = json_array();
-
-        while (target) {
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                _cleanup_buffer_ Buffer token = BUFFER_INIT;
-                const char *next;
-                int code = fleet_request(group, "GET", target, NULL, &answer);
-
-                /* every fleet has these lists, and an empty one is {} */
-                if (code == 0 && (answer.status != 200 || (json_object_size(answer.json) > 0 && !json_object_get(answer.json, key))))
-                        code = fleet_complain_foreign(group, &answer);
-                if (code != 0) {
-                        json_decref(all);
-                        return code;
-                }
-                (void)json_array_extend(all, json_object_get(answer.json, key));
-                next = json_text(answer.json, "nextPageToken");
-                free(target);
-                target = NULL;
-                if (*next && url_encode(&token, URL_SEGMENT, slice_from(next)) >= 0 && buffer_string(&token))
-                        target = str_printf("/fleet/v1/%s?alt=json" LONG_PAGES "&nextPageToken=%s", resource, buffer_string(&token));
-        }
-        if (str_equals(key, "machines") && json_array_size(all) == 0) { /* a fleet that answers is registered itself */
-                json_decref(all);
-                return fleet_complain_foreign(group, &(JsonAnswer){.status = 200, .body = (char[]){"{}"}});
-        }
-        if (str_equals(key, "machines"))
-                fleet_names_load(group, all);
-        *ret_array = all;
-        return 0;
-}
-
-char *fleet_unit_target(const char *resource, const char *name) {
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
-
-        (void)buffer_printf(&target, "%s/", resource);
-        (void)url_encode(&target, URL_SEGMENT, slice_from(name));
-        return buffer_steal_string(&target, NULL);
-}
-
-int fleet_ask_of(FleetGroup *group, const char *resource, const char *name, JsonAnswer *ret_answer) {
-        _cleanup_free_ char *target = fleet_unit_target(resource, name);
-
-        return target ? fleet_request(group, "GET", target, NULL, ret_answer) : CLI_FAILED;
-}
-
-int fleet_get_of(FleetGroup *group, const char *resource, const char *name, json_t **ret) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = fleet_ask_of(group, resource, name, &answer);
-
-        if (code == 0 && answer.status == 200 && json_object_size(answer.json) > 0 && !*json_text(answer.json, "name") &&
-            !*json_text(answer.json, "unit"))
-                return fleet_complain_foreign(group, &answer);
-        if (code == 0)
-                *ret = answer.status == 200 && json_object_size(answer.json) > 0 ? json_incref(answer.json) : NULL;
-        return code;
-}
-
-int fleet_get_unit(FleetGroup *group, const char *name, json_t **ret_unit) {
-        return fleet_get_of(group, "/fleet/v1/units", name, ret_unit);
-}
-
-void fleet_print_answer(const JsonAnswer *answer) {
-        const char *body = answer->body ?: "";
-
-        printf("%s%s", body, str_ends_with(body, "\n") ? "" : "\n");
-}
-
-char *fleet_desired_body(const char *desired) {
-        return str_printf("{\"desiredState\":\"%s\"}", desired);
-}
-
-int fleet_set_desired(FleetGroup *group, const char *what, const char *name, const char *desired) {
-        _cleanup_free_ char *target = fleet_unit_target("/fleet/v1/units", name);
-        _cleanup_free_ char *body = fleet_desired_body(desired);
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-
-        return target && body ? fleet_request_for(group, what, "PUT", target, body, &answer) : CLI_FAILED;
-}
-
-int fleet_read_options(json_t *unit, UnitFile *file) {
-        json_t *option;
-        size_t i;
-
-        json_array_foreach (json_object_get(unit, "options"), i, option) {
-                int r = unitfile_add(file, slice_from(json_text(option, "section")), slice_from(json_text(option, "name")),
-                                     slice_from(json_text(option, "value")), NULL);
-
-                if (r < 0)
-                        return r;
-        }
-        return 0;
-}
-
-bool fleet_unit_is_global(json_t *unit) {
-        _cleanup_unitfile_ UnitFile file = {0};
-        _cleanup_unit_requirements_ UnitRequirements requirements = {0};
-
-        return fleet_read_options(unit, &file) >= 0 && unit_requirements_read(&file, json_text(unit, "name"), &requirements) >= 0 &&
-               requirements.global;
-}
-
-void fleet_format_machine(json_t *machines, const char *id, bool full, Buffer *text) {
-        json_t *machine;
-        size_t i;
-
-        (void)buffer_append_string(text, full ? id : fleet_machine_label(id).text);
-        json_array_foreach(machines, i, machine)
-                if (str_equals(json_text(machine, "id"), id) && *json_text(machine, "primaryIP"))
-                        (void)buffer_printf(text, "/%s", json_text(machine, "primaryIP"));
-}
-
-/* ---- the group ---- */
-
-/* The daemon answers a change after up to three writes, and waits 5 s for the store at each. A shorter limit here would give up
- * on changes that are still being made, and would hide the daemon's reason when they fail. */
-enum { REQUEST_TIMEOUT_SEC = 30 };
 
 /* Go's float seconds ("3.0") beside lengths of time. */
 static int set_timeout(void *target, const char *value, Error *error) {
@@ -344,29 +121,6 @@ static int set_timeout(void *target, const char *value, Error *error) {
                 return -ENOMEM;
         if (str_parse_duration(slice_from(text), target) < 0)
                 return error_set(error, -EINVAL, "\"%s\" is not a duration such as 3.0 or 500ms", value);
-        return 0;
-}
-
-/* Of several endpoints the first; "file" is an old word for a unix socket. */
-static int parse_endpoint(FleetGroup *group, Error *error) {
-        const char *text = group->endpoint_text ?: FLEET_ENDPOINT_DEFAULT;
-        bool file = str_starts_with(text, "file://");
-        _cleanup_free_ char *first = NULL;
-
-        text += file ? strlen("file://") : 0;
-        first = str_printf("%s%.*s", file ? "unix://" : "", (int)strcspn(text, ","), text);
-        return first ? url_parse(first, 80, &group->endpoint, error) : -ENOMEM;
-}
-
-int fleet_group_connect(FleetGroup *group, Error *error) {
-        int r = parse_endpoint(group, error);
-
-        if (r < 0)
-                return r;
-        r = tls_files_open(&group->tls, error);
-        if (r < 0)
-                return r;
-        http_client_set_tls(group->http, group->tls.context);
         return 0;
 }
 
@@ -389,10 +143,11 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
                         return code;
                 return verb->run(group, argc, argv);
         }
+        group->client.is_tunnelled = group->ssh.tunnel && *group->ssh.tunnel;
         code = fleet_follow_context(group, verb, argc, argv);
         if (code != 0)
                 return code;
-        if (fleet_group_connect(group, &error) < 0) {
+        if (fleet_client_connect(&group->client, &error) < 0) {
                 fleet_complain(group, "%s", error.text[0] ? error.text : "out of memory");
                 return CLI_USAGE;
         }
@@ -479,18 +234,18 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         bool unused_switch;
         const Option options[] = {
                 {"endpoint", 0, OPTION_STRING, "URL", "FLEETCTL_ENDPOINT",
-                 "address of faering-fleet (default: unix:///run/faering/fleet.sock)", &group->endpoint_text, NULL},
+                 "address of faering-fleet (default: unix:///run/faering/fleet.sock)", &group->client.endpoint_text, NULL},
                 {"request-timeout", 0, OPTION_CALL, "TIME", "FLEETCTL_REQUEST_TIMEOUT", "give up when faering-fleet has "
                                                                                         "not answered for so long (default: 30s)",
-                 &group->request_timeout, set_timeout},
+                 &group->client.request_timeout, set_timeout},
                 {"cert-file", 0, OPTION_STRING, "FILE", "FLEETCTL_CERT_FILE", "client certificate for an https:// "
                                                                               "endpoint",
-                 &group->tls.cert_file, NULL},
+                 &group->client.tls.cert_file, NULL},
                 {"key-file", 0, OPTION_STRING, "FILE", "FLEETCTL_KEY_FILE", "private key of the "
-                                                                            "certificate", &group->tls.key_file, NULL},
+                                                                            "certificate", &group->client.tls.key_file, NULL},
                 {"ca-file", 0, OPTION_STRING, "FILE", "FLEETCTL_CA_FILE", "CA certificates to trust (default: the "
                                                                           "system's)",
-                 &group->tls.ca_file, NULL},
+                 &group->client.tls.ca_file, NULL},
                 {"driver", 0, OPTION_STRING, "NAME", "FLEETCTL_DRIVER", NULL, &unused, NULL},
                 FLEET_SSH_OPTIONS(group->ssh),
                 {"etcd-key-prefix", 0, OPTION_STRING, "KEY", "FLEETCTL_ETCD_KEY_PREFIX", NULL, &unused_text, NULL},
@@ -500,9 +255,9 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
                 {"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &help, NULL},
                 {"h", 0, OPTION_SWITCH, NULL, NULL, NULL, &help, NULL},
                 /* old names */
-                {"etcd-certfile", 0, OPTION_STRING, "FILE", "FLEETCTL_ETCD_CERTFILE", NULL, &group->tls.cert_file, NULL},
-                {"etcd-keyfile", 0, OPTION_STRING, "FILE", "FLEETCTL_ETCD_KEYFILE", NULL, &group->tls.key_file, NULL},
-                {"etcd-cafile", 0, OPTION_STRING, "FILE", "FLEETCTL_ETCD_CAFILE", NULL, &group->tls.ca_file, NULL},
+                {"etcd-certfile", 0, OPTION_STRING, "FILE", "FLEETCTL_ETCD_CERTFILE", NULL, &group->client.tls.cert_file, NULL},
+                {"etcd-keyfile", 0, OPTION_STRING, "FILE", "FLEETCTL_ETCD_KEYFILE", NULL, &group->client.tls.key_file, NULL},
+                {"etcd-cafile", 0, OPTION_STRING, "FILE", "FLEETCTL_ETCD_CAFILE", NULL, &group->client.tls.ca_file, NULL},
                 {0},
         };
         _cleanup_free_ char **room = calloc(2 * ((size_t)argc + 1), sizeof(*room));
@@ -561,26 +316,16 @@ int fleet_group_main(const char *program, int argc, char **argv) {
 }
 
 int fleet_group_init(FleetGroup *group, const char *program) {
-        *group = (FleetGroup){.program = program, .old = str_equals(program, "fleetctl"),
-                              .request_timeout = REQUEST_TIMEOUT_SEC * USEC_PER_SEC, .ssh = {.strict = true}};
-        if (uv_loop_init(&group->loop) < 0)
-                return CLI_FAILED;
-        group->http = http_client_new(&group->loop, &(HttpClientConfig){.idle_connections = FLEET_CONNECTIONS});
-        if (group->http)
-                return 0;
-        (void)uv_loop_close(&group->loop);
-        return CLI_FAILED;
+        *group = (FleetGroup){.program = program, .old = str_equals(program, "fleetctl"), .ui = cli_ui(program), .ssh = {.strict = true}};
+        group->ui.write = write_with_names;
+        if (fleet_client_init(&group->client) < 0)
+                return fleet_check(group, -ENOMEM);
+        group->client.is_fleetctl = group->old;
+        return 0;
 }
 
 void fleet_group_deinit(FleetGroup *group) {
-        if (!group->http)
-                return;
-        http_client_close(group->http);
-        (void)uv_run(&group->loop, UV_RUN_DEFAULT);
-        (void)uv_loop_close(&group->loop);
-        tls_files_deinit(&group->tls);
-        fleet_names_forget();
-        free(group->endpoint_text);
+        fleet_client_deinit(&group->client);
         free(group->ssh.tunnel);
         free(group->ssh.user);
         free(group->ssh.known_hosts);

@@ -1,16 +1,9 @@
 #pragma once
 /* What the verbs of `faering fleet` (and fleetctl) share: the endpoint, requests that are waited for, units by name. */
-#include <jansson.h>
-#include <uv.h>
-
 #include "base/json-write.h"
 #include "cli/table.h"
 #include "cli/verb.h"
-#include "cluster/tls-files.h"
-#include "fleet/unit/unit.h"
-#include "net/json-call.h"
-
-#define FLEET_ENDPOINT_DEFAULT "unix:///run/faering/fleet.sock"
+#include "fleetclient/units.h"
 
 /* How machines are reached; for the system's ssh. */
 typedef struct FleetSsh {
@@ -28,13 +21,9 @@ typedef struct FleetGroup {
         bool knows_volumes;   /* the daemon was asked, and does */
         bool knows_keys;      /* likewise of the keys of applications */
         bool old;             /* speaks as fleetctl */
-        bool has_context;     /* the endpoint is a voter of the selected context */
-        uv_loop_t loop;
-        HttpClient *http;
-        Url endpoint;
-        char *endpoint_text;
-        Usec request_timeout;
-        TlsFiles tls;
+        FleetClient client;
+        Error error;          /* of the client's last failure */
+        Ui ui;                /* puts the machines' names into its complaints */
         FleetSsh ssh;
         char *tunnel_folder;  /* of an open tunnel, or NULL */
         pid_t tunnel_closer;  /* the process that closes it if this one is killed; 0: none */
@@ -51,11 +40,12 @@ int fleet_group_main_of(const Verb *verbs, const char *about, const char *progra
 int fleet_group_init(FleetGroup *group, const char *program);
 void fleet_group_deinit(FleetGroup *group);
 
-/* Chooses the endpoint and loads the certificates. Errors with `error`. */
-int fleet_group_connect(FleetGroup *group, Error *error);
+static inline const Ui *fleet_ui(const FleetGroup *group) {
+        return &group->ui;
+}
 
 /* The text on stderr: as fleetctl without the program's name. */
-void fleet_complain(const FleetGroup *group, const char *format, ...) _printf_(2, 3);
+#define fleet_complain(group, ...) ui_complain(fleet_ui(group), __VA_ARGS__)
 
 /* The same for a fault that fleetctl has a recorded text for. Only that name prints it: "faering" has its own words. */
 #define fleet_complain_either(group, old_text, own_text, ...) \
@@ -64,51 +54,20 @@ void fleet_complain(const FleetGroup *group, const char *format, ...) _printf_(2
 /* The same if only the beginning is fleetctl's own, such as "Error creating units: ". */
 #define fleet_complain_after(group, old_beginning, text, ...) fleet_complain_either(group, old_beginning text, text, ##__VA_ARGS__)
 
-/* 0 with any status that is not an error of the server (404 among them), or the exit code after saying why, behind `what`
- * ("Error starting units") if that is not NULL. */
-int fleet_request(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret_answer);
-int fleet_request_for(FleetGroup *group, const char *what, const char *method, const char *target, const char *body,
-                      JsonAnswer *ret_answer);
+/* For the result of a function of fleetclient that got group->error. 0, or the exit code after saying why. */
+int fleet_check(FleetGroup *group, int r);
 
-/* For a resource below /faering/v1 whose answer must have the member `key`. Anything else is told, and gives the exit code. */
-int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, JsonAnswer *ret_answer);
+/* fleet_client_send() and its common cases. 0, or the exit code after saying why. */
+int fleet_send(FleetGroup *group, const FleetRequest *request, JsonAnswer *ret);
+int fleet_request(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret);
+int fleet_request_own(FleetGroup *group, const char *method, const char *target, const char *body, const char *key, JsonAnswer *ret);
 
-/* 0 with any status, if the answer is one of fleet's API. */
-int fleet_request_any(FleetGroup *group, const char *method, const char *target, const char *body, JsonAnswer *ret_answer);
-
-/* The words for an answer that is a refusal, and for none; the exit code. */
-int fleet_complain_answer(const FleetGroup *group, const char *what, const JsonAnswer *answer);
-int fleet_complain_unanswered(const FleetGroup *group, int r, const Error *error);
-
-/* Whether the answer cannot be one of fleet's API, and the words for that; the exit code. */
-bool fleet_answer_is_foreign(const JsonAnswer *answer);
-int fleet_complain_foreign(const FleetGroup *group, const JsonAnswer *answer);
-
-/* Under way at a time, and kept. */
-#define FLEET_CONNECTIONS 32
-
-/* Requests about many units: all of one method; borrowed `what` as of fleet_request_for(). */
-typedef struct FleetBatch FleetBatch;
-
-FleetBatch *fleet_batch_new(FleetGroup *group, const char *what, const char *method);
-FleetBatch *fleet_batch_free(FleetBatch *batch);
-static inline void fleet_batch_cleanup(FleetBatch **batch) {
-        *batch = fleet_batch_free(*batch);
-}
-#define _cleanup_fleet_batch_ _cleanup_(fleet_batch_cleanup)
-
-/* 0 or the exit code. `body` may be NULL. */
-int fleet_batch_add(FleetBatch *batch, const char *name, const char *body);
-
-/* Sends them, several at a time, and waits for all. After the first refusal, which is told, no more are sent. 0 or the exit code;
- * units that are not there (404) are none of its affair. */
-int fleet_batch_run(FleetBatch *batch);
+/* Says that the answer is a refusal, or is not one of fleet's API. The exit code. */
+int fleet_complain_answer(FleetGroup *group, const JsonAnswer *answer);
+int fleet_complain_foreign(FleetGroup *group, const JsonAnswer *answer);
 
 /* All pages of a collection as one array, the caller's. 0 or the exit code. `resource` may have a query. */
 int fleet_list(FleetGroup *group, const char *resource, const char *key, json_t **ret_array);
-
-/* "/fleet/v1/units/NAME", encoded; the caller frees. */
-char *fleet_unit_target(const char *resource, const char *name);
 
 /* What a resource ("/faering/v1/rolls") says of a unit: the answer, also a 404; or as JSON, the caller's: *ret NULL when there is
  * nothing. 0 or the exit code. */
@@ -124,10 +83,6 @@ char *fleet_desired_body(const char *desired);
 
 /* An answer as it came, on a line of its own. */
 void fleet_print_answer(const JsonAnswer *answer);
-
-/* The unit's text out of the API's options. -ENOMEM and the errors of unitfile_add(). */
-int fleet_read_options(json_t *unit, UnitFile *file);
-bool fleet_unit_is_global(json_t *unit);
 
 /* Machine as "m1/1.2.3.4" or "12345678.../1.2.3.4", or its whole ID with `full`. `machines`: of fleet_list(). */
 void fleet_format_machine(json_t *machines, const char *id, bool full, Buffer *text);

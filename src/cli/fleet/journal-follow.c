@@ -53,10 +53,12 @@ static int ask_changes(Follower *follower) {
         FleetGroup *group = follower->journal->group;
         _cleanup_free_ char *target =
                 str_printf("/faering/v1/changes?since=%lld&wait=%d", (long long)follower->changes, WAIT_SEC);
-        const HttpCallSpec spec = {
-                .url = &group->endpoint, .target = target, .head_timeout = (WAIT_SEC + ANSWER_SEC) * USEC_PER_SEC};
+        const HttpCallSpec spec = {.url = &group->client.endpoint,
+                                   .target = target,
+                                   .head_timeout = (WAIT_SEC + ANSWER_SEC) * USEC_PER_SEC};
 
-        return target && http_client_call(group->http, &spec, &ops, follower, &follower->call) >= 0 ? 0 : CLI_FAILED;
+        return target && http_client_call(group->client.http, &spec, &ops, follower, &follower->call) >= 0 ? 0
+                                                                                                           : CLI_FAILED;
 }
 
 /* JSON's true for a global unit, false for another, and NULL for one that is not to be followed. */
@@ -87,7 +89,7 @@ static int note_state(const Follower *follower, const char *unit, const char *ma
         if (!stream) {
                 json_auto_t *machines = json_pack("[{s:s}]", "id", machine);
 
-                fleet_names_load(journal->group, machines);
+                fleet_names_load(&journal->group->client, machines);
                 stream = journal_add_stream(journal, unit, machine, false);
                 if (!stream)
                         return CLI_FAILED;
@@ -182,7 +184,7 @@ static int take_turn(Follower *follower) {
         Journal *journal = follower->journal;
         Usec now, next;
 
-        if (follower->must_reach && fleet_reach_again(journal->group))
+        if (follower->must_reach && fleet_client_reach_again(&journal->group->client))
                 follower->lost_since = follower->ask_again = 0;
         follower->must_reach = false;
         if (follower->must_look && look(follower) != 0)
@@ -201,7 +203,7 @@ static int take_turn(Follower *follower) {
                 return CLI_FAILED;
         if (next != USEC_INFINITY)
                 (void)uv_timer_start(&journal->alarm, on_alarm, (next - now) / USEC_PER_MSEC + 1, 0);
-        (void)uv_run(&journal->group->loop, UV_RUN_ONCE);
+        (void)uv_run(&journal->group->client.loop, UV_RUN_ONCE);
         (void)uv_timer_stop(&journal->alarm);
         return 0;
 }

@@ -247,7 +247,7 @@ static int open_stream(JournalStream *stream) {
         Journal *journal = stream->journal;
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         HttpCallSpec spec = {
-                .url = &journal->group->endpoint,
+                .url = &journal->group->client.endpoint,
                 .connect_timeout = CONNECT_MSEC * USEC_PER_MSEC,
                 .head_timeout = HEAD_MSEC * USEC_PER_MSEC,
                 .idle_timeout = SILENCE_MSEC * USEC_PER_MSEC,
@@ -258,7 +258,7 @@ static int open_stream(JournalStream *stream) {
         (void)buffer_printf(&target, "?lines=%" PRIu64 "%s&machine=", stream->lines, journal->follow ? "&follow=true" : "");
         (void)url_encode(&target, URL_SEGMENT, slice_from(stream->machine));
         spec.target = buffer_string(&target);
-        if (!spec.target || http_client_call(journal->group->http, &spec, &stream_ops, stream, &stream->call) < 0)
+        if (!spec.target || http_client_call(journal->group->client.http, &spec, &stream_ops, stream, &stream->call) < 0)
                 return CLI_FAILED;
         journal->n_open++;
         return 0;
@@ -439,7 +439,7 @@ static int read_to_end(Journal *journal) {
                         return CLI_FAILED;
                 if (is_over(journal, false) && !uv_is_active((uv_handle_t *)&journal->alarm))
                         (void)uv_timer_start(&journal->alarm, on_late, EARLIER_MSEC, 0);
-                (void)uv_run(&journal->group->loop, UV_RUN_ONCE);
+                (void)uv_run(&journal->group->client.loop, UV_RUN_ONCE);
         }
         return 0;
 }
@@ -457,8 +457,8 @@ int journal_print(Journal *journal, const StringList *units) {
         int code = 0;
 
         journal->named = json_object();
-        (void)uv_timer_init(&journal->group->loop, &journal->window);
-        (void)uv_timer_init(&journal->group->loop, &journal->alarm);
+        (void)uv_timer_init(&journal->group->client.loop, &journal->window);
+        (void)uv_timer_init(&journal->group->client.loop, &journal->alarm);
         journal->window.data = journal->alarm.data = journal;
         for (size_t i = 0; code == 0 && i < units->length; i++)
                 code = add_argument(journal, units->items[i]);
@@ -477,7 +477,7 @@ int journal_print(Journal *journal, const StringList *units) {
         json_decref(journal->named);
         uv_close((uv_handle_t *)&journal->window, NULL);
         uv_close((uv_handle_t *)&journal->alarm, NULL);
-        (void)uv_run(&journal->group->loop, UV_RUN_NOWAIT);
+        (void)uv_run(&journal->group->client.loop, UV_RUN_NOWAIT);
         return code;
 }
 

@@ -30,12 +30,12 @@ static void cluster_deinit(Cluster *cluster) {
 
 static int ask_quietly(FleetGroup *group, const char *target, JsonAnswer *ret) {
         const HttpCallSpec spec = {
-                .url = &group->endpoint,
+                .url = &group->client.endpoint,
                 .target = target,
                 .connect_timeout = ASK_MSEC * USEC_PER_MSEC,
-                .head_timeout = min_of(group->request_timeout, ASK_MSEC * USEC_PER_MSEC),
+                .head_timeout = min_of(group->client.request_timeout, ASK_MSEC * USEC_PER_MSEC),
         };
-        int r = json_call(&group->loop, group->http, &spec, ret, NULL);
+        int r = json_call(&group->client.loop, group->client.http, &spec, ret, NULL);
 
         return r >= 0 && ret->status != 200 ? -EREMOTEIO : r;
 }
@@ -162,7 +162,7 @@ static void add_systemd(FleetGroup *group, const Cluster *cluster, const char *n
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
         HttpCallSpec spec = {
-                .url = &group->endpoint,
+                .url = &group->client.endpoint,
                 .method = "POST",
                 .target = "/faering/v1/verify",
                 .headers = "Content-Type: application/json\r\n",
@@ -180,7 +180,7 @@ static void add_systemd(FleetGroup *group, const Cluster *cluster, const char *n
         if (cluster->view.length == 0 || first_error(report) || !buffer_string(&body))
                 return;
         spec.body = slice_from(buffer_string(&body));
-        if (json_call(&group->loop, group->http, &spec, &answer, NULL) < 0 || answer.status != 200)
+        if (json_call(&group->client.loop, group->client.http, &spec, &answer, NULL) < 0 || answer.status != 200)
                 return; /* a daemon that is no more, or an old one */
         if (str_equals(json_text(answer.json, "supervisor"), "embedded"))
                 who = "the supervisor";

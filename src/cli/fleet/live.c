@@ -34,7 +34,7 @@ void fleet_live_begin(FleetGroup *group) {
         const struct sigaction action = {.sa_handler = on_signal};
 
         (void)sigaction(SIGINT, &action, NULL);
-        (void)uv_timer_init(&group->loop, &reader);
+        (void)uv_timer_init(&group->client.loop, &reader);
         (void)uv_timer_start(&reader, on_reader_due, READER_MSEC, READER_MSEC);
         uv_unref((uv_handle_t *)&reader);
 }
@@ -62,18 +62,11 @@ size_t fleet_live_lines(void) {
 }
 
 static int ask_changes(FleetGroup *group, uint64_t since, JsonAnswer *ret) {
-        _cleanup_free_ char *target = str_printf("/faering/v1/changes?since=%" PRIu64 "&wait=%d", since, WAIT_SEC);
-        const HttpCallSpec spec = {
-                .url = &group->endpoint,
-                .target = target,
-                .connect_timeout = group->request_timeout,
-                .head_timeout = (WAIT_SEC + ANSWER_SEC) * USEC_PER_SEC,
-        };
-        Error error = ERROR_NONE;
+        const FleetWait wait = {.since = since, .seconds = WAIT_SEC, .patience = ANSWER_SEC * USEC_PER_SEC};
 
-        if (target && json_call(&group->loop, group->http, &spec, ret, &error) >= 0)
+        if (fleet_client_wait(&group->client, &wait, ret, &group->error) >= 0)
                 return 0;
-        fleet_complain(group, "lost the connection to faering-fleet: %s", error.text);
+        fleet_complain(group, "lost the connection to faering-fleet: %s", group->error.text);
         return CLI_FAILED;
 }
 

@@ -27,7 +27,7 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         _cleanup_json_answer_ JsonAnswer answer = {0};
         HttpCallSpec spec = {
-                .url = &group->endpoint,
+                .url = &group->client.endpoint,
                 .connect_timeout = CONNECT_SEC * USEC_PER_SEC,
                 .head_timeout = ANSWER_SEC * USEC_PER_SEC,
                 .idle_timeout = ANSWER_SEC * USEC_PER_SEC,
@@ -41,10 +41,10 @@ void fleet_print_log_tail(FleetGroup *group, const char *unit, const char *machi
                 (void)url_encode(&target, URL_SEGMENT, slice_from(machine));
         }
         spec.target = buffer_string(&target);
-        if (!base || !spec.target || json_call(&group->loop, group->http, &spec, &answer, &error) < 0 ||
+        if (!base || !spec.target || json_call(&group->client.loop, group->client.http, &spec, &answer, &error) < 0 ||
             answer.status != 200) {
                 (void)fprintf(to, "%s(cannot read the log: %s)\n", indent,
-                              answer.status ? json_text(json_object_get(answer.json, "error"), "message") : error.text);
+                              answer.status ? fleet_answer_message(&answer) : error.text);
                 return;
         }
         rest = slice_from(answer.body ?: "");

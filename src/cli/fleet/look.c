@@ -1,7 +1,5 @@
 #include "cli/fleet/look.h"
 
-#include <inttypes.h>
-
 #include "base/json.h"
 
 /* One request for all of a large cluster costs about as much as a hundred for one each. */
@@ -62,27 +60,13 @@ static int ask_one(FleetGroup *group, const Collection *from, const char *name, 
         return code != 0 ? code : note_one(known, name, one);
 }
 
-static char *wait_target(const FleetLook *look, const char *name, const char *until, uint64_t seconds) {
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
-
-        (void)buffer_printf(&target, "/faering/v1/changes?since=%" PRIu64 "&wait=%" PRIu64 "&until=%s&unit=", look->changes, seconds, until);
-        (void)url_encode(&target, URL_SEGMENT, slice_from(name));
-        return buffer_steal_string(&target, NULL);
-}
-
 void fleet_look_wait(FleetLook *look, const char *name, const char *until, uint64_t seconds) {
-        _cleanup_free_ char *target = wait_target(look, name, until, seconds);
+        const FleetWait wait = {look->changes, (unsigned)seconds, ANSWER_SEC * USEC_PER_SEC, name, until};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        const HttpCallSpec spec = {
-                .url = &look->group->endpoint,
-                .target = target,
-                .connect_timeout = look->group->request_timeout,
-                .head_timeout = (seconds + ANSWER_SEC) * USEC_PER_SEC,
-        };
         json_t *state;
 
         fleet_look_again(look);
-        if (!target || json_call(&look->group->loop, look->group->http, &spec, &answer, NULL) < 0)
+        if (fleet_client_wait(&look->group->client, &wait, &answer, NULL) < 0)
                 return;
         look->polls = answer.status == 404;
         look->changes = (uint64_t)json_integer_value(json_object_get(answer.json, "number"));

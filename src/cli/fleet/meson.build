@@ -15,6 +15,7 @@ cli_sources += files(
   'look.c',
   'orders.c',
   'programs.c',
+  'requests.c',
   'revive.c',
   'show.c',
   'ssh.c',

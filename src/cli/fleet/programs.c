@@ -10,8 +10,8 @@ enum { ASK_SEC = 8 }; /* the daemon waits less for another machine's */
 static bool lacks(FleetGroup *group, const char *machine, const char *program) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        HttpCallSpec spec = {.url = &group->endpoint,
-                             .head_timeout = min_of(group->request_timeout, ASK_SEC * USEC_PER_SEC)};
+        HttpCallSpec spec = {.url = &group->client.endpoint,
+                             .head_timeout = min_of(group->client.request_timeout, ASK_SEC * USEC_PER_SEC)};
 
         (void)buffer_append_string(&target, "/faering/v1/programs?name=");
         (void)url_encode(&target, URL_SEGMENT, slice_from(program));
@@ -20,7 +20,7 @@ static bool lacks(FleetGroup *group, const char *machine, const char *program) {
                 (void)url_encode(&target, URL_SEGMENT, slice_from(machine));
         }
         spec.target = buffer_string(&target);
-        return spec.target && json_call(&group->loop, group->http, &spec, &answer, NULL) >= 0 &&
+        return spec.target && json_call(&group->client.loop, group->client.http, &spec, &answer, NULL) >= 0 &&
                json_is_false(json_object_get(answer.json, "found"));
 }
 

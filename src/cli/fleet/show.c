@@ -130,7 +130,7 @@ enum { USAGE_SEC = 8, LOGS_MAX = 3 /* machines of a global unit */ };
 static void add_usage(FleetGroup *group, const char *name, json_t *state) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = USAGE_SEC * USEC_PER_SEC};
+        HttpCallSpec spec = {.url = &group->client.endpoint, .head_timeout = USAGE_SEC * USEC_PER_SEC};
         json_t *unit;
         size_t i;
 
@@ -138,7 +138,7 @@ static void add_usage(FleetGroup *group, const char *name, json_t *state) {
         (void)url_encode(&target, URL_SEGMENT, slice_from(name));
         spec.target = buffer_string(&target);
         if (!spec.target || !json_is_true(json_object_get(state, "present")) || !str_equals(json_text(state, "active"), "active") ||
-            json_call(&group->loop, group->http, &spec, &answer, NULL) < 0)
+            json_call(&group->client.loop, group->client.http, &spec, &answer, NULL) < 0)
                 return;
         json_array_foreach(json_object_get(answer.json, "units"), i, unit)
                 if (str_equals(json_text(unit, "unit"), name) && json_object_get(unit, "memory"))

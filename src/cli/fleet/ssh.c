@@ -118,10 +118,10 @@ static int tunnel_command(FleetGroup *group, StringList *command) {
 
         if (r >= 0) {
                 control = str_printf("%s/control", group->tunnel_folder);
-                forward = group->endpoint.scheme == URL_UNIX
-                                  ? str_printf("%s/api:%s", group->tunnel_folder, group->endpoint.host)
-                                  : str_printf("%s/api:%s:%u", group->tunnel_folder, group->endpoint.host,
-                                               group->endpoint.port);
+                forward = group->client.endpoint.scheme == URL_UNIX
+                                  ? str_printf("%s/api:%s", group->tunnel_folder, group->client.endpoint.host)
+                                  : str_printf("%s/api:%s:%u", group->tunnel_folder, group->client.endpoint.host,
+                                               group->client.endpoint.port);
                 r = control && forward ? begin_command(&group->ssh, port, NULL, command) : -ENOMEM;
         }
         for (size_t i = 0; r >= 0 && i < 3; i++)
@@ -189,7 +189,7 @@ int fleet_tunnel_open(FleetGroup *group) {
                 return CLI_FAILED;
         }
         text = str_printf("unix://%s/api", group->tunnel_folder);
-        if (!text || url_parse(text, 0, &group->endpoint, &error) < 0) {
+        if (!text || url_parse(text, 0, &group->client.endpoint, &error) < 0) {
                 fleet_complain(group, "%s", text ? error.text : "out of memory");
                 return CLI_FAILED;
         }

@@ -191,15 +191,11 @@ static int follow(Starts *starts, Started *unit) {
 
 /* Returns after a second at the latest, so that progress is told in time. */
 static int wait_for_change(Starts *starts) {
-        _cleanup_free_ char *target = str_printf("/faering/v1/changes?since=%" PRIu64 "&wait=1", starts->changes);
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code;
+        FleetGroup *group = starts->look->group;
 
         (void)usleep(PAUSE_MSEC * 1000);
-        code = target ? fleet_request(starts->look->group, "GET", target, NULL, &answer) : CLI_FAILED;
-        starts->changes = (uint64_t)json_int(answer.json, "number");
         fleet_look_again(starts->look);
-        return code;
+        return fleet_check(group, fleet_client_await_change(&group->client, &starts->changes, 1, &group->error));
 }
 
 static int follow_all(Starts *starts, const FleetWaiting *waiting) {

@@ -6,6 +6,7 @@
 #include "cli/fleet/look.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/unit.h"
+#include "fleetclient/batch.h"
 
 enum { UNIT_FILE_MAX = 1 << 20 };
 
@@ -82,7 +83,7 @@ static int submit_file(const Submission *submission, const char *name, const Uni
                 return json_array_append_new(submission->gathered, json_loads(buffer_string(&body), 0, NULL)) < 0 ? CLI_FAILED : 0;
         if (string_list_add(submission->pending, name) < 0)
                 return CLI_FAILED;
-        return fleet_batch_add(submission->batch, name, buffer_string(&body));
+        return fleet_check(submission->group, fleet_batch_add(submission->batch, name, buffer_string(&body)));
 }
 
 /* Sends what was noted, and waits until it is so. */
@@ -92,7 +93,7 @@ static int submit_noted(const Submission *submission) {
 
         if (*submission->told == submission->pending->length)
                 return 0;
-        code = fleet_batch_run(submission->batch);
+        code = fleet_check(submission->group, fleet_batch_run(submission->batch, &submission->group->error));
         fleet_look_again(submission->look);
         for (; code == 0 && *submission->told < submission->pending->length; (*submission->told)++)
                 code = fleet_wait_state(submission->look, submission->pending->items[*submission->told], "inactive", "submit", &waiting);
@@ -330,7 +331,7 @@ static int submit_one(const Submission *submission, const char *argument, const 
 static int submit_units(FleetLook *look, const char *verb, bool replace, const StringList *arguments, StringList *names, json_t *gathered) {
         FleetGroup *group = look->group;
         _cleanup_string_list_ StringList pending = {0};
-        _cleanup_fleet_batch_ FleetBatch *batch = fleet_batch_new(group, "Error creating units", "PUT");
+        _cleanup_fleet_batch_ FleetBatch *batch = fleet_batch_new(&group->client, "Error creating units", "PUT");
         size_t told = 0;
         const Submission submission = {group, look, verb, replace, batch, &pending, &told, gathered};
         int code = batch ? 0 : CLI_FAILED, sent;

@@ -87,7 +87,7 @@ static void ask_machine(TopMachine *machine) {
         FleetGroup *group = machine->top->group;
         _cleanup_free_ char *target = str_printf("/faering/v1/usage?machine=%s", machine->id);
         const HttpCallSpec spec = {
-                .url = &group->endpoint,
+                .url = &group->client.endpoint,
                 .target = target,
                 .connect_timeout = CONNECT_MSEC * USEC_PER_MSEC,
                 .head_timeout = ANSWER_MSEC * USEC_PER_MSEC,
@@ -97,7 +97,7 @@ static void ask_machine(TopMachine *machine) {
         look_deinit(&machine->before);
         machine->before = machine->now;
         machine->now = (TopLook){0};
-        machine->asked = target && http_client_call(group->http, &spec, &top_ops, machine, NULL) >= 0;
+        machine->asked = target && http_client_call(group->client.http, &spec, &top_ops, machine, NULL) >= 0;
         if (!machine->asked)
                 machine->now.why = strdup("it cannot be reached");
 }
@@ -106,7 +106,7 @@ static void ask_all(Top *top) {
         for (size_t i = 0; i < top->n_machines; i++)
                 ask_machine(&top->machines[i]);
         while (is_awaited(top))
-                (void)uv_run(&top->group->loop, UV_RUN_ONCE);
+                (void)uv_run(&top->group->client.loop, UV_RUN_ONCE);
         for (size_t i = 0; i < top->n_machines; i++) {
                 TopMachine *machine = &top->machines[i];
 

@@ -14,7 +14,6 @@
 #define CLEAR_LINE "\r\033[K"
 
 enum {
-        STATUS_TOO_EARLY = 425,
         LOOK_MIN_MSEC = 50,
         LOOK_MAX_MSEC = 500,
         ANSWERS_SEC = 10, /* for the machines' answers to an order */
@@ -27,88 +26,19 @@ enum {
 
 /* ---- what a transfer says ---- */
 
-static bool is_at(const json_t *transfer, const char *steps) {
-        return slice_find_word(slice_from(steps), ' ', slice_from(json_text(transfer, "step"))) >= 0;
-}
-
-static bool has_failed(const json_t *transfer) {
-        return is_at(transfer, "sweeping failed");
-}
-
-bool fleet_transfer_is_finished(const json_t *transfer) {
-        return has_failed(transfer) || is_at(transfer, "setting-aside done");
-}
-
-json_t *fleet_transfer_of(const json_t *volume, const char *kind) {
-        json_t *transfer;
-        size_t i;
-
-        json_array_foreach (json_object_get(volume, "transfers"), i, transfer)
-                if (!fleet_transfer_is_finished(transfer) && (!kind || str_equals(json_text(transfer, "kind"), kind)))
-                        return transfer;
-        return NULL;
-}
-
-void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer, Buffer *to) {
-        const char *kind = json_text(transfer, "kind"), *target = json_text(transfer, "to");
-
-        if (str_equals(kind, "discard")) {
-                (void)buffer_printf(to, "the deletion of copy %s", json_text(transfer, "copy"));
-                return;
-        }
-        (void)buffer_printf(to, "the %s of ", str_equals(kind, "recover") ? "recovery" : kind);
-        copies_join(json_object_get(transfer, "volumes"), to);
-        if (*target && !str_equals(kind, "rewind"))
-                (void)buffer_printf(to, " %s %s", str_equals(kind, "recover") ? "on" : "to",
-                                    machine_names_label(names, target).text);
-}
-
 void fleet_transfer_name(const json_t *transfer, Buffer *to) {
         fleet_transfer_name_with(fleet_names(), transfer, to);
 }
 
-static const char *why_of(const json_t *transfer) {
-        return *json_text(transfer, "why") ? json_text(transfer, "why") : json_text(transfer, "step");
-}
-
-void fleet_transfer_progress(const json_t *transfer, Buffer *to) {
-        json_int_t bytes = json_int(transfer, "bytes"), total = json_int(transfer, "total");
-
-        (void)buffer_append_string(to, why_of(transfer));
-        if (bytes <= 0 || !is_at(transfer, "sending finishing"))
-                return;
-        (void)buffer_printf(to, " (%s", copies_size((uint64_t)bytes).text);
-        if (total >= bytes)
-                (void)buffer_printf(to, " of %s", copies_size((uint64_t)total).text);
-        (void)buffer_append_byte(to, ')');
-}
-
 /* ---- orders ---- */
-
-static const char *message_of(const JsonAnswer *answer) {
-        return json_text(json_object_get(answer->json, "error"), "message");
-}
 
 /* 0 with a transfer, or with a refusal that has a reason. */
 static int post(FleetGroup *group, const json_t *order, JsonAnswer *ret) {
-        const Usec end = clock_monotonic() + ANSWERS_SEC * USEC_PER_SEC;
-        _cleanup_free_ char *text = json_dumps(order, 0);
+        const int r = fleet_client_post_order(&group->client, TRANSFERS, order, ANSWERS_SEC, ret, &group->error);
 
-        if (!text) {
-                fleet_complain(group, "out of memory");
-                return CLI_FAILED;
-        }
-        for (;;) {
-                int code = fleet_request_any(group, "POST", TRANSFERS, text, ret);
-
-                if (code != 0)
-                        return code;
-                if (ret->status != STATUS_TOO_EARLY || clock_monotonic() >= end)
-                        break;
-                json_answer_deinit(ret);
-                (void)usleep(2 * LOOK_MIN_MSEC * 1000);
-        }
-        if (ret->status == 404 && !*message_of(ret)) {
+        if (r < 0)
+                return fleet_check(group, r);
+        if (ret->status == 404 && !*fleet_answer_message(ret)) {
                 fleet_complain(group, COPIES_UNKNOWN);
                 return CLI_FAILED;
         }
@@ -122,7 +52,7 @@ int fleet_transfer_order(FleetGroup *group, const json_t *order, json_t **ret_tr
         if (code != 0)
                 return code;
         if (answer.status >= 300)
-                return fleet_complain_answer(group, NULL, &answer);
+                return fleet_complain_answer(group, &answer);
         *ret_transfer = json_incref(answer.json);
         return 0;
 }
@@ -135,9 +65,9 @@ int fleet_transfer_check(FleetGroup *group, const json_t *order, json_t **ret_tr
         if (code != 0)
                 return code;
         *ret_transfer = answer.status < 300 ? json_incref(answer.json) : NULL;
-        if (answer.status == 404 || answer.status == 409 || answer.status == STATUS_TOO_EARLY)
-                return error_set(refusal, 0, "%s", message_of(&answer));
-        return answer.status < 300 ? 0 : fleet_complain_answer(group, NULL, &answer);
+        if (answer.status == 404 || answer.status == 409 || answer.status == FLEET_STATUS_TOO_EARLY)
+                return error_set(refusal, 0, "%s", fleet_answer_message(&answer));
+        return answer.status < 300 ? 0 : fleet_complain_answer(group, &answer);
 }
 
 /* ---- Ctrl-C ---- */
@@ -208,13 +138,11 @@ static bool differs(const json_t *a, const json_t *b, const char *key) {
 
 /* The units that keep a move from ending. If the daemon does not answer, look() says so. */
 static void print_troubles(FleetGroup *group, const char *machine) {
-        const HttpCallSpec spec = {
-                .url = &group->endpoint, .target = "/faering/v1/overview", .head_timeout = REQUEST_SEC * USEC_PER_SEC};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *trouble;
         size_t i;
 
-        (void)json_call(&group->loop, group->http, &spec, &answer, NULL);
+        (void)fleet_client_get(&group->client, "/faering/v1/overview", NULL, REQUEST_SEC * USEC_PER_SEC, &answer, NULL);
         fleet_names_apply(answer.json);
         json_array_foreach (json_object_get(answer.json, "troubles"), i, trouble)
                 if (str_equals(json_text(trouble, "machine"), machine))
@@ -227,9 +155,10 @@ static void explain_wait(Follower *follower) {
         const json_t *transfer = follower->transfer;
 
         follower->explained = true;
-        if (follower->terminal ? !is_at(transfer, "sending finishing") : is_at(transfer, "queued"))
+        if (follower->terminal ? !fleet_transfer_is_at(transfer, "sending finishing")
+                               : fleet_transfer_is_at(transfer, "queued"))
                 print_progress(follower, true);
-        if (!is_at(transfer, "proving"))
+        if (!fleet_transfer_is_at(transfer, "proving"))
                 return;
         print_troubles(follower->group, json_text(transfer, "to"));
         (void)fprintf(stderr, "  \"faering volume cancel %s\" ends the wait, and keeps the old data\n",
@@ -241,8 +170,8 @@ static void show(Follower *follower, const json_t *before) {
         const char *problem = json_text(transfer, "problem");
         bool moved = differs(before, transfer, "step") || differs(before, transfer, "why");
 
-        if (*problem && differs(before, transfer, "problem") && !is_at(transfer, "undoing") &&
-            !strstr(why_of(transfer), problem)) {
+        if (*problem && differs(before, transfer, "problem") && !fleet_transfer_is_at(transfer, "undoing") &&
+            !strstr(fleet_transfer_why(transfer), problem)) {
                 clear_line(follower);
                 (void)fprintf(stderr, "  %s\n", problem);
         }
@@ -253,7 +182,7 @@ static void show(Follower *follower, const json_t *before) {
         if (!follower->explained && clock_monotonic() - follower->since >= LONG_SEC * USEC_PER_SEC)
                 explain_wait(follower);
         /* Nearly all are queued for a moment, and one without a "why" is between two steps. */
-        if (*json_text(transfer, "why") && (follower->terminal || (moved && !is_at(transfer, "queued"))))
+        if (*json_text(transfer, "why") && (follower->terminal || (moved && !fleet_transfer_is_at(transfer, "queued"))))
                 print_progress(follower, !follower->terminal);
 }
 
@@ -261,7 +190,7 @@ static void show(Follower *follower, const json_t *before) {
 static int look(Follower *follower, const char *id) {
         FleetGroup *group = follower->group;
         _cleanup_free_ char *target = fleet_unit_target(TRANSFERS, id);
-        const HttpCallSpec spec = {.url = &group->endpoint,
+        const HttpCallSpec spec = {.url = &group->client.endpoint,
                                    .target = target ?: TRANSFERS,
                                    .connect_timeout = REQUEST_SEC * USEC_PER_SEC,
                                    .head_timeout = REQUEST_SEC * USEC_PER_SEC};
@@ -270,7 +199,7 @@ static int look(Follower *follower, const char *id) {
         for (bool told = false;; (void)usleep(4 * LOOK_MIN_MSEC * 1000)) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
-                int r = json_call(&group->loop, group->http, &spec, &answer, &error);
+                int r = json_call(&group->client.loop, group->client.http, &spec, &answer, &error);
                 const Usec waited = (clock_monotonic() - start) / USEC_PER_SEC;
                 bool passing = r < 0 || answer.status >= 500;
 
@@ -281,8 +210,9 @@ static int look(Follower *follower, const char *id) {
                 }
                 if (waited >= (passing ? AWAY_SEC : UNKNOWN_SEC)) {
                         clear_line(follower);
-                        (void)(r < 0 ? fleet_complain_unanswered(group, r, &error)
-                                     : fleet_complain_answer(group, NULL, &answer));
+                        (void)(r < 0 ? fleet_check(group,
+                                                   fleet_error_unanswered(&group->client, r, &error, &group->error))
+                                     : fleet_complain_answer(group, &answer));
                         fleet_complain(group, "%s may still go on; \"faering volume list\" shows it",
                                        buffer_string(&follower->name) ?: "");
                         return CLI_FAILED;
@@ -353,7 +283,7 @@ int fleet_transfer_follow(FleetGroup *group, const json_t *transfer, json_t **re
 
         if (code != 0)
                 return code;
-        if (has_failed(follower.transfer)) {
+        if (fleet_transfer_has_failed(follower.transfer)) {
                 fleet_complain(group, "%s has failed: %s", buffer_string(&follower.name) ?: "",
                                json_text(follower.transfer, "problem"));
                 return CLI_FAILED;
@@ -413,12 +343,15 @@ int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer, json_t **re
         _cleanup_(follower_deinit) Follower follower = {.group = group};
         _cleanup_free_ char *target = fleet_unit_target(TRANSFERS, json_text(transfer, "id"));
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = target ? fleet_request_any(group, "DELETE", target, NULL, &answer) : CLI_FAILED;
+        int code = target ? fleet_send(group,
+                                       &(FleetRequest){.method = "DELETE", .target = target, .takes_refusals = true},
+                                       &answer)
+                          : CLI_FAILED;
 
         if (code != 0)
                 return code;
         if (answer.status >= 300)
-                return fleet_complain_answer(group, NULL, &answer);
+                return fleet_complain_answer(group, &answer);
         code = wait_finished(&follower, transfer);
         if (code == 0)
                 *ret_transfer = json_incref(follower.transfer);

@@ -3,8 +3,8 @@
  * Orders transfers (docs/formats/copies.md), and follows them. The daemons do the work, so a command that is killed loses
  * nothing. Functions return 0, or the exit code after saying why. What they put into `ret` is the caller's.
  */
-#include "base/machine-names.h"
 #include "cli/fleet/fleet.h"
+#include "fleetclient/volumes.h"
 
 /* Sends an order such as {"kind":"copy","name":"records"}, and repeats it while machines have yet to answer. */
 int fleet_transfer_order(FleetGroup *group, const json_t *order, json_t **ret_transfer);
@@ -32,15 +32,5 @@ json_t *fleet_transfer_rejoin(json_t *transfer);
 /* Cancels it, and waits until its volumes are free again. */
 int fleet_transfer_cancel(FleetGroup *group, const json_t *transfer, json_t **ret_transfer);
 
-/* Whether all that remains is the tidying up, which may wait for a machine that never returns. */
-bool fleet_transfer_is_finished(const json_t *transfer);
-
-/* The volume's first transfer of that kind (NULL: any) that is not finished, or NULL. Borrowed. */
-json_t *fleet_transfer_of(const json_t *volume, const char *kind);
-
 /* Appends "the move of records, logs to m2". */
 void fleet_transfer_name(const json_t *transfer, Buffer *to);
-void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer, Buffer *to);
-
-/* Appends what it does or waits for, with the amount that was sent. */
-void fleet_transfer_progress(const json_t *transfer, Buffer *to);

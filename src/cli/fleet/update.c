@@ -175,7 +175,7 @@ static int put_roll(Update *update, const UpdateTarget *target) {
         json_end_object(&json);
         if (!path || !buffer_string(&body))
                 return CLI_FAILED;
-        return fleet_request_for(update->group, "Error updating units", "PUT", path, buffer_string(&body), &answer);
+        return fleet_send(update->group, &(FleetRequest){.method = "PUT", .target = path, .body = buffer_string(&body), .what = "Error updating units"}, &answer);
 }
 
 /* `reason` is for the event of going back, or "". */
@@ -186,7 +186,7 @@ static int end_roll(FleetGroup *group, const char *unit, bool back, const char *
 
         (void)url_encode(&encoded, URL_SEGMENT, slice_from(reason));
         target = path ? str_printf("%s?back=%s&reason=%s", path, back ? "true" : "false", buffer_string(&encoded) ?: "") : NULL;
-        return target ? fleet_request_for(group, "Error updating units", "DELETE", target, NULL, &answer) : CLI_FAILED;
+        return target ? fleet_send(group, &(FleetRequest){.method = "DELETE", .target = target, .what = "Error updating units"}, &answer) : CLI_FAILED;
 }
 
 static bool is_last_of_unit(const Update *update, size_t index) {

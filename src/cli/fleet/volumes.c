@@ -11,7 +11,6 @@
 #include "fleetclient/names.h"
 
 enum {
-        STATUS_TOO_EARLY = 425,
         LOOK_MSEC = 100,
         TELL_SEC = 2,
         ATTEMPT_SEC = 2,
@@ -21,24 +20,7 @@ enum {
 /* ---- requests ---- */
 
 int fleet_get_volumes(FleetGroup *group, json_t **ret) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = fleet_request(group, "GET", "/faering/v1/volumes", NULL, &answer);
-
-        if (code != 0)
-                return code;
-        if (answer.status != 404 && !json_is_array(json_object_get(answer.json, "volumes")))
-                return fleet_complain_foreign(group, &answer);
-        if (answer.status == 404) {
-                fleet_complain(group,
-                               "this faering-fleet is of a release that does not know Volume=; upgrade it first");
-                return CLI_FAILED;
-        }
-        *ret = json_incref(answer.json);
-        return 0;
-}
-
-json_t *fleet_find_volume(json_t *all, const char *name) {
-        return json_find(json_object_get(all, "volumes"), "name", name);
+        return fleet_check(group, fleet_client_get_volumes(&group->client, ret, &group->error));
 }
 
 int fleet_get_waiting(FleetGroup *group, json_t **ret) {
@@ -81,20 +63,6 @@ int fleet_check_knows_volumes(FleetGroup *group, const UnitFile *file) {
         return code;
 }
 
-bool fleet_unit_has_key(json_t *unit, const char *key) {
-        json_t *option;
-        size_t i;
-
-        json_array_foreach (json_object_get(unit, "options"), i, option)
-                if (str_equals(json_text(option, "section"), "X-Fleet") && str_equals(json_text(option, "name"), key))
-                        return true;
-        return false;
-}
-
-bool fleet_unit_has_volumes(json_t *unit) {
-        return fleet_unit_has_key(unit, "Volume") || fleet_unit_has_key(unit, "Together");
-}
-
 /* ---- orders ---- */
 
 void fleet_volume_machine(const char *id, const char *hostname, Buffer *to) {
@@ -124,26 +92,7 @@ int fleet_ask_user(FleetGroup *group, Buffer *facts, bool yes) {
 }
 
 int fleet_order_volume(FleetGroup *group, const char *order, const json_t *volume, const char *machine) {
-        json_auto_t *body = json_pack("{s:s, s:s, s:O*}", "name", json_text(volume, "name"), "machine", machine,
-                                      "index", json_object_get(volume, "index"));
-        _cleanup_free_ char *text = json_dumps(body, 0),
-                            *target = fleet_unit_target("/faering/v1/volume-orders", order);
-        const Usec end = clock_monotonic() + ANSWERS_SEC * USEC_PER_SEC;
-
-        while (text && target) {
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                int code = fleet_request_any(group, "POST", target, text, &answer);
-
-                if (code != 0 || answer.status < 300)
-                        return code;
-                if (answer.status != STATUS_TOO_EARLY || clock_monotonic() >= end) {
-                        fleet_complain(group, "%s", json_text(json_object_get(answer.json, "error"), "message"));
-                        return CLI_FAILED;
-                }
-                (void)usleep(LOOK_MSEC * 1000);
-        }
-        fleet_complain(group, "out of memory");
-        return CLI_FAILED;
+        return fleet_check(group, fleet_client_order_volume(&group->client, order, volume, machine, &group->error));
 }
 
 int fleet_confirm_volume(FleetGroup *group, const json_t *volume, bool yes) {

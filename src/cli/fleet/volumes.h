@@ -1,22 +1,16 @@
 #pragma once
 /* What the verbs of fleet and of `faering volume` share about volumes. Functions return 0 or the exit code, told. */
 #include "cli/fleet/fleet.h"
+#include "fleetclient/volumes.h"
 
 /* The answer of /faering/v1/volumes, which is the caller's. Fails if the daemon's release does not know volumes. */
 int fleet_get_volumes(FleetGroup *group, json_t **ret);
-
-/* Borrowed from that answer; NULL: there is none. */
-json_t *fleet_find_volume(json_t *all, const char *name);
 
 /* The units that wait for a volume, as an array that is the caller's. An older daemon has none. */
 int fleet_get_waiting(FleetGroup *group, json_t **ret);
 
 /* Refuses a unit file with Volume= if the daemon would ignore that key. */
 int fleet_check_knows_volumes(FleetGroup *group, const UnitFile *file);
-
-bool fleet_unit_has_volumes(json_t *unit);
-/* Whether its [X-Fleet] section has that key. */
-bool fleet_unit_has_key(json_t *unit, const char *key);
 
 /* Append "m2", with its ID if the name is not enough, and the names of a volume's units. */
 void fleet_volume_machine(const char *id, const char *hostname, Buffer *to);

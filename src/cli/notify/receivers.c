@@ -27,12 +27,12 @@ enum { AFTER_DEFAULT_SEC = 60, AFTER_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 }
 
 static int start_unit(FleetGroup *group, Error *error) {
         _cleanup_free_ char *bundle = NULL, *text = NULL;
-        const int r = service_seal(group, UNIT_BUNDLE, "format", slice_from("1\n"), &bundle, error);
+        const int r = fleet_client_put_secret(&group->client, UNIT_BUNDLE, "format", slice_from("1\n"), &bundle, error);
 
         if (r < 0)
                 return r;
         text = str_printf(UNIT_TEXT, bundle);
-        return service_start(group, NOTIFY_UNIT, text, error);
+        return text ? fleet_client_put_unit(&group->client, NOTIFY_UNIT, text, "launched", error) : -ENOMEM;
 }
 
 /* Somebody may have removed it already. */
@@ -166,8 +166,8 @@ static int await_sender(NotifyStore *store, Error *error) {
 
 static int add(Adding *adding, Error *error) {
         int r = notify_store_open(&adding->store, adding->group, READ_QUORUM, error)
-                        ?: service_seal(adding->group, URL_BUNDLE, "url", slice_from(adding->url), &adding->bundle,
-                                        error);
+                        ?: fleet_client_put_secret(&adding->group->client, URL_BUNDLE, "url", slice_from(adding->url),
+                                                   &adding->bundle, error);
 
         if (r < 0)
                 return r;
@@ -212,7 +212,7 @@ static int remove_unit(FleetGroup *group, Error *error) {
         const int r =
                 service_from_fleet(app_request(group, "DELETE", NULL, &answer, "/fleet/v1/units/" NOTIFY_UNIT), error);
 
-        return r ?: service_remove_bundles(group, UNIT_BUNDLE, "", error);
+        return r ?: fleet_client_remove_secrets(&group->client, UNIT_BUNDLE, "", error);
 }
 
 /* The receiver's key goes last. */

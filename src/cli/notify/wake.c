@@ -11,7 +11,9 @@
 #include "cli/notify/notify.h"
 
 #define IDLE_PAUSE (3 * USEC_PER_SEC) /* fleet is away, or another voter sends */
-#define CHANGE_TIMEOUT (70 * USEC_PER_SEC)
+#define PATIENCE (10 * USEC_PER_SEC)
+
+enum { WAIT_SEC = 60 };
 
 /* The pause after a glimpse is so many times its length, which limits the load on a busy cluster. */
 enum { GLIMPSE_PAUSES = 20 };
@@ -58,27 +60,22 @@ static int on_keys(const Keys *keys, Error *error) {
 }
 
 /* Returns fleet's count of changes, or 0 if it does not answer. */
-static long long await_change(FleetGroup *group, long long number) {
-        _cleanup_free_ char *target = str_printf("/faering/v1/changes?wait=60&since=%lld", number);
-        const HttpCallSpec spec = {.url = &group->endpoint, .target = target, .head_timeout = CHANGE_TIMEOUT};
+static uint64_t await_change(FleetClient *fleet, uint64_t number) {
+        const FleetWait wait = {.since = number, .seconds = WAIT_SEC, .patience = PATIENCE};
         _cleanup_json_answer_ JsonAnswer answer = {0};
 
-        if (!target || json_call(&group->loop, group->http, &spec, &answer, NULL) < 0)
-                return 0;
-        return json_int(answer.json, "number");
+        return fleet_client_wait(fleet, &wait, &answer, NULL) < 0 ? 0 : json_amount(answer.json, "number");
 }
 
 /* A unit that keeps crashing is "failed" only between its attempts, which a whole look would miss. Returns the next pause. */
-static Usec glimpse(FleetGroup *group) {
-        const HttpCallSpec spec = {
-                .url = &group->endpoint, .target = "/faering/v1/overview", .head_timeout = CHANGE_TIMEOUT};
+static Usec glimpse(FleetClient *fleet) {
         const Usec began = clock_monotonic();
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *trouble;
         json_t *found;
         size_t i;
 
-        if (json_call(&group->loop, group->http, &spec, &answer, NULL) < 0)
+        if (fleet_client_get(fleet, "/faering/v1/overview", NULL, fleet->request_timeout, &answer, NULL) < 0)
                 return IDLE_PAUSE;
         found = atomic_exchange(&failures, NULL) ?: json_object();
         json_array_foreach (json_object_get(answer.json, "troubles"), i, trouble)
@@ -88,10 +85,10 @@ static Usec glimpse(FleetGroup *group) {
         return min_of((clock_monotonic() - began) * GLIMPSE_PAUSES, IDLE_PAUSE);
 }
 
-static void *follow_fleet(void *group) {
-        for (long long known = 0;;) {
-                const long long number = await_change(group, known);
-                const Usec pause = !is_sender || number == 0 ? IDLE_PAUSE : number != known ? glimpse(group) : 0;
+static void *follow_fleet(void *fleet) {
+        for (uint64_t known = 0;;) {
+                const uint64_t number = await_change(fleet, known);
+                const Usec pause = !is_sender || number == 0 ? IDLE_PAUSE : number != known ? glimpse(fleet) : 0;
 
                 if (number != known && !atomic_exchange(&has_changed, true))
                         wake_up();
@@ -102,14 +99,14 @@ static void *follow_fleet(void *group) {
 }
 
 int wake_follow(System *system, Error *error) {
-        static FleetGroup group;
+        static FleetClient fleet;
         pthread_t thread;
         int r;
 
-        r = fleet_group_init(&group, NOTIFY_PROGRAM) == 0 ? fleet_group_connect(&group, error) : -ENOMEM;
+        r = fleet_client_open(&fleet, error);
         if (r < 0)
                 return r;
-        r = -pthread_create(&thread, NULL, follow_fleet, &group);
+        r = -pthread_create(&thread, NULL, follow_fleet, &fleet);
         if (r < 0)
                 return error_set_errno(error, r, "cannot follow fleet");
         (void)pthread_detach(thread);

@@ -5,6 +5,7 @@
  */
 #include "cli/fleet/fleet.h"
 #include "cluster/system.h"
+#include "fleetclient/secrets.h"
 
 /* For the exit code of a request to fleet. */
 int service_from_fleet(int code, Error *error);
@@ -19,12 +20,3 @@ int service_open_store(const FleetGroup *group, System **ret, Error *error);
 
 /* Writes a key. Takes `value`, which is NULL without memory. */
 int service_put(System *system, const char *key, json_t *value, unsigned ttl, Error *error);
-
-/* Seals a bundle of one file. *ret is its NAME@VERSION. */
-int service_seal(FleetGroup *group, const char *name, const char *path, Slice content, char **ret, Error *error);
-
-/* Removes all versions of a bundle but `kept`, which is NAME@VERSION or "". */
-int service_remove_bundles(FleetGroup *group, const char *name, const char *kept, Error *error);
-
-/* Starts or replaces a unit. `text` is NULL without memory. */
-int service_start(FleetGroup *group, const char *unit, const char *text, Error *error);

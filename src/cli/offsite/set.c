@@ -32,9 +32,9 @@ enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX
 
 /* Removes our bundles that the settings do not name. `settings` may be NULL. */
 static int remove_bundles(FleetGroup *group, const json_t *settings, Error *error) {
-        return service_remove_bundles(group, OFFSITE_BUNDLE, json_text(settings, "bundle"), error)
-                       ?: service_remove_bundles(group, OFFSITE_PASSPHRASE_BUNDLE, json_text(settings, "passphrase"),
-                                                 error);
+        return fleet_client_remove_secrets(&group->client, OFFSITE_BUNDLE, json_text(settings, "bundle"), error)
+                       ?: fleet_client_remove_secrets(&group->client, OFFSITE_PASSPHRASE_BUNDLE,
+                                                      json_text(settings, "passphrase"), error);
 }
 
 /* ---- set ---- */
@@ -86,19 +86,21 @@ static int store_settings(Setting *setting, json_t *record, Error *error) {
         _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL, *unit = NULL;
         int r = buffer_length(&setting->passphrase) == 0
                         ? 0
-                        : service_seal(offsite->group, OFFSITE_PASSPHRASE_BUNDLE, OFFSITE_PASSPHRASE_FILE,
-                                       buffer_slice(&setting->passphrase), &passphrase, error);
+                        : fleet_client_put_secret(&offsite->group->client, OFFSITE_PASSPHRASE_BUNDLE,
+                                                  OFFSITE_PASSPHRASE_FILE, buffer_slice(&setting->passphrase),
+                                                  &passphrase, error);
 
         if (r < 0)
                 return r;
         if (json_object_set_new(record, "passphrase", json_string(passphrase ?: earlier)) < 0 ||
             json_object_update(offsite->settings, record) < 0 || !(text = json_dumps(offsite->settings, JSON_COMPACT)))
                 return -ENOMEM;
-        r = service_seal(offsite->group, OFFSITE_BUNDLE, OFFSITE_SETTINGS_FILE, slice_from(text), &bundle, error);
+        r = fleet_client_put_secret(&offsite->group->client, OFFSITE_BUNDLE, OFFSITE_SETTINGS_FILE, slice_from(text),
+                                    &bundle, error);
         if (r < 0)
                 return r;
         unit = str_printf(UNIT_TEXT, bundle);
-        r = service_start(offsite->group, OFFSITE_UNIT, unit, error);
+        r = unit ? fleet_client_put_unit(&offsite->group->client, OFFSITE_UNIT, unit, "launched", error) : -ENOMEM;
         if (r < 0)
                 return r;
         if (json_object_set_new(record, "bundle", json_string(bundle)) < 0 ||

@@ -76,7 +76,12 @@ int offsite_unseal(FleetGroup *group, const char *bundle, const char *path, Buff
         _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const int r =
-                target ? service_from_fleet(fleet_request_any(group, "GET", target, NULL, &answer), error) : -ENOMEM;
+                target ? service_from_fleet(
+                                 fleet_send(group,
+                                            &(FleetRequest){.method = "GET", .target = target, .takes_refusals = true},
+                                            &answer),
+                                 error)
+                       : -ENOMEM;
         const json_t *file = json_array_get(json_object_get(answer.json, "files"), 0);
 
         if (r < 0)
@@ -87,8 +92,7 @@ int offsite_unseal(FleetGroup *group, const char *bundle, const char *path, Buff
         if (!str_equals(json_text(file, "path"), path) ||
             decode_base64(to, BASE64_STANDARD, slice_from(json_text(file, "data"))) < 0)
                 return error_set(error, -EACCES, "cannot open the bundle %s: %s", bundle,
-                                 answer.status == 200 ? "it has other content"
-                                                      : json_text(json_object_get(answer.json, "error"), "message"));
+                                 answer.status == 200 ? "it has other content" : fleet_answer_message(&answer));
         return 0;
 }
 

@@ -5,13 +5,13 @@
 
 #include "base/json.h"
 #include "cli/backup/record.h"
-#include "cli/entrance/entrance.h"
 #include "cli/offsite/notes.h"
 #include "cli/status/report.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/roster.h"
 #include "context/context.h"
+#include "fleetclient/entrance.h"
 #include "fleetclient/machines.h"
 #include "notify/records.h"
 
@@ -98,36 +98,22 @@ static void add_notify(System *system, json_t *facts) {
 
 /* Silence between two running machines shows a closed port only if it outlasts WireGuard's next handshake. Each silent pair
  * names one machine to ask again: if both sent at the same moment, their handshakes would cross and fail. */
-static void add_tunnels(FleetGroup *group, const json_t *machines, json_t *facts) {
-        (void)json_object_set_new(facts, "tunnels", fleet_ask_machines(group, "tunnel", machines));
+static void add_tunnels(FleetClient *fleet, const json_t *machines, json_t *facts) {
+        (void)json_object_set_new(facts, "tunnels", fleet_ask_machines(fleet, "tunnel", machines));
         for (unsigned round = 1; round < TUNNEL_ROUNDS; round++) {
                 json_auto_t *cut_off = report_list_cut_off(facts);
 
                 if (json_array_size(cut_off) == 0)
                         return;
                 (void)json_object_update_new(json_object_get(facts, "tunnels"),
-                                             fleet_ask_machines(group, "tunnel", cut_off));
+                                             fleet_ask_machines(fleet, "tunnel", cut_off));
         }
 }
 
-int facts_connect(FleetGroup *group, Error *error) {
-        int r = fleet_group_init(group, "faering") == 0 ? 0 : -ENOMEM;
-
-        if (r < 0)
-                return r;
-        r = context_point(CONTEXT_FLEET, false, &group->tls, &group->endpoint_text, error);
-        if (r < 0)
-                return r;
-        if (r > 0)
-                http_client_set_server_name(group->http, AUTHORITY_VOTER_HOST);
-        return fleet_group_connect(group, error);
-}
-
 /* The fact gets the last word of `target`. An older daemon may not know it, and one without a majority does not answer. */
-static int add_resource(FleetGroup *group, const char *target, json_t *facts, Error *error) {
-        const HttpCallSpec spec = {.url = &group->endpoint, .target = target, .head_timeout = OVERVIEW_TIMEOUT};
+static int add_resource(FleetClient *fleet, const char *target, json_t *facts, Error *error) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int r = json_call(&group->loop, group->http, &spec, &answer, error);
+        int r = fleet_client_get(fleet, target, NULL, OVERVIEW_TIMEOUT, &answer, error);
 
         if (r < 0 || answer.status != 200)
                 return r;
@@ -136,39 +122,37 @@ static int add_resource(FleetGroup *group, const char *target, json_t *facts, Er
 }
 
 static int add_fleet(FactsProbes probes, json_t *facts, Error *error) {
-        _cleanup_(fleet_group_deinit) FleetGroup group = {0};
-        const HttpCallSpec spec = {
-                .url = &group.endpoint, .target = "/faering/v1/overview", .head_timeout = OVERVIEW_TIMEOUT};
+        _cleanup_fleet_client_ FleetClient fleet = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const char *message;
-        int r = facts_connect(&group, error);
+        int r = fleet_client_open(&fleet, error);
 
         if (r < 0)
                 return r;
-        r = json_call(&group.loop, group.http, &spec, &answer, error);
+        r = fleet_client_get(&fleet, "/faering/v1/overview", NULL, OVERVIEW_TIMEOUT, &answer, error);
         if (r < 0)
                 return r;
-        message = json_text(json_object_get(answer.json, "error"), "message");
+        message = fleet_answer_message(&answer);
         if (answer.status == 404 || answer.status == 503)
                 return error_set(error, -ENOTSUP, "faering-fleet is of an earlier release; upgrade or restart it");
         if (answer.status != 200 || !json_is_boolean(json_object_get(answer.json, "current")))
                 return error_set(error, -EBADMSG, "faering-fleet answers with HTTP status %u%s%s", answer.status,
                                  *message ? ": " : "", message);
         (void)json_object_set(facts, "fleet", answer.json);
-        r = add_resource(&group, "/faering/v1/volumes", facts, error)
-                    ?: add_resource(&group, "/faering/v1/events?limit=5&routine=0", facts, error)
-                    ?: add_resource(&group, "/faering/v1/network", facts, error);
+        r = add_resource(&fleet, "/faering/v1/volumes", facts, error)
+                    ?: add_resource(&fleet, "/faering/v1/events?limit=5&routine=0", facts, error)
+                    ?: add_resource(&fleet, "/faering/v1/network", facts, error);
         if (r < 0)
                 return r;
         if (probes & FACTS_TUNNELS && json_int(json_object_get(facts, "network"), "units") > 0)
-                add_tunnels(&group, json_object_get(answer.json, "machines"), facts);
-        group.request_timeout = OVERVIEW_TIMEOUT;
+                add_tunnels(&fleet, json_object_get(answer.json, "machines"), facts);
+        fleet.request_timeout = OVERVIEW_TIMEOUT;
         if (report_has_majority(facts) && json_flag(answer.json, "current"))
-                (void)json_object_set_new(facts, "entrance", entrance_read(&group));
+                (void)json_object_set_new(facts, "entrance", entrance_read(&fleet));
         if (!(probes & FACTS_USAGE))
                 return 0;
         return json_object_set_new(facts, "usage",
-                                   fleet_ask_machines(&group, "usage", json_object_get(answer.json, "machines"))) < 0
+                                   fleet_ask_machines(&fleet, "usage", json_object_get(answer.json, "machines"))) < 0
                        ? -ENOMEM
                        : 0;
 }

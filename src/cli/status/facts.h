@@ -2,7 +2,7 @@
 /* Finds out what report.h needs, from this machine or through a context. It needs no majority and changes nothing. */
 #include <jansson.h>
 
-#include "cli/fleet/fleet.h"
+#include "base/error.h"
 
 /* The facts for which each machine is asked. A machine that is off makes them take seconds. */
 typedef enum FactsProbes {
@@ -16,6 +16,3 @@ typedef enum FactsProbes {
  * Errors come with `error`. With `host`, -ENOENT says that there is no cluster here, or none that this user may look at.
  */
 int facts_gather(json_t *host, FactsProbes probes, json_t **ret, Error *error);
-
-/* Points a zeroed group at the daemon that the facts come from. Errors with `error`. The caller deinitializes it in any case. */
-int facts_connect(FleetGroup *group, Error *error);

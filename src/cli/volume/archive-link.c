@@ -128,7 +128,7 @@ static void link_open(Link *link, const json_t *request) {
         static const HttpCallOps ops = {.upgraded = on_upgraded, .done = on_refused};
         _cleanup_free_ char *body = json_dumps(request, JSON_COMPACT);
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        HttpCallSpec spec = {.url = &link->group->endpoint,
+        HttpCallSpec spec = {.url = &link->group->client.endpoint,
                              .method = "POST",
                              .headers = "Connection: Upgrade\r\nUpgrade: tcp\r\n",
                              .body = slice_from(body ?: ""),
@@ -139,20 +139,20 @@ static void link_open(Link *link, const json_t *request) {
         (void)buffer_append_string(&target, "/faering/v1/copy-archive?machine=");
         (void)url_encode(&target, URL_SEGMENT, slice_from(link->machine));
         spec.target = buffer_string(&target);
-        if (!body || !spec.target || http_client_call(link->group->http, &spec, &ops, link, NULL) < 0)
+        if (!body || !spec.target || http_client_call(link->group->client.http, &spec, &ops, link, NULL) < 0)
                 (void)error_set(&link->error, 0, "out of memory");
         while (!link->stream && !has_outcome(link))
-                (void)uv_run(&link->group->loop, UV_RUN_ONCE);
+                (void)uv_run(&link->group->client.loop, UV_RUN_ONCE);
 }
 
 /* Waits for the outcome, and tells a failure. */
 static int link_finish(Link *link) {
         while (!has_outcome(link))
-                (void)uv_run(&link->group->loop, UV_RUN_ONCE);
+                (void)uv_run(&link->group->client.loop, UV_RUN_ONCE);
         if (link->stream)
                 stream_close(link->stream);
         while (link->stream)
-                (void)uv_run(&link->group->loop, UV_RUN_ONCE);
+                (void)uv_run(&link->group->client.loop, UV_RUN_ONCE);
         buffer_deinit(&link->line);
         if (link->result)
                 return 0;
@@ -190,7 +190,7 @@ static void send_file(Link *link, int fd) {
                 char block[BLOCK];
                 ssize_t n;
 
-                (void)uv_run(&link->group->loop, is_full ? UV_RUN_ONCE : UV_RUN_NOWAIT);
+                (void)uv_run(&link->group->client.loop, is_full ? UV_RUN_ONCE : UV_RUN_NOWAIT);
                 if (is_full || has_outcome(link) ||
                     poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, LOOK_MSEC) <= 0)
                         continue;

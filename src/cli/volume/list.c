@@ -4,19 +4,16 @@
 
 /* The machine's answer, which is asked for once and kept in `known`. A machine that cannot tell is reported. */
 static json_t *sizes_on(FleetGroup *group, const char *id, json_t *known) {
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        HttpCallSpec spec = {.url = &group->endpoint, .head_timeout = group->request_timeout};
         Error error = ERROR_NONE;
 
         if (json_object_get(known, id))
                 return json_object_get(known, id);
-        (void)buffer_append_string(&target, "/faering/v1/volume-sizes?machine=");
-        (void)url_encode(&target, URL_SEGMENT, slice_from(id));
-        spec.target = buffer_string(&target);
-        if (!spec.target || json_call(&group->loop, group->http, &spec, &answer, &error) < 0 || answer.status != 200)
+        if (fleet_client_get(&group->client, "/faering/v1/volume-sizes?machine=", id, group->client.request_timeout,
+                             &answer, &error) < 0 ||
+            answer.status != 200)
                 fleet_complain(group, "sizes on machine %.8s are not known: %s%s", id, error.text,
-                               json_text(json_object_get(answer.json, "error"), "message"));
+                               fleet_answer_message(&answer));
         (void)json_object_set(known, id, json_object_get(answer.json, "sizes") ?: json_null());
         return json_object_get(known, id);
 }
