@@ -6,7 +6,6 @@ cli_sources += files(
   'control.c',
   'copies.c',
   'deploy.c',
-  'engine.c',
   'exec.c',
   'fitness.c',
   'forecast.c',

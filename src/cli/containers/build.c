@@ -2,10 +2,10 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "cli/containers/build-context.h"
-#include "cli/containers/credentials.h"
-#include "cli/containers/docker-config.h"
-#include "cli/containers/lines.h"
 #include "cli/containers/spec.h"
+#include "dockerclient/credentials.h"
+#include "dockerclient/docker-config.h"
+#include "dockerclient/lines.h"
 #include "os/file.h"
 
 enum { SECRETS_MAX = 40 * 1024 }; /* in base64, they must fit into the 64 KiB of a request's head */

@@ -7,8 +7,8 @@
 
 #include "base/json.h"
 #include "cli/containers/containers.h"
-#include "cli/containers/credentials.h"
-#include "cli/containers/docker-config.h"
+#include "dockerclient/credentials.h"
+#include "dockerclient/docker-config.h"
 
 enum { LINE_MAX_BYTES = 4096, PASSWORD_MAX = 32 * 1024 }; /* in base64, it must fit into a request's head */
 

@@ -5,11 +5,11 @@
 
 #include "base/json.h"
 #include "base/unit-clients.h"
-#include "cli/containers/docker-config.h"
 #include "cli/containers/instance.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
 #include "cli/containers/without-engine.h"
+#include "dockerclient/docker-config.h"
 
 /* POST …/wait, which tells the exit status when there is one. */
 typedef struct ExitWait {

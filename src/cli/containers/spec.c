@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/containers/env-file.h"
+#include "dockerclient/env-file.h"
 #include "os/file.h"
 
 enum { ENVIRONMENT_FILE_MAX = 16 << 20 };

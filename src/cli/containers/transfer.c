@@ -6,8 +6,8 @@
 
 #include "base/unit-clients.h"
 #include "cli/containers/containers.h"
-#include "cli/containers/credentials.h"
-#include "cli/containers/lines.h"
+#include "dockerclient/credentials.h"
+#include "dockerclient/lines.h"
 
 enum { LINE_MAX_BYTES = 65536 };
 

@@ -1,8 +1,8 @@
 /* The verbs of `faering registry`: one log-in for the container engines of all machines. */
 #include "base/json.h"
-#include "cli/containers/docker-config.h"
 #include "cli/containers/login.h"
 #include "cli/files/files.h"
+#include "dockerclient/docker-config.h"
 
 /* The name by which images refer to the registry. The caller frees it. */
 static char *find_host(const StringList *arguments) {

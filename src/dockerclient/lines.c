@@ -1,4 +1,4 @@
-#include "cli/containers/lines.h"
+#include "dockerclient/lines.h"
 
 #include <errno.h>
 #include <poll.h>

@@ -7,7 +7,7 @@
 
 enum { PORT_PLAIN = 2375, PORT_TLS = 2376 };
 
-/* A tunnel to another machine's engine runs in this process (cli/app/engine.c). While the loop stands still, it cannot pass
+/* A tunnel to another machine's engine runs in this process (dockerclient/tunnel.c). While the loop stands still, it cannot pass
  * on that the far side has closed, so connections are not kept over a pause. */
 enum { REUSE_SEC = 2 };
 

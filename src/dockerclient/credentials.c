@@ -1,13 +1,13 @@
 /* Joins config.json and its helpers. A log-in that cannot be read gives a warning: the image may be public. */
-#include "cli/containers/credentials.h"
+#include "dockerclient/credentials.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "base/encode.h"
 #include "base/json.h"
-#include "cli/containers/credential-helper.h"
-#include "cli/containers/docker-config.h"
+#include "dockerclient/credential-helper.h"
+#include "dockerclient/docker-config.h"
 
 #define TOKEN_USER "<token>" /* a helper's mark for an identity token */
 

@@ -1,4 +1,4 @@
-#include "cli/containers/docker-config.h"
+#include "dockerclient/docker-config.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* Encodings and forms of lines in an --env-file. */
-#include "cli/containers/env-file.h"
+#include "dockerclient/env-file.h"
 
 #include <errno.h>
 #include <setjmp.h>

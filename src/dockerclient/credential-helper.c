@@ -1,5 +1,5 @@
 /* The protocol of docker-credential-helpers: a request on standard input, the answer or the error on standard output. */
-#include "cli/containers/credential-helper.h"
+#include "dockerclient/credential-helper.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* Reads an --env-file as editors on Windows and people used to shells write it. */
-#include "cli/containers/env-file.h"
+#include "dockerclient/env-file.h"
 
 #include <errno.h>
 #include <jansson.h>

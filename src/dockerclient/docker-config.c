@@ -1,5 +1,5 @@
 /* The forms that are read here are those of docker/cli's packages config/configfile and config/credentials. */
-#include "cli/containers/docker-config.h"
+#include "dockerclient/docker-config.h"
 
 #include <errno.h>
 #include <pwd.h>

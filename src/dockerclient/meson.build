@@ -1,0 +1,15 @@
+dockerclient_sources = files(
+  'connect.c',
+  'credential-helper.c',
+  'credentials.c',
+  'docker-config.c',
+  'env-file.c',
+  'lines.c',
+  'tunnel.c',
+)
+dockerclient_dependencies = [fleetclient_dep, dependency('libarchive')]
+libdockerclient = static_library('dockerclient', dockerclient_sources, include_directories: source_root, dependencies: dockerclient_dependencies)
+dockerclient_dep = declare_dependency(link_with: libdockerclient, dependencies: dockerclient_dependencies)
+
+unit_tests += [{'folder': 'dockerclient', 'dependencies': [dockerclient_dep], 'names': ['docker-config', 'env-file']}]
+fuzzers += [{'name': 'docker-config', 'dependencies': [dockerclient_dep]}, {'name': 'env-file', 'dependencies': [dockerclient_dep]}]
