@@ -1,0 +1,107 @@
+/* Sends images and archives on their way: pulls, pushes and uploads. */
+#include <archive.h>
+#include <archive_entry.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/unit-clients.h"
+#include "dockerclient/credentials.h"
+#include "dockerclient/lines.h"
+
+enum { BLOCK = 65536 };
+
+const char *docker_find_version(const char *name) {
+        const char *at = strchr(name, '@'), *colon = strrchr(name, ':');
+
+        if (at)
+                return at;
+        return colon && !strchr(colon, '/') ? colon : NULL;
+}
+
+int docker_run_job(DockerClient *client, const char *target, const char *image, bool quiet, FILE *out) {
+        Lines lines = {.client = client, .out = out, .quiet = quiet, .terminal = isatty(fileno(out)), .file = -1};
+        _cleanup_free_ char *credentials = credentials_header(image);
+        int code = credentials ? lines_post(&lines, target, credentials) : UI_FAILED;
+
+        lines_deinit(&lines);
+        return code;
+}
+
+int docker_pull(DockerClient *client, const char *name, const char *platform, bool all_tags, bool quiet, FILE *out) {
+        const char *version = docker_find_version(name);
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+        int code;
+
+        (void)buffer_append_string(&target, "/images/create?fromImage=");
+        (void)url_encode(&target, URL_SEGMENT, (Slice){name, version ? (size_t)(version - name) : strlen(name)});
+        docker_add_query(&target, "tag", version ? version + 1 : all_tags ? NULL : "latest");
+        docker_add_query(&target, "platform", platform);
+        code = buffer_string(&target) ? docker_run_job(client, buffer_string(&target), name, quiet, out) : UI_FAILED;
+        if (code != 0 && docker_in_unit()) /* fleet reads the unit's log, and tries again */
+                ui_complain(client->ui, UNIT_CLIENT_PULL_FAILED);
+        return code;
+}
+
+int docker_upload(DockerClient *client, const char *method, const char *target, int file) {
+        Lines lines = {.client = client, .out = stdout, .method = method, .file = file};
+        int code = lines_post(&lines, target, "Content-Type: application/x-tar\r\n");
+
+        lines_deinit(&lines);
+        return code;
+}
+
+static int add_file(struct archive *to, const struct archive_entry *entry) {
+        char block[BLOCK];
+        int fd = open(archive_entry_sourcepath((struct archive_entry *)(uintptr_t)entry), O_RDONLY | O_CLOEXEC);
+        ssize_t n = fd < 0 ? -1 : 0;
+
+        while (n >= 0 && (n = read(fd, block, sizeof(block))) > 0)
+                if (archive_write_data(to, block, (size_t)n) < 0)
+                        n = -1;
+        if (fd >= 0)
+                (void)close(fd);
+        return n < 0 ? ARCHIVE_FATAL : ARCHIVE_OK;
+}
+
+int docker_pack(const DockerClient *client, const char *path, const char *name, bool follow, int file) {
+        struct archive *from = archive_read_disk_new(), *to = archive_write_new();
+        _cleanup_free_ char *plain = strdup(path);
+        struct archive_entry *entry = archive_entry_new();
+        size_t length;
+        int r, code = 0;
+
+        while (plain && (length = strlen(plain)) > 1 && plain[length - 1] == '/')
+                plain[length - 1] = '\0';
+        length = plain ? strlen(plain) : 0;
+        (void)archive_write_set_format_pax_restricted(to);
+        (void)archive_read_disk_set_standard_lookup(from);
+        if (follow)
+                (void)archive_read_disk_set_symlink_hybrid(from); /* the one that was named, not those within */
+        r = plain && entry ? archive_write_open_fd(to, file) : ARCHIVE_FATAL;
+        if (r == ARCHIVE_OK)
+                r = archive_read_disk_open(from, plain);
+        while (r == ARCHIVE_OK && (r = archive_read_next_header2(from, archive_entry_clear(entry))) == ARCHIVE_OK) {
+                const char *full = archive_entry_sourcepath(entry) ?: archive_entry_pathname(entry);
+                _cleanup_free_ char *inside = str_printf("%s%s", name ?: ".", full + min_of(length, strlen(full)));
+
+                (void)archive_read_disk_descend(from);
+                archive_entry_copy_sourcepath(entry, archive_entry_pathname(entry));
+                archive_entry_set_pathname(entry, inside ?: "");
+                if (archive_entry_filetype(entry) == AE_IFSOCK)
+                        continue;
+                r = archive_write_header(to, entry);
+                if (r == ARCHIVE_WARN) /* a name is not in the locale's character set; its bytes are passed on */
+                        r = ARCHIVE_OK;
+                if (r == ARCHIVE_OK && archive_entry_size(entry) > 0)
+                        r = add_file(to, entry);
+        }
+        if (r != ARCHIVE_EOF) {
+                ui_complain(client->ui, "cannot read %s: %s", path, archive_error_string(from) ?: strerror(errno));
+                code = UI_FAILED;
+        }
+        archive_entry_free(entry);
+        (void)archive_read_free(from);
+        (void)archive_write_free(to);
+        return code;
+}
