@@ -1,7 +1,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "cli/containers/containers.h"
+#include "dockerclient/client.h"
 
 #define ENDPOINT_DOCKER "unix:///run/docker.sock"
 
@@ -34,38 +34,38 @@ static int take_docker_files(TlsFiles *tls) {
 }
 
 /* "tcp://HOST:PORT" and "HOST:PORT" say nothing of TLS; its own port does. */
-static int parse_tcp(const ContainersGroup *group, const char *address, Url *ret, Error *error) {
+static int parse_tcp(const DockerClient *client, const char *address, Url *ret, Error *error) {
         _cleanup_free_ char *url = str_printf("http://%s", address);
-        int r = url ? url_parse(url, group->uses_tls ? PORT_TLS : PORT_PLAIN, ret, error) : -ENOMEM;
+        int r = url ? url_parse(url, client->uses_tls ? PORT_TLS : PORT_PLAIN, ret, error) : -ENOMEM;
 
-        if (r >= 0 && (group->uses_tls || ret->port == PORT_TLS))
+        if (r >= 0 && (client->uses_tls || ret->port == PORT_TLS))
                 ret->scheme = URL_HTTPS;
         return r;
 }
 
-static int parse_endpoint(ContainersGroup *group, Error *error) {
-        const char *text = group->endpoint_text;
+static int parse_endpoint(DockerClient *client, Error *error) {
+        const char *text = client->endpoint_text;
 
         if (!text || !*text)
-                text = access("/run/faering/containers.sock", F_OK) == 0 ? ENDPOINT_DEFAULT : ENDPOINT_DOCKER;
+                text = access("/run/faering/containers.sock", F_OK) == 0 ? DOCKER_ENDPOINT_DEFAULT : ENDPOINT_DOCKER;
         if (str_starts_with(text, "tcp://"))
-                return parse_tcp(group, text + strlen("tcp://"), &group->endpoint, error);
+                return parse_tcp(client, text + strlen("tcp://"), &client->endpoint, error);
         if (!str_starts_with(text, "unix:") && !strstr(text, "://"))
-                return parse_tcp(group, text, &group->endpoint, error);
-        return url_parse(text, PORT_PLAIN, &group->endpoint, error);
+                return parse_tcp(client, text, &client->endpoint, error);
+        return url_parse(text, PORT_PLAIN, &client->endpoint, error);
 }
 
-int containers_connect(ContainersGroup *group, Error *error) {
-        int r = parse_endpoint(group, error);
+int docker_connect(DockerClient *client, Error *error) {
+        int r = parse_endpoint(client, error);
 
-        if (r >= 0 && group->endpoint.scheme == URL_HTTPS) {
-                r = take_docker_files(&group->tls);
+        if (r >= 0 && client->endpoint.scheme == URL_HTTPS) {
+                r = take_docker_files(&client->tls);
                 if (r >= 0)
-                        r = tls_files_open(&group->tls, error);
+                        r = tls_files_open(&client->tls, error);
         }
         if (r < 0)
                 return r;
-        group->http = http_client_new(
-                &group->loop, &(HttpClientConfig){.tls = group->tls.context, .reuse_time = REUSE_SEC * USEC_PER_SEC});
-        return group->http ? 0 : -ENOMEM;
+        client->http = http_client_new(
+                &client->loop, &(HttpClientConfig){.tls = client->tls.context, .reuse_time = REUSE_SEC * USEC_PER_SEC});
+        return client->http ? 0 : -ENOMEM;
 }

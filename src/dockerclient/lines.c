@@ -89,19 +89,18 @@ static void on_done(HttpCall *call, int r, const Error *error) {
 
 static int result(Lines *lines) {
         if (lines->r < 0)
-                return containers_complain_unreachable(lines->group, &lines->error);
+                return docker_complain_unreachable(lines->client, &lines->error);
         if (lines->status >= 400) {
                 _cleanup_json_answer_ JsonAnswer answer = {
                         .status = lines->status, .json = json_loads(buffer_string(&lines->rest) ?: "", 0, NULL)};
 
-                return containers_complain(lines->group, &answer);
+                return docker_complain(lines->client, &answer);
         }
         if (lines->failure) {
-                cli_complain(lines->group->program, "%s", lines->failure);
-                lines->group->passes_status = true;
-                return lines->code ? lines->code : CLI_FAILED;
+                ui_complain(lines->client->ui, "%s", lines->failure);
+                return lines->code ? lines->code : UI_FAILED;
         }
-        return CLI_OK;
+        return 0;
 }
 
 /* ---- what is sent ---- */
@@ -119,7 +118,7 @@ static void announce(const Lines *lines) {
  * connection, and hide the engine's refusal. */
 static bool wait_for_file(const Lines *lines) {
         struct pollfd waits[] = {{.fd = lines->file, .events = POLLIN},
-                                 {.fd = uv_backend_fd(&lines->group->loop), .events = POLLIN}};
+                                 {.fd = uv_backend_fd(&lines->client->loop), .events = POLLIN}};
 
         return poll(waits, ARRAY_SIZE(waits), LOOK_MSEC) > 0 && waits[0].revents != 0;
 }
@@ -138,7 +137,7 @@ static void send_piece(Lines *lines) {
                 (void)http_call_finish(lines->call);
         } else if (errno != EINTR && errno != EAGAIN) {
                 /* Without the body's end, the engine does not take a part for the whole. */
-                cli_complain(lines->group->program, "cannot read the archive: %s", strerror(errno));
+                ui_complain(lines->client->ui, "cannot read the archive: %s", strerror(errno));
                 http_call_cancel(take_ptr(lines->call));
                 lines->done = lines->unreadable = true;
         }
@@ -147,7 +146,7 @@ static void send_piece(Lines *lines) {
 int lines_post(Lines *lines, const char *target, const char *headers) {
         static const HttpCallOps ops = {.body = on_piece, .done = on_done};
         bool sends = lines->file >= 0;
-        const HttpCallSpec spec = {.url = &lines->group->endpoint,
+        const HttpCallSpec spec = {.url = &lines->client->endpoint,
                                    .method = lines->method ?: "POST",
                                    .target = target,
                                    .headers = headers,
@@ -156,8 +155,8 @@ int lines_post(Lines *lines, const char *target, const char *headers) {
 
         lines->rest = BUFFER_INIT_LIMIT(LINE_MAX_BYTES);
         lines->finished = !sends;
-        if (http_client_call(lines->group->http, &spec, &ops, lines, &lines->call) < 0)
-                return CLI_FAILED;
+        if (http_client_call(lines->client->http, &spec, &ops, lines, &lines->call) < 0)
+                return UI_FAILED;
         if (sends && lines->before.length > 0 && http_call_write(lines->call, lines->before) >= 0)
                 lines->sent += lines->before.length;
         while (!lines->done) {
@@ -165,7 +164,7 @@ int lines_post(Lines *lines, const char *target, const char *headers) {
 
                 if (wants_more && wait_for_file(lines))
                         send_piece(lines);
-                (void)uv_run(&lines->group->loop, wants_more ? UV_RUN_NOWAIT : UV_RUN_ONCE);
+                (void)uv_run(&lines->client->loop, wants_more ? UV_RUN_NOWAIT : UV_RUN_ONCE);
         }
-        return lines->unreadable ? CLI_FAILED : result(lines);
+        return lines->unreadable ? UI_FAILED : result(lines);
 }

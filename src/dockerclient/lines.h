@@ -1,10 +1,10 @@
 #pragma once
 /* Requests whose answer is lines of JSON that tell how the work goes on: pull, load, build, push. They are shown as they come. */
-#include "cli/containers/containers.h"
+#include "dockerclient/client.h"
 
 typedef struct Lines {
         /* Set by the caller; zero is ready but for `file`. */
-        ContainersGroup *group;
+        DockerClient *client;
         FILE *out;
         bool quiet, terminal;
         int file;           /* that is sent; -1: none */

@@ -1,10 +1,12 @@
 dockerclient_sources = files(
+  'client.c',
   'connect.c',
   'credential-helper.c',
   'credentials.c',
   'docker-config.c',
   'env-file.c',
   'lines.c',
+  'transfer.c',
   'tunnel.c',
 )
 dockerclient_dependencies = [fleetclient_dep, dependency('libarchive')]

@@ -58,7 +58,7 @@ static int check_networks(App *app, const json_t *version, const char *other_nam
 }
 
 static const char *range_of(const json_t *network) {
-        return containers_label(network, APPLICATION_RANGE_LABEL);
+        return docker_label(network, APPLICATION_RANGE_LABEL);
 }
 
 /* A network keeps the number of its range, and a new one gets the lowest that is free. The containers' plans share the bodies. */
@@ -95,12 +95,12 @@ static int check_external(App *app, const char *name) {
 
         if (code != 0 || fleet_find_volume(all, name))
                 return code;
-        code = app_list_machines(app->group, &machines);
+        code = app_list_machines(app, &machines);
         for (size_t i = 0; code == 0 && i < machines.length; i++) {
-                _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machines.items[i]);
+                _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);
                 _cleanup_json_answer_ JsonAnswer answer = {0};
 
-                if (engine && containers_ask_about(engine, "GET", "volumes", name, "", NULL, &answer) == 0 &&
+                if (engine && docker_ask_about(engine, "GET", "volumes", name, "", NULL, &answer) == 0 &&
                     answer.status == 200)
                         return 0;
         }

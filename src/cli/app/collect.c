@@ -89,28 +89,28 @@ static int collect_store(App *app, json_t *needed) {
 
 /* ---- one machine. What is in use answers 409 and stays; nothing here fails the command. ---- */
 
-static void remove_quietly(ContainersGroup *engine, const char *kind, const char *name, const char *query) {
-        _cleanup_free_ char *target = containers_target(kind, name, query);
+static void remove_quietly(DockerClient *engine, const char *kind, const char *name, const char *query) {
+        _cleanup_free_ char *target = docker_target(kind, name, query);
         _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error;
 
         if (target)
-                (void)containers_ask(engine, "DELETE", target, NULL, &answer, &error);
+                (void)docker_ask(engine, "DELETE", target, NULL, &answer, &error);
 }
 
-static void list_own(const App *app, ContainersGroup *engine, const char *path, JsonAnswer *ret) {
+static void list_own(const App *app, DockerClient *engine, const char *path, JsonAnswer *ret) {
         _cleanup_free_ char *filters = str_printf("{\"label\":[\"" APPLICATION_LABEL "=%s\"]}", app->name);
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
         (void)buffer_printf(&target, "%s?all=1", path);
-        containers_add_query(&target, "filters", filters);
+        docker_add_query(&target, "filters", filters);
         if (filters && buffer_string(&target))
-                (void)containers_request(engine, "GET", buffer_string(&target), NULL, ret);
+                (void)docker_request(engine, "GET", buffer_string(&target), NULL, ret);
 }
 
 static bool belongs_here(const App *app, const json_t *container, const char *machine) {
         const char *name = json_item(json_object_get(container, "Names"), 0), *number = strrchr(name, '.');
-        const char *service = containers_label(container, "com.docker.compose.service");
+        const char *service = docker_label(container, "com.docker.compose.service");
 
         return number && strlen(service) <= APP_SERVICE_MAX &&
                str_equals(json_text(json_object_get(app->units,
@@ -122,7 +122,7 @@ static bool belongs_here(const App *app, const json_t *container, const char *ma
 }
 
 /* A network without running containers can go at any time, but a service that is about to start would then fail. */
-static void collect_containers(const App *app, ContainersGroup *engine, const char *machine, const json_t *needed) {
+static void collect_containers(const App *app, DockerClient *engine, const char *machine, const json_t *needed) {
         _cleanup_json_answer_ JsonAnswer containers = {0}, networks = {0}, volumes = {0};
         _cleanup_free_ char *incoming = str_printf("%s.incoming.", app->name);
         json_auto_t *used = json_array();
@@ -151,13 +151,13 @@ static void collect_containers(const App *app, ContainersGroup *engine, const ch
 }
 
 /* The image itself goes with its last tag. One that has another name, such as "postgres:16", stays. */
-static void collect_images(const App *app, ContainersGroup *engine, const json_t *needed) {
+static void collect_images(const App *app, DockerClient *engine, const json_t *needed) {
         _cleanup_free_ char *prefix = str_printf(APP_REPOSITORY ":%s.", app->name);
         _cleanup_json_answer_ JsonAnswer images = {0};
         const json_t *image;
         size_t i;
 
-        if (!prefix || containers_request(engine, "GET", "/images/json", NULL, &images) != 0)
+        if (!prefix || docker_request(engine, "GET", "/images/json", NULL, &images) != 0)
                 return;
         json_array_foreach (images.json, i, image) {
                 const json_t *tags = json_object_get(image, "RepoTags");
@@ -177,10 +177,10 @@ static void collect_images(const App *app, ContainersGroup *engine, const json_t
 int app_collect(App *app) {
         _cleanup_string_list_ StringList machines = {0};
         json_auto_t *needed = json_object();
-        int code = app_sweep_one_offs(app) ?: collect_store(app, needed) ?: app_list_machines(app->group, &machines);
+        int code = app_sweep_one_offs(app) ?: collect_store(app, needed) ?: app_list_machines(app, &machines);
 
         for (size_t i = 0; code == 0 && i < machines.length; i++) {
-                _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machines.items[i]);
+                _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);
 
                 code = app_check_lock(app);
                 if (code != 0 || !engine)

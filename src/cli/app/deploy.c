@@ -88,7 +88,7 @@ static int begin_sealing(App *app) {
                 return code;
         code = app_request(app->group, "POST", body, &made, "/faering/v1/files/%s.", app->name)
                        ?: app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name, json_text(made.json, "version"))
-                       ?: app_list_image_servers(app->group, &voters);
+                       ?: app_list_image_servers(app, &voters);
         while (code == 0 && (code = app_look(app) ?: count_trusted(app, &voters, &count)) == 0 &&
                count < voters.length && clock_monotonic() < end)
                 code = app_wait(app, end);

@@ -6,6 +6,7 @@
 #include "cli/app/command.h"
 #include "cli/app/engine.h"
 #include "cli/app/verbs.h"
+#include "cli/containers/containers.h"
 
 enum { OWN_OPTIONS_MAX = 4 };
 
@@ -142,7 +143,7 @@ int app_verb_exec(void *group, int argc, char **argv) {
                 {0},
         };
         _cleanup_app_command_ AppCommand command = {0};
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_string_list_ StringList words = {0};
         const json_t *entry;
         int code = app_command_read(&command, group, "exec", options, argc, argv);
@@ -154,8 +155,9 @@ int app_verb_exec(void *group, int argc, char **argv) {
                 return CLI_FAILED;
         if (list_words(&command, (unsigned)number, &words) < 0)
                 return app_out_of_memory(&command.app);
-        code = app_engine_open(group, json_text(entry, "machine"), &engine);
+        code = app_engine_open(&command.app, json_text(entry, "machine"), &engine);
         if (code != 0)
                 return code;
-        return containers_verb_exec(engine, (int)words.length, words.items);
+        return containers_verb_exec(&(ContainersGroup){.program = command.app.group->program, .docker = engine},
+                                    (int)words.length, words.items);
 }

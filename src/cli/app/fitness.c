@@ -13,7 +13,7 @@ static json_t *ask_machines(App *app) {
         _cleanup_string_list_ StringList ids = {0};
         json_auto_t *machines = json_array();
 
-        (void)app_list_machines(app->group, &ids); /* it has said why */
+        (void)app_list_machines(app, &ids); /* it has said why */
         for (size_t i = 0; i < ids.length; i++)
                 (void)json_array_append_new(machines, json_pack("{s:s, s:b}", "id", ids.items[i], "present", true));
         return fleet_ask_machines(&app->group->client, "usage?units=false", machines);
@@ -62,9 +62,9 @@ static void inspect_image(App *app, const char *name, json_t *machines, JsonAnsw
         const char *id;
 
         json_object_foreach (machines, id, machine) {
-                _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, id);
+                _cleanup_docker_ DockerClient *engine = app_engine_try(app, id);
 
-                if (engine && containers_ask_about(engine, "GET", "images", name, "/json", NULL, ret) == 0 &&
+                if (engine && docker_ask_about(engine, "GET", "images", name, "/json", NULL, ret) == 0 &&
                     ret->status == 200)
                         return;
         }

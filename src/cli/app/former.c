@@ -14,8 +14,7 @@
 
 /* The containers of applications have some of Compose's labels, too. */
 static const char *project_of(const json_t *container) {
-        return *containers_label(container, APPLICATION_LABEL) ? ""
-                                                               : containers_label(container, FORMER_LABEL "project");
+        return *docker_label(container, APPLICATION_LABEL) ? "" : docker_label(container, FORMER_LABEL "project");
 }
 
 bool former_owns(const json_t *site, const json_t *container) {
@@ -41,7 +40,7 @@ static int add_site(App *app, const char *directory, json_t *site, json_t *sites
         json_array_foreach (json_object_get(site, "containers"), i, container)
                 if (str_equals(project_of(container), app->name) ||
                     (!project && *project_of(container) &&
-                     str_equals(containers_label(container, FORMER_LABEL "project.working_dir"), directory)))
+                     str_equals(docker_label(container, FORMER_LABEL "project.working_dir"), directory)))
                         project = project_of(container);
         return json_object_set_new(site, "project", json_string(project ?: app->name)) < 0 ||
                                json_array_append(sites, site) < 0
@@ -49,10 +48,10 @@ static int add_site(App *app, const char *directory, json_t *site, json_t *sites
                        : 0;
 }
 
-static int read_lists(App *app, ContainersGroup *engine, json_t *site) {
+static int read_lists(App *app, DockerClient *engine, json_t *site) {
         _cleanup_json_answer_ JsonAnswer containers = {0}, volumes = {0};
-        const int code = containers_request(engine, "GET", "/containers/json?all=1", NULL, &containers)
-                                 ?: containers_request(engine, "GET", "/volumes", NULL, &volumes);
+        const int code = docker_request(engine, "GET", "/containers/json?all=1", NULL, &containers)
+                                 ?: docker_request(engine, "GET", "/volumes", NULL, &volumes);
 
         if (code == 0 &&
             json_object_update_new(site, json_pack("{s:O?, s:O?}", "containers", containers.json, "volumes",
@@ -61,7 +60,7 @@ static int read_lists(App *app, ContainersGroup *engine, json_t *site) {
         return code;
 }
 
-int former_open(App *app, const json_t *site, ContainersGroup **ret) {
+int former_open(App *app, const json_t *site, DockerClient **ret) {
         Error error = {.text = "out of memory"};
 
         if (!*json_text(site, "machine") && !*json_text(site, "host")) {
@@ -73,8 +72,8 @@ int former_open(App *app, const json_t *site, ContainersGroup **ret) {
                 return CLI_FAILED;
         }
         if (!*json_text(site, "host"))
-                return app_engine_open(app->group, json_text(site, "machine"), ret);
-        *ret = app_engine_at(app->group, json_text(site, "host"), &error);
+                return app_engine_open(app, json_text(site, "machine"), ret);
+        *ret = docker_open_host(&app->group->ui, json_text(site, "host"), &error);
         if (!*ret)
                 fleet_complain(app->group, "%s", error.text);
         return *ret ? 0 : CLI_FAILED;
@@ -121,7 +120,7 @@ static int read_files(App *app, json_t *site) {
 }
 
 int former_look_again(App *app, json_t *site) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_docker_ DockerClient *engine = NULL;
 
         if (json_flag(site, "isGone"))
                 return read_files(app, site);
@@ -165,11 +164,11 @@ static char *docker_host(void) {
 static int find_docker(App *app, const char *directory, const char *here, const json_t *known, json_t *sites) {
         _cleanup_free_ char *host = docker_host();
         Error error = {.text = "out of memory"};
-        _cleanup_app_engine_ ContainersGroup *engine = host ? app_engine_at(app->group, host, &error) : NULL;
+        _cleanup_docker_ DockerClient *engine = host ? docker_open_host(&app->group->ui, host, &error) : NULL;
         _cleanup_json_answer_ JsonAnswer info = {0};
         const bool is_here = engine && engine->endpoint.scheme == URL_UNIX;
         json_auto_t *site = NULL;
-        int code = engine ? containers_request(engine, "GET", "/info", NULL, &info) : 0;
+        int code = engine ? docker_request(engine, "GET", "/info", NULL, &info) : 0;
 
         if (host && !engine)
                 fleet_complain(app->group, "warning: Docker at %s cannot be asked for volumes of docker compose: %s",
@@ -182,7 +181,7 @@ static int find_docker(App *app, const char *directory, const char *here, const 
 }
 
 static int find_on(App *app, const char *directory, const char *machine, bool is_here, json_t *known, json_t *sites) {
-        _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machine);
+        _cleanup_docker_ DockerClient *engine = app_engine_try(app, machine);
         json_auto_t *site = json_pack("{s:s, s:s, s:b}", "name", fleet_machine_label(machine).text, "machine", machine,
                                       "isHere", is_here);
         _cleanup_json_answer_ JsonAnswer info = {0};
@@ -194,7 +193,7 @@ static int find_on(App *app, const char *directory, const char *machine, bool is
                                json_text(site, "name"));
                 return 0;
         }
-        code = containers_request(engine, "GET", "/info", NULL, &info) ?: read_lists(app, engine, site);
+        code = docker_request(engine, "GET", "/info", NULL, &info) ?: read_lists(app, engine, site);
         if (code == 0 && app_list_add(known, json_text(info.json, "ID")) < 0)
                 return app_out_of_memory(app);
         return code ?: add_site(app, directory, site, sites);
@@ -203,7 +202,7 @@ static int find_on(App *app, const char *directory, const char *machine, bool is
 int former_find(App *app, const char *directory, json_t *sites) {
         _cleanup_string_list_ StringList machines = {0}, servers = {0};
         json_auto_t *known = json_array();
-        int code = app_list_machines(app->group, &machines) ?: app_list_image_servers(app->group, &servers);
+        int code = app_list_machines(app, &machines) ?: app_list_image_servers(app, &servers);
         const char *here = code == 0 && app->group->client.endpoint.scheme == URL_UNIX && !app->group->tunnel_folder
                                    ? servers.items[0]
                                    : "";

@@ -13,7 +13,7 @@
  * Functions return 0 or the exit code.
  */
 #include "cli/app/app.h"
-#include "cli/containers/containers.h"
+#include "dockerclient/client.h"
 
 #define FORMER_DOCKER "docker"
 #define FORMER_LABEL "com.docker.compose."
@@ -24,7 +24,7 @@ int former_find(App *app, const char *directory, json_t *sites);
 /* Reads "containers" again. */
 int former_look_again(App *app, json_t *site);
 
-int former_open(App *app, const json_t *site, ContainersGroup **ret);
+int former_open(App *app, const json_t *site, DockerClient **ret);
 
 /* Whether Compose has made the container for the site's project. */
 bool former_owns(const json_t *site, const json_t *container);

@@ -10,6 +10,7 @@
 
 #include "base/json.h"
 #include "cli/app/engine.h"
+#include "cli/containers/containers.h"
 #include "fleetclient/names.h"
 #include "os/file.h"
 
@@ -21,34 +22,34 @@ typedef struct Resolver {
         json_t *known;      /* name and platform → image */
         StringList servers; /* the machines that serve images to others, the preferred first */
         const char *first;
-        ContainersGroup *engine; /* of the first */
+        DockerClient *engine; /* of the first */
 } Resolver;
 
 static void resolver_deinit(Resolver *resolver) {
         json_decref(resolver->known);
         string_list_deinit(&resolver->servers);
-        (void)app_engine_close(resolver->engine);
+        (void)docker_close(resolver->engine);
 }
 
-static int inspect(ContainersGroup *engine, const char *name, JsonAnswer *ret) {
-        return containers_ask_about(engine, "GET", "images", name, "/json", NULL, ret);
+static int inspect(DockerClient *engine, const char *name, JsonAnswer *ret) {
+        return docker_ask_about(engine, "GET", "images", name, "/json", NULL, ret);
 }
 
-static int tag(ContainersGroup *engine, const char *name, const char *as) {
+static int tag(DockerClient *engine, const char *name, const char *as) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", as);
-        int code = action ? containers_ask_about(engine, "POST", "images", name, action, NULL, &answer) : CLI_FAILED;
+        int code = action ? docker_ask_about(engine, "POST", "images", name, action, NULL, &answer) : CLI_FAILED;
 
         if (code != 0)
                 return code;
-        return answer.status >= 400 ? containers_complain(engine, &answer) : 0;
+        return answer.status >= 400 ? docker_complain(engine, &answer) : 0;
 }
 
-static int pull_image(ContainersGroup *engine, const char *name, const char *platform, bool quiet) {
-        return containers_pull(engine, name, *platform ? platform : NULL, quiet || !isatty(STDOUT_FILENO), stdout);
+static int pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet) {
+        return docker_pull(engine, name, *platform ? platform : NULL, false, quiet || !isatty(STDOUT_FILENO), stdout);
 }
 
-int app_provide_image(ContainersGroup *engine, const json_t *image) {
+int app_provide_image(DockerClient *engine, const json_t *image) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const char *use = json_text(image, "use");
         int code;
@@ -65,7 +66,7 @@ static int connect_first(Resolver *resolver) {
         App *app = resolver->app;
         json_auto_t *placed = json_array();
         const char *preferred[2];
-        const int code = resolver->engine ? 0 : app_list_image_servers(app->group, &serving);
+        const int code = resolver->engine ? 0 : app_list_image_servers(app, &serving);
 
         if (code != 0 || resolver->engine)
                 return code;
@@ -82,7 +83,7 @@ static int connect_first(Resolver *resolver) {
         }
         assert(resolver->servers.items);
         resolver->first = resolver->servers.items[0];
-        return app_engine_open(app->group, resolver->first, &resolver->engine);
+        return app_engine_open(app, resolver->first, &resolver->engine);
 }
 
 /* ---- fixing an image ---- */
@@ -116,10 +117,10 @@ static int copy_to_second(Resolver *resolver, const char *holder, const json_t *
         const StringList *servers = &resolver->servers;
 
         for (size_t i = 0; i < servers->length; i++) {
-                _cleanup_app_engine_ ContainersGroup *engine = NULL;
+                _cleanup_docker_ DockerClient *engine = NULL;
 
                 if (!str_equals(servers->items[i], holder) &&
-                    app_engine_open(resolver->app->group, servers->items[i], &engine) == 0 &&
+                    app_engine_open(resolver->app, servers->items[i], &engine) == 0 &&
                     app_provide_image(engine, image) == 0)
                         return 0;
         }
@@ -135,8 +136,8 @@ static int copy_to_second(Resolver *resolver, const char *holder, const json_t *
 }
 
 /* `found` is the engine's description of the image. */
-static int fix(Resolver *resolver, ContainersGroup *engine, const char *holder, const json_t *wanted,
-               const json_t *found, json_t **ret) {
+static int fix(Resolver *resolver, DockerClient *engine, const char *holder, const json_t *wanted, const json_t *found,
+               json_t **ret) {
         const bool is_built = json_object_get(wanted, "arguments");
         const char *name = json_text(wanted, "name"), *digest = is_built ? NULL : find_digest(found, name);
         const char *id = json_text(found, "Id"), *digits = strrchr(digest ?: id, ':'), *path;
@@ -177,9 +178,9 @@ static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loade
         const char *name = json_text(wanted, "name"), *platform = json_text(wanted, "platform");
 
         for (size_t i = 0; i < resolver->servers.length; i++) {
-                _cleanup_app_engine_ ContainersGroup *other =
-                        i > 0 ? app_engine_try(resolver->app->group, resolver->servers.items[i]) : NULL;
-                ContainersGroup *engine = i > 0 ? other : resolver->engine;
+                _cleanup_docker_ DockerClient *other =
+                        i > 0 ? app_engine_try(resolver->app, resolver->servers.items[i]) : NULL;
+                DockerClient *engine = i > 0 ? other : resolver->engine;
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 int code = engine ? inspect(engine, name, &answer) : 0;
 
@@ -259,7 +260,10 @@ static int run_build(Resolver *resolver, const json_t *wanted, const char *name)
         r = r ?: list_arguments(resolver, wanted, name, text ? dockerfile : NULL, &words);
         if (r < 0)
                 fleet_complain(resolver->app->group, "cannot prepare the build: %s", strerror(-r));
-        code = r < 0 ? CLI_FAILED : containers_verb_build(resolver->engine, (int)words.length, words.items);
+        code = r < 0 ? CLI_FAILED
+                     : containers_verb_build(
+                               &(ContainersGroup){.program = resolver->app->group->program, .docker = resolver->engine},
+                               (int)words.length, words.items);
         if (fd >= 0)
                 (void)unlink(dockerfile);
         return code;
@@ -285,7 +289,7 @@ static int build(Resolver *resolver, const char *service, const json_t *wanted, 
         if (code != 0)
                 return code;
         code = fix(resolver, resolver->engine, resolver->first, wanted, found.json, ret);
-        return code ?: containers_ask_about(resolver->engine, "DELETE", "images", name, "", NULL, &answer);
+        return code ?: docker_ask_about(resolver->engine, "DELETE", "images", name, "", NULL, &answer);
 }
 
 /* ---- all services ---- */

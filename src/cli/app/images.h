@@ -3,7 +3,7 @@
 #include "app/draft.h"
 #include "base/app-labels.h"
 #include "cli/app/app.h"
-#include "cli/containers/containers.h"
+#include "dockerclient/client.h"
 
 /* Each image of an application has the tag "APP.ID" in this repository. */
 #define APP_REPOSITORY APPLICATION_REGISTRY "/app"
@@ -12,4 +12,4 @@
 int app_resolve_images(App *app, AppDraft *draft, bool pull);
 
 /* Makes sure that the engine has an image of a version. */
-int app_provide_image(ContainersGroup *engine, const json_t *image);
+int app_provide_image(DockerClient *engine, const json_t *image);

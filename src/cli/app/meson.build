@@ -6,6 +6,7 @@ cli_sources += files(
   'control.c',
   'copies.c',
   'deploy.c',
+  'engine.c',
   'exec.c',
   'fitness.c',
   'forecast.c',

@@ -61,19 +61,19 @@ int neighbours_read(App *app, const json_t *heads) {
 /* "docker network create" or Compose has made such a bridge, for containers that the cluster does not know. */
 static int note_foreign_bridges(App *app, const json_t *names) {
         _cleanup_string_list_ StringList machines = {0};
-        const int code = json_array_size(names) > 0 ? app_list_machines(app->group, &machines) : 0;
+        const int code = json_array_size(names) > 0 ? app_list_machines(app, &machines) : 0;
 
         for (size_t i = 0; i < machines.length; i++) {
-                _cleanup_app_engine_ ContainersGroup *engine = app_engine_try(app->group, machines.items[i]);
+                _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);
 
                 for (size_t k = 0; engine && k < json_array_size(names); k++) {
                         _cleanup_json_answer_ JsonAnswer answer = {0};
                         const char *name = json_item(names, k);
 
-                        if (containers_ask_about(engine, "GET", "networks", name, "", NULL, &answer) == 0 &&
+                        if (docker_ask_about(engine, "GET", "networks", name, "", NULL, &answer) == 0 &&
                             str_equals(json_text(answer.json, "Name"), name) &&
                             str_equals(json_text(answer.json, "Driver"), "bridge") &&
-                            !*containers_label(answer.json, APPLICATION_LABEL) &&
+                            !*docker_label(answer.json, APPLICATION_LABEL) &&
                             note(app->on_bridge, name, "the containers of",
                                  fleet_machine_label(machines.items[i]).text) < 0)
                                 return app_out_of_memory(app);

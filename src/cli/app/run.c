@@ -12,6 +12,7 @@
 #include "cli/app/command.h"
 #include "cli/app/engine.h"
 #include "cli/app/verbs.h"
+#include "cli/containers/containers.h"
 #include "cli/containers/spec.h"
 #include "cli/fleet/log-tail.h"
 
@@ -63,7 +64,7 @@ static char *write_unit(const OneOff *run) {
 }
 
 /* The container goes with the unit. Its unnamed volumes go, too, as they do with "docker compose run --rm". */
-static int remove_one_off(App *app, ContainersGroup *engine, const char *unit) {
+static int remove_one_off(App *app, DockerClient *engine, const char *unit) {
         unsigned number;
         const AppName service = app_service_of(app, unit, &number);
         const json_t *volumes = json_object_get(
@@ -71,16 +72,15 @@ static int remove_one_off(App *app, ContainersGroup *engine, const char *unit) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
 
         if (engine)
-                (void)containers_ask_about(engine, "DELETE", "containers",
-                                           app_container_name(app->name, service.text, number).text, "?force=1", NULL,
-                                           &answer);
+                (void)docker_ask_about(engine, "DELETE", "containers",
+                                       app_container_name(app->name, service.text, number).text, "?force=1", NULL,
+                                       &answer);
         for (size_t i = 0; engine && i < json_array_size(volumes); i++) {
                 _cleanup_buffer_ Buffer name = BUFFER_INIT;
 
                 app_put_instance(json_item(volumes, i), number, &name);
                 if (strstr(json_item(volumes, i), APP_INSTANCE) && buffer_string(&name))
-                        (void)containers_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL,
-                                                   &answer);
+                        (void)docker_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL, &answer);
         }
         return app_request(app->group, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
 }
@@ -90,7 +90,7 @@ int app_sweep_one_offs(App *app) {
         const char *unit;
 
         json_object_foreach (app->units, unit, entry) {
-                _cleanup_app_engine_ ContainersGroup *engine = NULL;
+                _cleanup_docker_ DockerClient *engine = NULL;
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 unsigned number;
                 const AppName service = app_service_of(app, unit, &number);
@@ -99,11 +99,11 @@ int app_sweep_one_offs(App *app) {
                 if (app_is_instance(app, unit) ||
                     (json_int_t)(clock_wall() / USEC_PER_SEC) - json_int(entry, "since") < LEFT_SEC)
                         continue;
-                engine = app_engine_try(app->group, *json_text(entry, "machine") ? json_text(entry, "machine") : NULL);
+                engine = app_engine_try(app, *json_text(entry, "machine") ? json_text(entry, "machine") : NULL);
                 if (!engine ||
-                    containers_ask_about(engine, "GET", "containers",
-                                         app_container_name(app->name, service.text, number).text, "/json", NULL,
-                                         &answer) != 0 ||
+                    docker_ask_about(engine, "GET", "containers",
+                                     app_container_name(app->name, service.text, number).text, "/json", NULL,
+                                     &answer) != 0 ||
                     json_flag(json_object_get(answer.json, "State"), "Running"))
                         continue;
                 code = remove_one_off(app, engine, unit);
@@ -207,26 +207,26 @@ static int change_body(const OneOff *run, const json_t *found, json_t *body, Err
         return r < 0 ? error_set(error, -EINVAL, "the command or one of its options is not UTF-8") : 0;
 }
 
-static int create_again(OneOff *run, ContainersGroup *engine) {
+static int create_again(OneOff *run, DockerClient *engine) {
         _cleanup_free_ char *target = str_printf("/containers/create?name=%s", run->container.text);
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
         Error error = {.text = "out of memory"};
-        int code = containers_ask_about(engine, "GET", "containers", run->container.text, "/json", NULL, &found);
+        int code = docker_ask_about(engine, "GET", "containers", run->container.text, "/json", NULL, &found);
         json_t *body = json_object_get(found.json, "Config");
 
         if (code != 0 || found.status != 200)
-                return code ?: containers_complain(engine, &found);
+                return code ?: docker_complain(engine, &found);
         if (!target || change_body(run, found.json, body, &error) < 0) {
                 fleet_complain(run->command.app.group, "%s", error.text);
                 return CLI_FAILED;
         }
-        code = containers_ask_about(engine, "DELETE", "containers", run->container.text, "", NULL, &answer);
+        code = docker_ask_about(engine, "DELETE", "containers", run->container.text, "", NULL, &answer);
         json_answer_deinit(&answer);
-        return code ?: containers_request(engine, "POST", target, body, &answer);
+        return code ?: docker_request(engine, "POST", target, body, &answer);
 }
 
 static int run_one_off(OneOff *run) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_free_ char *text = write_unit(run);
         App *app = &run->command.app;
         const char *machine = NULL;
@@ -237,9 +237,11 @@ static int run_one_off(OneOff *run) {
         code = app_put_unit(app, run->unit.text, text, "launched");
         if (code != 0)
                 return code;
-        code = await_container(run, &machine) ?: app_engine_open(app->group, machine, &engine) ?: create_again(run, engine);
+        code = await_container(run, &machine) ?: app_engine_open(app, machine, &engine) ?: create_again(run, engine);
         app_unlock(app);
-        code = code ?: containers_follow(engine, run->container.text, true, true, NULL);
+        code = code
+                       ?: containers_follow(&(ContainersGroup){.program = app->group->program, .docker = engine},
+                                            run->container.text, true, true, NULL);
         return remove_one_off(app, engine, run->unit.text) ?: code;
 }
 

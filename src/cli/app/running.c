@@ -7,13 +7,13 @@
 static json_t *ask_engine(const App *app, const char *machine) {
         _cleanup_free_ char *target = str_printf(
                 "/containers/json?filters=%%7B%%22label%%22:%%5B%%22" APPLICATION_LABEL "=%s%%22%%5D%%7D", app->name);
-        _cleanup_app_engine_ ContainersGroup *engine = target ? app_engine_try(app->group, machine) : NULL;
+        _cleanup_docker_ DockerClient *engine = target ? app_engine_try(app, machine) : NULL;
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *all, *container, *port;
         size_t i, k;
 
         if (engine)
-                (void)containers_request(engine, "GET", target, NULL, &answer);
+                (void)docker_request(engine, "GET", target, NULL, &answer);
         if (!json_is_array(answer.json))
                 return json_null();
         all = json_object();

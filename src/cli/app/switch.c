@@ -86,7 +86,7 @@ static int make_current(App *app, json_t *version) {
 
 /* The container of a service that has merged files says which of them had changed on both sides. */
 static void name_conflicts(App *app, const json_t *version, const json_t *before) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL; /* all users of that volume are on one machine */
+        _cleanup_docker_ DockerClient *engine = NULL; /* all users of that volume are on one machine */
         const json_t *record;
         const char *service;
 
@@ -99,12 +99,12 @@ static void name_conflicts(App *app, const json_t *version, const json_t *before
                     !json_has_text(json_object_get(record, "volumes"), app_folder_volume(app->name).text) ||
                     str_equals(json_text(record, "bundle"), json_text(app_service(before, service), "bundle")))
                         continue;
-                engine = engine ?: app_engine_try(app->group, machine);
+                engine = engine ?: app_engine_try(app, machine);
                 if (!engine ||
-                    containers_ask_about(engine, "GET", "containers", app_container_name(app->name, service, 1).text,
-                                         "/json", NULL, &answer) != 0)
+                    docker_ask_about(engine, "GET", "containers", app_container_name(app->name, service, 1).text,
+                                     "/json", NULL, &answer) != 0)
                         return;
-                rest = slice_from(containers_label(answer.json, APP_CONFLICTS_LABEL));
+                rest = slice_from(docker_label(answer.json, APP_CONFLICTS_LABEL));
                 while (slice_split(&rest, '\n', &path) && path.length > 0) {
                         const size_t skip = strncmp(path.data, "project/", 8) == 0 ? 8 : 0;
 

@@ -108,7 +108,7 @@ static const json_t *find_composed(const json_t *site, const char *name) {
         const json_t *volume = former_volume(site, name), *container;
         size_t i;
 
-        if (str_equals(json_text(site, "name"), FORMER_DOCKER) || *containers_label(volume, FORMER_LABEL "version"))
+        if (str_equals(json_text(site, "name"), FORMER_DOCKER) || *docker_label(volume, FORMER_LABEL "version"))
                 return volume;
         json_array_foreach (json_object_get(site, "containers"), i, container)
                 if (former_owns(site, container) && find_mount(container, "Name", name))
@@ -190,8 +190,7 @@ static json_t *mount_volume(const json_t *site, const json_t *volume) {
 
 /* What the application has where the old container has this mount, or "". */
 static const char *data_at(const Takeover *takeover, const json_t *container, const json_t *mount) {
-        const json_t *record =
-                json_object_get(services_of(takeover), containers_label(container, FORMER_LABEL "service"));
+        const json_t *record = json_object_get(services_of(takeover), docker_label(container, FORMER_LABEL "service"));
 
         return json_text(json_object_get(record, "data"), json_text(mount, "Destination"));
 }
@@ -209,7 +208,7 @@ static const char *folder_place(const Takeover *takeover, const json_t *containe
 
 /* Then the deploy itself reads the container's relative binds, if the user may. */
 static bool is_from_this_folder(const Takeover *takeover, const json_t *site, const json_t *container) {
-        return json_flag(site, "isHere") && str_equals(containers_label(container, FORMER_LABEL "project.working_dir"),
+        return json_flag(site, "isHere") && str_equals(docker_label(container, FORMER_LABEL "project.working_dir"),
                                                        takeover->project->compose.directory);
 }
 
@@ -221,10 +220,9 @@ static bool is_closed(const Takeover *takeover, const char *service, const char 
 /* Unnamed volumes and relative binds are known only by the containers that have them. */
 static int add_mounted(const Takeover *takeover, const json_t *site, const json_t *container, const json_t *mount,
                        json_t *copies) {
-        const char *service = containers_label(container, FORMER_LABEL "service"),
+        const char *service = docker_label(container, FORMER_LABEL "service"),
                    *data = data_at(takeover, container, mount), *place = folder_place(takeover, container, mount);
-        const unsigned number =
-                (unsigned)strtoul(containers_label(container, FORMER_LABEL "container-number"), NULL, 10);
+        const unsigned number = (unsigned)strtoul(docker_label(container, FORMER_LABEL "container-number"), NULL, 10);
         const json_t *volume = former_volume(site, json_text(mount, "Name"));
         _cleanup_free_ char *what = str_printf("%s of %s %u", json_text(mount, "Destination"), service, number);
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
@@ -262,8 +260,7 @@ static int list_copies(const Takeover *takeover, const json_t *site, const json_
                         code = add_copy(takeover, name, json_text(old, "Name"), mount_volume(site, old), copies);
         }
         json_array_foreach (json_object_get(site, "containers"), i, container) {
-                if (!former_owns(site, container) ||
-                    str_equals(containers_label(container, FORMER_LABEL "oneoff"), "True"))
+                if (!former_owns(site, container) || str_equals(docker_label(container, FORMER_LABEL "oneoff"), "True"))
                         continue;
                 json_array_foreach (json_object_get(container, "Mounts"), k, mount)
                         code = code ?: add_mounted(takeover, site, container, mount, copies);
@@ -536,7 +533,7 @@ static void print_copy(const char *name, const char *machine, const json_t *copy
 }
 
 static int print_offer(const Takeover *takeover) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_json_answer_ JsonAnswer usage = {0};
         json_auto_t *measured = NULL;
         const json_t *copy;
@@ -548,8 +545,7 @@ static int print_offer(const Takeover *takeover) {
         printf("The Compose project %s has data on %s. It is copied, and the original stays as it is:\n",
                json_text(takeover->site, "project"), place_of(takeover->site));
         cli_flush();
-        (void)containers_request(engine, "GET", "/system/df?type=volume", NULL,
-                                 &usage); /* the offer holds without sizes */
+        (void)docker_request(engine, "GET", "/system/df?type=volume", NULL, &usage); /* the offer holds without sizes */
         measured = json_pack("{s:O?}", "volumes", json_object_get(usage.json, "Volumes"));
         json_object_foreach (takeover->copies, name, copy)
                 print_copy(name, home_of(takeover, name), copy, measured);

@@ -36,14 +36,14 @@ static Holder holder_of(const App *app, const char *side, const char *query) {
         return holder;
 }
 
-static int holder_remove(ContainersGroup *engine, const Holder *holder) {
+static int holder_remove(DockerClient *engine, const Holder *holder) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
 
-        return containers_ask_about(engine, "DELETE", "containers", holder->name, "?force=1", NULL, &answer)
-                       ?: containers_ask_about(engine, "DELETE", "images", holder->image, "", NULL, &answer);
+        return docker_ask_about(engine, "DELETE", "containers", holder->name, "?force=1", NULL, &answer)
+                       ?: docker_ask_about(engine, "DELETE", "images", holder->image, "", NULL, &answer);
 }
 
-static int holder_make(App *app, ContainersGroup *engine, const Holder *holder, const json_t *mounts) {
+static int holder_make(App *app, DockerClient *engine, const Holder *holder, const json_t *mounts) {
         static const char empty[EMPTY_ARCHIVE_BYTES];
         json_auto_t *body = json_pack("{s:s, s:[s], s:{s:s, s:O}}", "Image", holder->image, "Cmd", "none", "HostConfig",
                                       "NetworkMode", "none", "Mounts", mounts);
@@ -57,9 +57,9 @@ static int holder_make(App *app, ContainersGroup *engine, const Holder *holder, 
         if (!body || !import || !create)
                 return app_out_of_memory(app);
         if (json_call(&engine->loop, engine->http, &spec, &imported, &error) < 0)
-                return containers_complain_unreachable(engine, &error);
-        return imported.status >= 400 ? containers_complain(engine, &imported)
-                                      : containers_request(engine, "POST", create, body, &created);
+                return docker_complain_unreachable(engine, &error);
+        return imported.status >= 400 ? docker_complain(engine, &imported)
+                                      : docker_request(engine, "POST", create, body, &created);
 }
 
 /* ---- the two ends ---- */
@@ -115,7 +115,7 @@ static void on_end(HttpCall *call, int r, const Error *error) {
 /* In the child, which must not touch the parent's loops. */
 static int download(App *app, const json_t *site, const Holder *holder, Flow *flow) {
         static const HttpCallOps ops = {.body = on_piece, .done = on_end};
-        ContainersGroup *engine = NULL;
+        DockerClient *engine = NULL;
 
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         if (former_open(app, site, &engine) != 0 ||
@@ -131,22 +131,22 @@ static int download(App *app, const json_t *site, const Holder *holder, Flow *fl
 
 /* The engine may pack for long before it sends, so the connection is made only when there is something to upload. */
 static int upload(App *app, const char *machine, const Holder *holder, int archive, Flow *flow) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_docker_ DockerClient *engine = NULL;
         struct pollfd first = {.fd = archive, .events = POLLIN};
         uv_timer_t timer;
         int code;
 
         while (poll(&first, 1, TICK_MSEC) == 0)
                 tell(flow);
-        code = first.revents & POLLIN ? app_engine_open(app->group, machine, &engine) : CLI_FAILED;
+        code = first.revents & POLLIN ? app_engine_open(app, machine, &engine) : CLI_FAILED;
         if (code != 0)
                 return code;
         (void)uv_timer_init(&engine->loop, &timer);
         timer.data = flow;
         (void)uv_timer_start(&timer, on_tick, TICK_MSEC, TICK_MSEC);
-        code = containers_upload(engine, "PUT", holder->archive, archive);
+        code = docker_upload(engine, "PUT", holder->archive, archive);
         uv_close((uv_handle_t *)&timer, NULL);
-        engine = app_engine_close(engine); /* before the timer's memory goes */
+        engine = docker_close(engine); /* before the timer's memory goes */
         return code;
 }
 
@@ -181,18 +181,17 @@ static int pump(App *app, const json_t *site, const json_t *copy, const char *ma
 
 /* ---- around the copy ---- */
 
-static int prepare(App *app, ContainersGroup *from, ContainersGroup *to, const json_t *copy,
-                   const Holder holders[static 2]) {
+static int prepare(App *app, DockerClient *from, DockerClient *to, const json_t *copy, const Holder holders[static 2]) {
         json_t *body = json_object_get(copy, "body");
         json_auto_t *mounts =
                 json_pack("[{s:s, s:s, s:s, s:{s:b}}]", "Type", "volume", "Source", json_text(body, "Name"), "Target",
                           TRANSFER_PLACE, "VolumeOptions", "NoCopy", true);
         _cleanup_json_answer_ JsonAnswer removed = {0}, created = {0};
-        const int code = containers_ask_about(to, "DELETE", "volumes", json_text(body, "Name"), "", NULL, &removed);
+        const int code = docker_ask_about(to, "DELETE", "volumes", json_text(body, "Name"), "", NULL, &removed);
 
         if (code != 0 || removed.status == 409)
-                return code ?: containers_complain(to, &removed);
-        return containers_request(to, "POST", "/volumes/create", body, &created)
+                return code ?: docker_complain(to, &removed);
+        return docker_request(to, "POST", "/volumes/create", body, &created)
                        ?: holder_make(app, to, &holders[1], mounts)
                                   ?: holder_make(app, from, &holders[0], json_object_get(copy, "mounts"));
 }
@@ -200,9 +199,9 @@ static int prepare(App *app, ContainersGroup *from, ContainersGroup *to, const j
 /* Removes the containers. With a `copy`, it then makes them for that. */
 static int arrange(App *app, const json_t *site, const json_t *copy, const char *machine,
                    const Holder holders[static 2]) {
-        _cleanup_app_engine_ ContainersGroup *from = NULL, *to = NULL;
+        _cleanup_docker_ DockerClient *from = NULL, *to = NULL;
         const int old = former_open(app, site, &from) ?: holder_remove(from, &holders[0]);
-        const int new = app_engine_open(app->group, machine, &to) ?: holder_remove(to, &holders[1]);
+        const int new = app_engine_open(app, machine, &to) ?: holder_remove(to, &holders[1]);
 
         return old ?: new ?: copy ? prepare(app, from, to, copy, holders) : 0;
 }

@@ -81,7 +81,7 @@ int app_name_upload(const char *app, json_t *upload, Error *error) {
 }
 
 /* A child packs into a pipe while this process sends. */
-static int send_packed(ContainersGroup *engine, const char *target, const char *source, const char *name) {
+static int send_packed(DockerClient *engine, const char *target, const char *source, const char *name) {
         int ends[2], status = 1, code;
         pid_t child;
 
@@ -91,17 +91,17 @@ static int send_packed(ContainersGroup *engine, const char *target, const char *
         child = fork();
         if (child == 0) {
                 (void)close(ends[0]);
-                _exit(containers_pack(engine, source, name, true, ends[1]));
+                _exit(docker_pack(engine, source, name, true, ends[1]));
         }
         (void)close(ends[1]);
-        code = child < 0 ? CLI_FAILED : containers_upload(engine, "PUT", target, ends[0]);
+        code = child < 0 ? CLI_FAILED : docker_upload(engine, "PUT", target, ends[0]);
         (void)close(ends[0]);
         if (child > 0)
                 (void)waitpid(child, &status, 0);
         return code ?: status == 0 ? 0 : CLI_FAILED;
 }
 
-int app_copy_to_volume(App *app, ContainersGroup *engine, const json_t *image, const char *volume, const char *source,
+int app_copy_to_volume(App *app, DockerClient *engine, const json_t *image, const char *volume, const char *source,
                        const char *name) {
         json_auto_t *body =
                 json_pack("{s:s, s:[s], s:{s:s}, s:{s:s, s:[{s:s, s:s, s:s, s:{s:b, s:{s:s}}}]}}", "Image",
@@ -112,18 +112,17 @@ int app_copy_to_volume(App *app, ContainersGroup *engine, const json_t *image, c
         _cleanup_free_ char *target = NULL;
         int code = body ? app_provide_image(engine, image) : app_out_of_memory(app);
 
-        code = code ?: containers_request(engine, "POST", "/containers/create", body, &created);
+        code = code ?: docker_request(engine, "POST", "/containers/create", body, &created);
         if (code != 0)
                 return code;
-        target = containers_target("containers", json_text(created.json, "Id"), "/archive?path=/.upload");
+        target = docker_target("containers", json_text(created.json, "Id"), "/archive?path=/.upload");
         code = target ? send_packed(engine, target, source, name) : app_out_of_memory(app);
-        return containers_ask_about(engine, "DELETE", "containers", json_text(created.json, "Id"), "?v=1", NULL,
-                                    &answer)
+        return docker_ask_about(engine, "DELETE", "containers", json_text(created.json, "Id"), "?v=1", NULL, &answer)
                        ?: code;
 }
 
 /* The file "complete" comes last, so an upload that was interrupted is never used. */
-static int send_one(App *app, ContainersGroup *engine, const json_t *image, const json_t *upload) {
+static int send_one(App *app, DockerClient *engine, const json_t *image, const json_t *upload) {
         _cleanup_close_ int empty = memfd_create("complete", MFD_CLOEXEC);
         _cleanup_free_ char *mark = str_printf("/proc/self/fd/%d", empty);
         const char *volume = json_text(upload, "incoming");
@@ -135,7 +134,7 @@ static int send_one(App *app, ContainersGroup *engine, const json_t *image, cons
 }
 
 int app_upload(App *app, const char *machine, const json_t *record, const json_t *work, json_t *sent) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_docker_ DockerClient *engine = NULL;
         json_t *upload;
         size_t i;
 
@@ -144,7 +143,7 @@ int app_upload(App *app, const char *machine, const json_t *record, const json_t
 
                 if (json_has_text(sent, json_text(upload, "incoming")))
                         continue;
-                code = engine ? 0 : app_engine_open(app->group, machine, &engine);
+                code = engine ? 0 : app_engine_open(app, machine, &engine);
                 if (code != 0)
                         return code;
                 printf("  sending %s to %s\n", json_text(upload, "source"), fleet_machine_label(machine).text);

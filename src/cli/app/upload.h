@@ -1,7 +1,7 @@
 #pragma once
 /* Sends files that are too large for a bundle to a service's machine, into a volume from which seed.c takes them. */
 #include "cli/app/app.h"
-#include "cli/containers/containers.h"
+#include "dockerclient/client.h"
 
 /* Sets "incoming" of an entry of "uploads" to the name of that volume, which changes when the files do. */
 int app_name_upload(const char *app, json_t *upload, Error *error);
@@ -13,5 +13,5 @@ int app_upload(App *app, const char *machine, const json_t *record, const json_t
  * Copies `source` into a volume of that engine, as `name`; NULL: what is in the folder goes to the top of the volume.
  * `image` is one of a version, and is needed for a container that never runs. 0 or the exit code.
  */
-int app_copy_to_volume(App *app, ContainersGroup *engine, const json_t *image, const char *volume, const char *source,
+int app_copy_to_volume(App *app, DockerClient *engine, const json_t *image, const char *volume, const char *source,
                        const char *name);

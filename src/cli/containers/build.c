@@ -2,6 +2,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "cli/containers/build-context.h"
+#include "cli/containers/containers.h"
 #include "cli/containers/spec.h"
 #include "dockerclient/credentials.h"
 #include "dockerclient/docker-config.h"
@@ -39,7 +40,7 @@ static void add_number(Buffer *target, const char *name, uint64_t value) {
 static void add_json(Buffer *target, const char *name, json_t *value) {
         _cleanup_free_ char *text = json_dumps(value, JSON_COMPACT);
 
-        containers_add_query(target, name, text);
+        docker_add_query(target, name, text);
         json_decref(value);
 }
 
@@ -93,15 +94,15 @@ static void format_target(BuildFlags *flags, const char *dockerfile, const char 
         (void)str_parse_bool(slice_from(getenv("DOCKER_BUILDKIT") ?: ""), &buildkit);
         (void)buffer_printf(target, "/build?version=%d", buildkit ? 2 : 1);
         for (size_t i = 0; i < flags->names.length; i++)
-                containers_add_query(target, "t", flags->names.items[i]);
-        containers_add_query(target, "dockerfile", dockerfile);
-        containers_add_query(target, "remote", remote);
-        containers_add_query(target, "target", flags->target);
-        containers_add_query(target, "networkmode", flags->network);
-        containers_add_query(target, "platform", flags->platform);
-        containers_add_query(target, "cgroupparent", flags->cgroup);
-        containers_add_query(target, "cpusetcpus", flags->cpus);
-        containers_add_query(target, "cpusetmems", flags->memory_nodes);
+                docker_add_query(target, "t", flags->names.items[i]);
+        docker_add_query(target, "dockerfile", dockerfile);
+        docker_add_query(target, "remote", remote);
+        docker_add_query(target, "target", flags->target);
+        docker_add_query(target, "networkmode", flags->network);
+        docker_add_query(target, "platform", flags->platform);
+        docker_add_query(target, "cgroupparent", flags->cgroup);
+        docker_add_query(target, "cpusetcpus", flags->cpus);
+        docker_add_query(target, "cpusetmems", flags->memory_nodes);
         add_number(target, "memory", flags->memory);
         add_number(target, "memswap", flags->memory_swap);
         add_number(target, "shmsize", flags->shm_size);
@@ -113,7 +114,7 @@ static void format_target(BuildFlags *flags, const char *dockerfile, const char 
         add_number(target, "pull", flags->pull);
         add_number(target, "forcerm", flags->force_remove);
         if (flags->keep)
-                containers_add_query(target, "rm", "0");
+                docker_add_query(target, "rm", "0");
         if (flags->arguments.length > 0)
                 add_json(target, "buildargs", make_object(&flags->arguments, true));
         if (flags->labels.length > 0)
@@ -200,14 +201,14 @@ static int build(ContainersGroup *group, BuildFlags *flags, const char *place) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT, headers = BUFFER_INIT;
         _cleanup_free_ char *logins = credentials_header_of_all();
         json_auto_t *config = docker_config_read_or_warn();
-        _cleanup_lines_ Lines lines = {.group = group, .out = stdout, .terminal = isatty(STDOUT_FILENO)};
+        _cleanup_lines_ Lines lines = {.client = group->docker, .out = stdout, .terminal = isatty(STDOUT_FILENO)};
         Error error = ERROR_NONE;
         int r, code;
 
         (void)buffer_printf(&headers, "Content-Type: application/x-tar\r\n%s", logins ?: "");
         r = add_secrets(&flags->secrets, &headers, &error);
         if (r >= 0)
-                r = docker_config_add_proxies(config, group->endpoint_text, &flags->arguments);
+                r = docker_config_add_proxies(config, group->docker->endpoint_text, &flags->arguments);
         if (r >= 0 && !is_url(place))
                 r = str_equals(place, "-") ? build_context_open_input(flags->dockerfile, &context, &error)
                                            : build_context_open_folder(place, flags->dockerfile, &context, &error);
@@ -222,6 +223,7 @@ static int build(ContainersGroup *group, BuildFlags *flags, const char *place) {
         lines.before = buffer_slice(&context.before);
         lines.announces = !flags->quiet && lines.file >= 0;
         code = (flags->quiet ? post_quietly : lines_post)(&lines, buffer_string(&target), buffer_string(&headers));
+        group->passes_status = lines.failure;
         if (code == 0 && build_context_end(&context, &error) < 0) {
                 cli_complain(group->program, "%s", error.text);
                 return CLI_FAILED;

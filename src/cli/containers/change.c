@@ -124,8 +124,8 @@ int containers_verb_rename(void *userdata, int argc, char **argv) {
                 return CONTAINERS_BAD_ARGUMENTS;
         }
         action = str_printf("/rename?name=%s", buffer_string(&name) ?: "");
-        target = action ? containers_target("containers", arguments.items[0], action) : NULL;
-        code = target ? containers_request(group, "POST", target, NULL, &answer) : CLI_FAILED;
+        target = action ? docker_target("containers", arguments.items[0], action) : NULL;
+        code = target ? docker_request(group->docker, "POST", target, NULL, &answer) : CLI_FAILED;
         if (code != CLI_OK)
                 cli_complain(group->program, "failed to rename container named %s", arguments.items[0]);
         return code;
@@ -139,10 +139,10 @@ int containers_verb_wait(void *userdata, int argc, char **argv) {
         if (parse(group, NULL, argc, argv, &arguments, &code) < 0)
                 return code;
         for (size_t i = 0; i < arguments.length; i++) {
-                _cleanup_free_ char *target = containers_target("containers", arguments.items[i], "/wait");
+                _cleanup_free_ char *target = docker_target("containers", arguments.items[i], "/wait");
                 _cleanup_json_answer_ JsonAnswer answer = {0};
 
-                if (!target || containers_request(group, "POST", target, NULL, &answer) != 0)
+                if (!target || docker_request(group->docker, "POST", target, NULL, &answer) != 0)
                         failed = CLI_FAILED;
                 else
                         printf("%lld\n", (long long)json_integer_value(json_object_get(answer.json, "StatusCode")));

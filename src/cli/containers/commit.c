@@ -60,7 +60,7 @@ int containers_verb_commit(void *userdata, int argc, char **argv) {
         for (size_t i = 0; i < changes.length; i++)
                 add(&target, "changes", changes.items[i]);
         body = json_object();
-        code = buffer_string(&target) ? containers_request(group, "POST", buffer_string(&target), body, &answer)
+        code = buffer_string(&target) ? docker_request(group->docker, "POST", buffer_string(&target), body, &answer)
                                       : CLI_FAILED;
         json_decref(body);
         if (code == CLI_OK)

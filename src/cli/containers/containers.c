@@ -3,7 +3,6 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "base/unit-clients.h"
 #include "base/version.h"
 
 const Verb containers_verbs[] = {
@@ -98,115 +97,6 @@ const Verb containers_verbs[] = {
 
 /* ---- requests ---- */
 
-enum { ANSWER_MAX = 1 << 30 }; /* the list of all containers that an engine can have */
-
-bool containers_in_unit(void) {
-        /* the second is there for what stops a unit: with the engine that went before, nothing is left to wait for */
-        return getenv("INVOCATION_ID") && !getenv("SERVICE_RESULT") && !isatty(STDIN_FILENO);
-}
-
-static void on_pause_closed(uv_handle_t *timer) {
-        *(bool *)timer->data = true;
-}
-
-static void on_pause_over(uv_timer_t *timer) {
-        uv_close((uv_handle_t *)timer, on_pause_closed);
-}
-
-void containers_pause(ContainersGroup *group, unsigned milliseconds) {
-        uv_timer_t timer;
-        bool over = false;
-
-        (void)uv_timer_init(&group->loop, &timer);
-        timer.data = &over;
-        (void)uv_timer_start(&timer, on_pause_over, milliseconds, 0);
-        while (!over)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
-}
-
-int containers_ask(ContainersGroup *group, const char *method, const char *target, json_t *body, JsonAnswer *ret,
-                   Error *error) {
-        _cleanup_free_ char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-        const HttpCallSpec spec = {
-                .url = &group->endpoint,
-                .method = method,
-                .target = target,
-                .body_limit = ANSWER_MAX,
-                .headers = body ? "Content-Type: application/json\r\n" : NULL,
-                .body = text                         ? slice_from(text)
-                        : str_equals(method, "POST") ? slice_from("")
-                                                     : (Slice){NULL, 0},
-        };
-
-        for (;;) {
-                int r = json_call(&group->loop, group->http, &spec, ret, error);
-
-                /* nobody has heard the request: it can be sent again */
-                if ((r != -ECONNREFUSED && r != -ENOENT) || !containers_in_unit())
-                        return r;
-                if (!group->waited)
-                        cli_complain(group->program, UNIT_CLIENT_WAITS);
-                group->waited = true;
-                containers_pause(group, CONTAINERS_PAUSE_MSEC);
-        }
-}
-
-int containers_complain(const ContainersGroup *group, const JsonAnswer *answer) {
-        const char *message = json_text(answer->json, "message");
-
-        cli_complain(group->program, "Error response from daemon: %s", *message ? message : answer->body ?: "");
-        return CLI_FAILED;
-}
-
-int containers_complain_unreachable(const ContainersGroup *group, const Error *error) {
-        if (group->asks_again)
-                return CLI_FAILED;
-        cli_complain(group->program,
-                     "Cannot connect to the engine: %s. Is faering-containers running? --host selects another address",
-                     error->text);
-        return CLI_FAILED;
-}
-
-int containers_request(ContainersGroup *group, const char *method, const char *target, json_t *body, JsonAnswer *ret) {
-        Error error = ERROR_NONE;
-        int code;
-
-        if (containers_ask(group, method, target, body, ret, &error) < 0)
-                return containers_complain_unreachable(group, &error);
-        if (ret->status < 400)
-                return 0;
-        code = containers_complain(group, ret);
-        json_answer_deinit(ret);
-        return code;
-}
-
-char *containers_target(const char *kind, const char *name, const char *action) {
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
-
-        (void)buffer_printf(&target, "/%s/", kind);
-        (void)url_encode(&target, URL_PATH, slice_from(name)); /* names of images have '/' */
-        (void)buffer_append_string(&target, action);
-        return buffer_failed(&target) ? NULL : buffer_steal_string(&target, NULL);
-}
-
-void containers_add_query(Buffer *target, const char *name, const char *value) {
-        if (!value)
-                return;
-        (void)buffer_printf(target, "&%s=", name);
-        (void)url_encode(target, URL_SEGMENT, slice_from(value));
-}
-
-int containers_ask_about(ContainersGroup *group, const char *method, const char *kind, const char *name, const char *action,
-                         json_t *body, JsonAnswer *ret) {
-        _cleanup_free_ char *target = containers_target(kind, name, action);
-        Error error = ERROR_NONE;
-
-        json_answer_deinit(ret);
-        if (!target || containers_ask(group, method, target, body, ret, &error) < 0)
-                return containers_complain_unreachable(group, &error);
-        return ret->status < 400 || ret->status == 404 || ret->status == 409 ? 0 : containers_complain(group, ret);
-}
-
 int containers_each(ContainersGroup *group, const StringList *names, const char *method, const char *kind,
                     const char *action) {
         return containers_each_with(group, names, method, kind, action, NULL);
@@ -217,20 +107,20 @@ int containers_each_with(ContainersGroup *group, const StringList *names, const 
         int code = CLI_OK;
 
         for (size_t i = 0; i < names->length; i++) {
-                _cleanup_free_ char *target = containers_target(kind, names->items[i], action);
+                _cleanup_free_ char *target = docker_target(kind, names->items[i], action);
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
                 json_t *warning;
                 size_t at;
 
-                if (!target || containers_ask(group, method, target, body, &answer, &error) < 0)
-                        code = containers_complain_unreachable(group, &error);
+                if (!target || docker_ask(group->docker, method, target, body, &answer, &error) < 0)
+                        code = docker_complain_unreachable(group->docker, &error);
                 else if (answer.status < 400)
                         printf("%s\n", names->items[i]);
                 else if (answer.status == 404 && group->absent_is_fine)
-                        (void)containers_complain(group, &answer);
+                        (void)docker_complain(group->docker, &answer);
                 else
-                        code = containers_complain(group, &answer);
+                        code = docker_complain(group->docker, &answer);
                 json_array_foreach (json_object_get(answer.json, "Warnings"), at, warning)
                         printf("%s\n", json_string_value(warning) ?: "");
                 (void)fflush(stdout);
@@ -257,14 +147,14 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
         bool help = false, version = false, debug = false;
         const Option options[] = {
                 {"host", 'H', OPTION_STRING, "URL", "DOCKER_HOST",
-                 "address of the engine (default: " ENDPOINT_DEFAULT ")", &group->endpoint_text, NULL},
-                {"tls", 0, OPTION_SWITCH, NULL, NULL, "use TLS for a tcp:// address; always used for port 2376", &group->uses_tls, NULL},
-                {"tlsverify", 0, OPTION_SWITCH, NULL, "DOCKER_TLS_VERIFY", "the same", &group->uses_tls, NULL},
+                 "address of the engine (default: " DOCKER_ENDPOINT_DEFAULT ")", &group->docker->endpoint_text, NULL},
+                {"tls", 0, OPTION_SWITCH, NULL, NULL, "use TLS for a tcp:// address; always used for port 2376", &group->docker->uses_tls, NULL},
+                {"tlsverify", 0, OPTION_SWITCH, NULL, "DOCKER_TLS_VERIFY", "the same", &group->docker->uses_tls, NULL},
                 {"tlscacert", 0, OPTION_STRING, "FILE", NULL, "CA certificates for the engine (default: ca.pem in $DOCKER_CERT_PATH or ~/.docker)",
-                 &group->tls.ca_file, NULL},
+                 &group->docker->tls.ca_file, NULL},
                 {"tlscert", 0, OPTION_STRING, "FILE", NULL, "your certificate (default: cert.pem there, or this machine's in a cluster)",
-                 &group->tls.cert_file, NULL},
-                {"tlskey", 0, OPTION_STRING, "FILE", NULL, "private key of that certificate (default: key.pem there)", &group->tls.key_file, NULL},
+                 &group->docker->tls.cert_file, NULL},
+                {"tlskey", 0, OPTION_STRING, "FILE", NULL, "private key of that certificate (default: key.pem there)", &group->docker->tls.key_file, NULL},
                 {"debug", 'D', OPTION_SWITCH, NULL, NULL, NULL, &debug, NULL},
                 {"version", 'v', OPTION_SWITCH, NULL, NULL, "print the version", &version, NULL},
                 {"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &help, NULL},
@@ -305,7 +195,7 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
                 verb_complain(containers_verbs, group->program, name);
                 return CLI_FAILED;
         }
-        if (containers_connect(group, &error) < 0) {
+        if (docker_connect(group->docker, &error) < 0) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return CONTAINERS_EXIT_ENGINE;
         }
@@ -323,17 +213,14 @@ static int exit_code(const ContainersGroup *group, int code) {
 }
 
 int containers_group_main(const char *program, int argc, char **argv) {
-        ContainersGroup group = {.program = program};
+        const Ui ui = cli_ui(program);
+        DockerClient docker;
+        ContainersGroup group = {.program = program, .docker = &docker};
         int code;
 
-        if (uv_loop_init(&group.loop) < 0)
+        if (docker_client_init(&docker, &ui) < 0)
                 return CLI_FAILED;
         code = exit_code(&group, group_run(&group, argc, argv));
-        if (group.http)
-                http_client_close(group.http);
-        (void)uv_run(&group.loop, UV_RUN_DEFAULT);
-        (void)uv_loop_close(&group.loop);
-        tls_files_deinit(&group.tls);
-        free(group.endpoint_text);
+        docker_client_deinit(&docker);
         return code;
 }

@@ -115,13 +115,13 @@ static void on_status_done(HttpCall *call, int r, const Error *error) {
 static PathStatus look_at(ContainersGroup *group, const char *container, const char *path) {
         static const HttpCallOps ops = {.head = on_status_head, .done = on_status_done};
         _cleanup_free_ char *action = archive_action(path),
-                            *target = action ? containers_target("containers", container, action) : NULL;
-        const HttpCallSpec spec = {.url = &group->endpoint, .method = "HEAD", .target = target};
+                            *target = action ? docker_target("containers", container, action) : NULL;
+        const HttpCallSpec spec = {.url = &group->docker->endpoint, .method = "HEAD", .target = target};
         PathStatus status = {0};
 
-        if (target && http_client_call(group->http, &spec, &ops, &status, NULL) >= 0)
+        if (target && http_client_call(group->docker->http, &spec, &ops, &status, NULL) >= 0)
                 while (!status.done)
-                        (void)uv_run(&group->loop, UV_RUN_ONCE);
+                        (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         return status;
 }
 
@@ -232,7 +232,7 @@ static int copy_out(ContainersGroup *group, const Place *from, const char *to, b
                             *target = NULL;
         int file, code;
 
-        target = action ? containers_target("containers", from->container, action) : NULL;
+        target = action ? docker_target("containers", from->container, action) : NULL;
         if (!target)
                 return CLI_FAILED;
         if (str_equals(to, "-"))
@@ -249,65 +249,12 @@ static int copy_out(ContainersGroup *group, const Place *from, const char *to, b
 
 /* ---- into a container ---- */
 
-static int add_file(struct archive *to, const struct archive_entry *entry) {
-        char block[BLOCK];
-        int fd = open(archive_entry_sourcepath((struct archive_entry *)(uintptr_t)entry), O_RDONLY | O_CLOEXEC);
-        ssize_t n = fd < 0 ? -1 : 0;
-
-        while (n >= 0 && (n = read(fd, block, sizeof(block))) > 0)
-                if (archive_write_data(to, block, (size_t)n) < 0)
-                        n = -1;
-        if (fd >= 0)
-                (void)close(fd);
-        return n < 0 ? ARCHIVE_FATAL : ARCHIVE_OK;
-}
-
-int containers_pack(const ContainersGroup *group, const char *path, const char *name, bool follow, int file) {
-        struct archive *from = archive_read_disk_new(), *to = archive_write_new();
-        _cleanup_free_ char *plain = strdup(path);
-        struct archive_entry *entry = archive_entry_new();
-        size_t length;
-        int r, code = CLI_OK;
-
-        while (plain && (length = strlen(plain)) > 1 && plain[length - 1] == '/')
-                plain[length - 1] = '\0';
-        length = plain ? strlen(plain) : 0;
-        (void)archive_write_set_format_pax_restricted(to);
-        (void)archive_read_disk_set_standard_lookup(from);
-        if (follow)
-                (void)archive_read_disk_set_symlink_hybrid(from); /* the one that was named, not those within */
-        r = plain && entry ? archive_write_open_fd(to, file) : ARCHIVE_FATAL;
-        if (r == ARCHIVE_OK)
-                r = archive_read_disk_open(from, plain);
-        while (r == ARCHIVE_OK && (r = archive_read_next_header2(from, archive_entry_clear(entry))) == ARCHIVE_OK) {
-                const char *full = archive_entry_sourcepath(entry) ?: archive_entry_pathname(entry);
-                _cleanup_free_ char *inside = str_printf("%s%s", name ?: ".", full + min_of(length, strlen(full)));
-
-                (void)archive_read_disk_descend(from);
-                archive_entry_copy_sourcepath(entry, archive_entry_pathname(entry));
-                archive_entry_set_pathname(entry, inside ?: "");
-                if (archive_entry_filetype(entry) == AE_IFSOCK)
-                        continue;
-                r = ignore_warning(archive_write_header(to, entry));
-                if (r == ARCHIVE_OK && archive_entry_size(entry) > 0)
-                        r = add_file(to, entry);
-        }
-        if (r != ARCHIVE_EOF) {
-                cli_complain(group->program, "cannot read %s: %s", path, archive_error_string(from) ?: strerror(errno));
-                code = CLI_FAILED;
-        }
-        archive_entry_free(entry);
-        (void)archive_read_free(from);
-        (void)archive_write_free(to);
-        return code;
-}
-
 static int send_to(ContainersGroup *group, const Place *to, const char *folder, bool to_user, int file) {
         _cleanup_free_ char *action = archive_action(folder), *path = NULL, *target = NULL;
 
-        path = action ? containers_target("containers", to->container, action) : NULL;
+        path = action ? docker_target("containers", to->container, action) : NULL;
         target = path ? str_printf("%s&copyUIDGID=%d", path, to_user) : NULL;
-        return target ? containers_upload(group, "PUT", target, file) : CLI_FAILED;
+        return target ? docker_upload(group->docker, "PUT", target, file) : CLI_FAILED;
 }
 
 static int copy_in(ContainersGroup *group, const char *from, const Place *to, bool follow, bool to_user) {
@@ -334,7 +281,7 @@ static int copy_in(ContainersGroup *group, const char *from, const Place *to, bo
         file = open_temporary(group);
         if (file < 0)
                 return CLI_FAILED;
-        code = containers_pack(group, from, !into ? name : means_contents(from) ? NULL : source_name, follow, file);
+        code = docker_pack(group->docker, from, !into ? name : means_contents(from) ? NULL : source_name, follow, file);
         if (code == CLI_OK && lseek(file, 0, SEEK_SET) >= 0)
                 code = send_to(group, to, into ? to->path : folder, to_user, file);
         (void)close(file);

@@ -20,9 +20,9 @@ static int parse(const ContainersGroup *group, const Option *options, OptionsFla
 }
 
 static int get(ContainersGroup *group, const char *kind, const char *name, const char *action, JsonAnswer *ret) {
-        _cleanup_free_ char *target = containers_target(kind, name, action);
+        _cleanup_free_ char *target = docker_target(kind, name, action);
 
-        return target ? containers_request(group, "GET", target, NULL, ret) : CLI_FAILED;
+        return target ? docker_request(group->docker, "GET", target, NULL, ret) : CLI_FAILED;
 }
 
 int containers_verb_diff(void *userdata, int argc, char **argv) {
@@ -61,7 +61,7 @@ int containers_verb_export(void *userdata, int argc, char **argv) {
                 cli_complain(group->program, "cowardly refusing to export to a terminal: give --output FILE");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        target = containers_target("containers", names.items[0], "/export");
+        target = docker_target("containers", names.items[0], "/export");
         return target ? containers_download(userdata, target, path) : CLI_FAILED;
 }
 

@@ -83,23 +83,23 @@ static const HttpCallOps ops = {.body = on_piece, .done = on_done};
 
 static int follow(ContainersGroup *group, const char *target, const char *format) {
         Events events = {.group = group, .format = format, .rest = BUFFER_INIT_LIMIT(LINE_MAX_BYTES)};
-        const HttpCallSpec spec = {.url = &group->endpoint, .target = target};
+        const HttpCallSpec spec = {.url = &group->docker->endpoint, .target = target};
         int code;
 
-        if (http_client_call(group->http, &spec, &ops, &events, &events.call) < 0)
+        if (http_client_call(group->docker->http, &spec, &ops, &events, &events.call) < 0)
                 return CLI_FAILED;
         while (!events.done && events.code == CLI_OK)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         if (events.call)
                 http_call_cancel(events.call);
         code = events.code;
         if (events.r < 0) {
-                code = containers_complain_unreachable(group, &events.error);
+                code = docker_complain_unreachable(group->docker, &events.error);
         } else if (events.done && events.status != 200) {
                 _cleanup_json_answer_ JsonAnswer answer = {
                         .status = events.status, .json = json_loads(buffer_string(&events.rest) ?: "", 0, NULL)};
 
-                code = containers_complain(group, &answer);
+                code = docker_complain(group->docker, &answer);
         }
         buffer_deinit(&events.rest);
         return code;

@@ -93,7 +93,7 @@ int containers_verb_images(void *userdata, int argc, char **argv) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        code = buffer_string(&target) ? containers_request(group, "GET", buffer_string(&target), NULL, &answer) : CLI_FAILED;
+        code = buffer_string(&target) ? docker_request(group->docker, "GET", buffer_string(&target), NULL, &answer) : CLI_FAILED;
         if (code != 0)
                 return code;
         if (output && str_equals(output, "json")) {
@@ -128,11 +128,11 @@ int containers_verb_tag(void *userdata, int argc, char **argv) {
         (void)buffer_append_string(&action, "/tag?repo=");
         (void)url_encode(&action, URL_SEGMENT, slice_from(arguments.items[1]));
         text = buffer_steal_string(&action, NULL);
-        target = text ? containers_target("images", arguments.items[0], text) : NULL;
-        if (!target || containers_ask(group, "POST", target, NULL, &answer, &error) < 0)
-                return containers_complain_unreachable(group, &error);
+        target = text ? docker_target("images", arguments.items[0], text) : NULL;
+        if (!target || docker_ask(group->docker, "POST", target, NULL, &answer, &error) < 0)
+                return docker_complain_unreachable(group->docker, &error);
         if (!str_starts_with(json_text(answer.json, "message"), "invalid reference format"))
-                return answer.status < 400 ? CLI_OK : containers_complain(group, &answer);
+                return answer.status < 400 ? CLI_OK : docker_complain(group->docker, &answer);
         cli_complain(group->program, "Error parsing reference: \"%s\" is not a valid repository/tag: %s",
                      arguments.items[strstr(json_text(answer.json, "message"), arguments.items[0]) ? 0 : 1],
                      json_text(answer.json, "message"));
@@ -155,19 +155,19 @@ int containers_verb_rmi(void *userdata, int argc, char **argv) {
                 return code;
         for (size_t i = 0; i < arguments.length; i++) {
                 _cleanup_free_ char *query = str_printf("?force=%d&noprune=%d", force, no_prune);
-                _cleanup_free_ char *target = query ? containers_target("images", arguments.items[i], query) : NULL;
+                _cleanup_free_ char *target = query ? docker_target("images", arguments.items[i], query) : NULL;
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
                 const char *what;
                 json_t *row, *name;
                 size_t k;
 
-                if (!target || containers_ask(group, "DELETE", target, NULL, &answer, &error) < 0)
-                        return containers_complain_unreachable(group, &error);
+                if (!target || docker_ask(group->docker, "DELETE", target, NULL, &answer, &error) < 0)
+                        return docker_complain_unreachable(group->docker, &error);
                 if (answer.status == 404 && force)
-                        (void)containers_complain(group, &answer);
+                        (void)docker_complain(group->docker, &answer);
                 else if (answer.status >= 400)
-                        failed = containers_complain(group, &answer);
+                        failed = docker_complain(group->docker, &answer);
                 json_array_foreach(answer.json, k, row) json_object_foreach(row, what, name)
                         printf("%s: %s\n", what, json_string_value(name) ?: "");
         }
@@ -178,7 +178,7 @@ int containers_verb_rmi(void *userdata, int argc, char **argv) {
 
 static int format_version(ContainersGroup *group, const char *format) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = containers_request(group, "GET", "/version", NULL, &answer);
+        int code = docker_request(group->docker, "GET", "/version", NULL, &answer);
         json_t *both = code == CLI_OK ? json_pack("{s:{s:s}, s:O}", "Client", "Version", FAERING_VERSION, "Server", answer.json) : NULL;
 
         if (both)
@@ -206,7 +206,7 @@ int containers_verb_version(void *userdata, int argc, char **argv) {
         if (format)
                 return format_version(group, format);
         printf("Client:\n Version:      %s\n", FAERING_VERSION);
-        code = containers_request(group, "GET", "/version", NULL, &answer);
+        code = docker_request(group->docker, "GET", "/version", NULL, &answer);
         if (code == 0)
                 printf("\nServer:\n Version:      %s\n API version:  %s (minimum %s)\n OS/Arch:      %s/%s\n Kernel:   "
                        "    %s\n",
@@ -241,7 +241,7 @@ int containers_verb_info(void *userdata, int argc, char **argv) {
         if (verb_parse(verb_find(containers_verbs, "info", false), group->program, options, OPTIONS_GNU, argc, argv,
                        &arguments, &code) < 0)
                 return code;
-        code = containers_request(group, "GET", "/info", NULL, &answer);
+        code = docker_request(group->docker, "GET", "/info", NULL, &answer);
         if (code != 0)
                 return code;
         if (format)

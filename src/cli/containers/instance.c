@@ -40,18 +40,18 @@ static int provide_image(Making *making) {
         const char *platform = *json_text(image, "platform") ? json_text(image, "platform") : NULL;
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = action ? containers_ask_about(making->group, "GET", "images", use, "/json", NULL, &answer)
+        int code = action ? docker_ask_about(making->group->docker, "GET", "images", use, "/json", NULL, &answer)
                           : out_of_memory(making);
 
         if (code != 0 || json_has_text(json_object_get(answer.json, "RepoTags"), tag))
                 return code;
         if (answer.status == 404) {
                 (void)fprintf(stderr, "Unable to find image '%s' locally\n", use);
-                code = containers_pull(making->group, use, platform, false, stderr);
+                code = docker_pull(making->group->docker, use, platform, false, false, stderr);
         }
         return code != 0 || str_equals(use, tag)
                        ? code
-                       : containers_ask_about(making->group, "POST", "images", use, action, NULL, &answer);
+                       : docker_ask_about(making->group->docker, "POST", "images", use, action, NULL, &answer);
 }
 
 /* ---- volumes and files ---- */
@@ -97,7 +97,8 @@ static int provide_volumes(Making *making) {
         json_array_foreach (json_object_get(making->plan, "volumes"), i, volume) {
                 code = fill_in(making, json_object_get(volume, "Name")) < 0
                                ? out_of_memory(making)
-                               : containers_ask_about(making->group, "POST", "volumes", "create", "", volume, &answer);
+                               : docker_ask_about(making->group->docker, "POST", "volumes", "create", "", volume,
+                                                  &answer);
                 if (code != 0)
                         return code;
                 if (answer.status < 400 && !has_options(answer.json, json_object_get(volume, "DriverOpts"))) {
@@ -110,11 +111,11 @@ static int provide_volumes(Making *making) {
         }
         if (!*folder)
                 return 0;
-        code = containers_ask_about(making->group, "POST", "volumes", "create", "", own, &answer);
+        code = docker_ask_about(making->group->docker, "POST", "volumes", "create", "", own, &answer);
         if (code != 0)
                 return code;
         making->folder = strdup(json_text(answer.json, "Mountpoint"));
-        return making->folder && making->folder[0] == '/' ? 0 : containers_complain(making->group, &answer);
+        return making->folder && making->folder[0] == '/' ? 0 : docker_complain(making->group->docker, &answer);
 }
 
 /* An upload lies in a volume of its own, which ends with the file "complete". */
@@ -124,7 +125,7 @@ static int merge_seed(Making *making, const json_t *entry) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *from = NULL, *mark = NULL, *key = NULL;
         Error error = {.text = "out of memory"};
-        int r = *incoming ? containers_ask_about(making->group, "GET", "volumes", incoming, "", NULL, &answer) : 0;
+        int r = *incoming ? docker_ask_about(making->group->docker, "GET", "volumes", incoming, "", NULL, &answer) : 0;
 
         if (r != 0)
                 return r;
@@ -146,7 +147,7 @@ static int merge_seed(Making *making, const json_t *entry) {
                              "%s keeps the files of a later version, as it is too large for a rollback", seed.to);
         /* Files that nobody writes to stay for a rollback. The folder has links to them, so they take no more room. */
         return *incoming && seed.from && !seed.mirror
-                       ? containers_ask_about(making->group, "DELETE", "volumes", incoming, "", NULL, &answer)
+                       ? docker_ask_about(making->group->docker, "DELETE", "volumes", incoming, "", NULL, &answer)
                        : 0;
 }
 
@@ -174,12 +175,12 @@ static int provide_network(Making *making, const json_t *entry) {
         json_t *body = json_object_get(entry, "create");
         const char *name = json_text(body, "Name"), *settings;
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
-        int code = containers_ask_about(making->group, "GET", "networks", name, "", NULL, &found);
+        int code = docker_ask_about(making->group->docker, "GET", "networks", name, "", NULL, &found);
         bool is_there = found.status == 200 && str_equals(json_text(found.json, "Name"), name);
 
-        settings = containers_label(found.json, APP_SETTINGS_LABEL);
+        settings = docker_label(found.json, APP_SETTINGS_LABEL);
         if (code == 0 && is_there && *settings && !json_flag(entry, "external") &&
-            !str_equals(settings, containers_label(body, APP_SETTINGS_LABEL))) {
+            !str_equals(settings, docker_label(body, APP_SETTINGS_LABEL))) {
                 if (json_object_size(json_object_get(found.json, "Containers")) > 0) {
                         cli_complain(
                                 making->group->program,
@@ -188,15 +189,15 @@ static int provide_network(Making *making, const json_t *entry) {
                                 name);
                         return CLI_FAILED;
                 }
-                code = containers_ask_about(making->group, "DELETE", "networks", json_text(found.json, "Id"), "", NULL,
-                                            &answer);
+                code = docker_ask_about(making->group->docker, "DELETE", "networks", json_text(found.json, "Id"), "",
+                                        NULL, &answer);
                 is_there = false;
         }
         if (code == 0 && !is_there) /* another service may be faster, which gives 409 */
-                code = containers_ask_about(making->group, "POST", "networks", "create", "", body, &answer)
-                               ?: containers_ask_about(making->group, "GET", "networks", name, "", NULL, &found);
+                code = docker_ask_about(making->group->docker, "POST", "networks", "create", "", body, &answer)
+                               ?: docker_ask_about(making->group->docker, "GET", "networks", name, "", NULL, &found);
         if (code == 0 && found.status != 200)
-                return containers_complain(making->group, answer.status >= 400 ? &answer : &found);
+                return docker_complain(making->group->docker, answer.status >= 400 ? &answer : &found);
         if (code != 0)
                 return code;
         return app_list_add(making->networks, json_text(found.json, "Id")) < 0 ? out_of_memory(making) : 0;
@@ -279,8 +280,8 @@ static int restore_memory_limits(Making *making, const json_t *container) {
                          json_int(wanted, "MemorySwap"));
         if (!body)
                 return out_of_memory(making);
-        code = containers_ask_about(making->group, "POST", "containers", json_text(container, "Id"), "/update", body,
-                                    &answer);
+        code = docker_ask_about(making->group->docker, "POST", "containers", json_text(container, "Id"), "/update",
+                                body, &answer);
         if (code == 0 && answer.status >= 400) /* Docker's engine wants a swap limit with it */
                 (void)fprintf(stderr, "WARNING: the container has no memory limit: %s\n",
                               json_text(answer.json, "message"));
@@ -291,25 +292,25 @@ static int restore_memory_limits(Making *making, const json_t *container) {
 /* *ret_id stays NULL unless the container of an earlier start can run again. */
 static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
-        int code = containers_ask_about(making->group, "GET", "containers", making->name, "/json", NULL, &found);
+        int code = docker_ask_about(making->group->docker, "GET", "containers", making->name, "/json", NULL, &found);
         const char *id = json_text(found.json, "Id"),
                    *failure = json_text(json_object_get(found.json, "State"), "Error");
 
         if (code != 0 || found.status != 200 || !str_equals(json_text(found.json, "Name") + 1, making->name))
                 return code;
-        if (!str_equals(containers_label(found.json, APPLICATION_LABEL), making->app)) {
+        if (!str_equals(docker_label(found.json, APPLICATION_LABEL), making->app)) {
                 cli_complain(making->group->program,
                              "the container %s on this machine does not belong to %s. Rename it", making->name,
                              making->app);
                 return CLI_FAILED;
         }
         if (json_flag(json_object_get(found.json, "State"), "Running"))
-                code = containers_ask_about(making->group, "POST", "containers", id, "/stop", NULL, &answer);
-        if (code != 0 || !str_equals(containers_label(found.json, APP_SETTINGS_LABEL), digest) ||
+                code = docker_ask_about(making->group->docker, "POST", "containers", id, "/stop", NULL, &answer);
+        if (code != 0 || !str_equals(docker_label(found.json, APP_SETTINGS_LABEL), digest) ||
             joins_another(making->body))
                 return code
-                               ?: containers_ask_about(making->group, "DELETE", "containers", id, "?force=1&v=1", NULL,
-                                                       &answer);
+                               ?: docker_ask_about(making->group->docker, "DELETE", "containers", id, "?force=1&v=1",
+                                                   NULL, &answer);
         if (*failure) /* the warnings of its creation are far back in the log by now */
                 (void)fprintf(stderr, "WARNING: its last run failed: %s\n", failure);
         code = restore_memory_limits(making, found.json);
@@ -334,14 +335,14 @@ static int provide_container(Making *making, char **ret_id) {
         for (i = 0; i < min_of(making->conflicts.length, (size_t)APP_CONFLICTS_MAX); i++)
                 (void)buffer_printf(&conflicts, "%s\n", making->conflicts.items[i]);
         (void)buffer_append_byte(&action, '?');
-        containers_add_query(&action, "name", making->name);
+        docker_add_query(&action, "name", making->name);
         if (!buffer_string(&action) || json_object_set_new(labels, APP_SETTINGS_LABEL, json_string(digest)) < 0 ||
             (i > 0 && json_object_set_new(labels, APP_CONFLICTS_LABEL, json_string(buffer_string(&conflicts))) < 0))
                 return out_of_memory(making);
-        code = containers_ask_about(making->group, "POST", "containers", "create", buffer_string(&action), making->body,
-                                    &answer);
+        code = docker_ask_about(making->group->docker, "POST", "containers", "create", buffer_string(&action),
+                                making->body, &answer);
         if (code != 0 || answer.status >= 400)
-                return code ?: containers_complain(making->group, &answer);
+                return code ?: docker_complain(making->group->docker, &answer);
         print_warnings(&answer);
         *ret_id = strdup(json_text(answer.json, "Id"));
         return *ret_id ? 0 : out_of_memory(making);

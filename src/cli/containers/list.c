@@ -219,7 +219,7 @@ int containers_verb_ps(void *userdata, int argc, char **argv) {
                 cli_complain(group->program, "%s", error.text);
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        code = buffer_string(&target) ? containers_request(group, "GET", buffer_string(&target), NULL, &answer)
+        code = buffer_string(&target) ? docker_request(group->docker, "GET", buffer_string(&target), NULL, &answer)
                                       : CLI_FAILED;
         if (code != 0)
                 return code;
@@ -258,8 +258,8 @@ int containers_verb_port(void *userdata, int argc, char **argv) {
         }
         if (arguments.length == 2)
                 wanted = str_printf("%s%s", arguments.items[1], strchr(arguments.items[1], '/') ? "" : "/tcp");
-        target = containers_target("containers", arguments.items[0], "/json");
-        code = target ? containers_request(group, "GET", target, NULL, &answer) : CLI_FAILED;
+        target = docker_target("containers", arguments.items[0], "/json");
+        code = target ? docker_request(group->docker, "GET", target, NULL, &answer) : CLI_FAILED;
         if (code != 0)
                 return code;
         ports = json_object_get(json_object_get(answer.json, "NetworkSettings"), "Ports");
@@ -294,20 +294,20 @@ static int inspect_one(ContainersGroup *group, const char *name, const char *typ
 
         for (size_t i = 0; i < ARRAY_SIZE(kinds); i++) {
                 _cleanup_free_ char *target =
-                        containers_target(kinds[i][1], name, size && i == 0 ? "/json?size=1" : kinds[i][2]);
+                        docker_target(kinds[i][1], name, size && i == 0 ? "/json?size=1" : kinds[i][2]);
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
 
                 if (type && !str_equals(type, kinds[i][0]))
                         continue;
-                if (!target || containers_ask(group, "GET", target, NULL, &answer, &error) < 0)
-                        return containers_complain_unreachable(group, &error);
+                if (!target || docker_ask(group->docker, "GET", target, NULL, &answer, &error) < 0)
+                        return docker_complain_unreachable(group->docker, &error);
                 if (answer.status < 400) {
                         *ret = json_incref(answer.json);
                         return 0;
                 }
                 if (answer.status != 404 || group->kind)
-                        return containers_complain(group, &answer);
+                        return docker_complain(group->docker, &answer);
         }
         cli_complain(group->program, "Error: No such %s: %s", type ?: "object", name);
         return CLI_FAILED;

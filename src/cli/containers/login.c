@@ -82,7 +82,7 @@ static int log_in(ContainersGroup *group, const char *registry, const char *user
         _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
         bool plain;
-        int code = body ? containers_request(group, "POST", "/auth", body, &answer) : CLI_FAILED;
+        int code = body ? docker_request(group->docker, "POST", "/auth", body, &answer) : CLI_FAILED;
 
         if (!body)
                 cli_complain(group->program, "the name and the password must be UTF-8");

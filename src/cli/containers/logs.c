@@ -56,22 +56,22 @@ int containers_add_time(Buffer *target, const char *name, const char *text) {
 
 static int show_logs(ContainersGroup *group, const char *target, bool raw) {
         Logs logs = {.output = {.raw = raw}, .refusal = BUFFER_INIT_LIMIT(65536)};
-        const HttpCallSpec spec = {.url = &group->endpoint, .target = target};
+        const HttpCallSpec spec = {.url = &group->docker->endpoint, .target = target};
         int code = CLI_OK;
 
-        if (http_client_call(group->http, &spec, &logs_ops, &logs, &logs.call) < 0)
+        if (http_client_call(group->docker->http, &spec, &logs_ops, &logs, &logs.call) < 0)
                 return CLI_FAILED;
         while (!logs.done)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         if (logs.call)
                 http_call_cancel(logs.call);
         if (logs.r < 0) {
-                code = containers_complain_unreachable(group, &logs.error);
+                code = docker_complain_unreachable(group->docker, &logs.error);
         } else if (logs.status != 200) {
                 JsonAnswer answer = {.status = logs.status,
                                     .json = json_loads(buffer_string(&logs.refusal) ?: "", 0, NULL)};
 
-                code = containers_complain(group, &answer);
+                code = docker_complain(group->docker, &answer);
                 json_answer_deinit(&answer);
         }
         buffer_deinit(&logs.refusal);
@@ -104,17 +104,17 @@ int containers_verb_logs(void *userdata, int argc, char **argv) {
                 cli_complain(group->program, "logs needs one container");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        inspect = containers_target("containers", arguments.items[0], "/json");
-        code = inspect ? containers_request(group, "GET", inspect, NULL, &answer) : CLI_FAILED;
+        inspect = docker_target("containers", arguments.items[0], "/json");
+        code = inspect ? docker_request(group->docker, "GET", inspect, NULL, &answer) : CLI_FAILED;
         if (code != 0)
                 return code;
         (void)buffer_printf(&query, "/logs?stderr=1&stdout=1&follow=%d&timestamps=%d&tail=", follow, timestamps);
         (void)url_encode(&query, URL_SEGMENT, slice_from(tail ?: "all"));
-        containers_add_query(&query, "details", details ? "1" : NULL);
+        docker_add_query(&query, "details", details ? "1" : NULL);
         (void)containers_add_time(&query, "since", since);
         (void)containers_add_time(&query, "until", until);
         text = buffer_steal_string(&query, NULL);
-        target = text ? containers_target("containers", arguments.items[0], text) : NULL;
+        target = text ? docker_target("containers", arguments.items[0], text) : NULL;
         if (!target)
                 return CLI_FAILED;
         return show_logs(group, target, json_is_true(json_object_get(json_object_get(answer.json, "Config"), "Tty")));
@@ -144,7 +144,7 @@ static int exec_exit_code(ContainersGroup *group, const char *id) {
         _cleanup_free_ char *target = str_printf("/exec/%s/json", id);
         _cleanup_json_answer_ JsonAnswer answer = {0};
 
-        if (!target || containers_request(group, "GET", target, NULL, &answer) != 0)
+        if (!target || docker_request(group->docker, "GET", target, NULL, &answer) != 0)
                 return CONTAINERS_EXIT_ENGINE;
         return (int)(json_integer_value(json_object_get(answer.json, "ExitCode")) & 0xff);
 }
@@ -159,7 +159,7 @@ static int exec_start(ContainersGroup *group, const char *id, const ExecOptions 
         if (options->detach) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
 
-                code = target ? containers_request(group, "POST", target, body, &answer) : CLI_FAILED;
+                code = target ? docker_request(group->docker, "POST", target, body, &answer) : CLI_FAILED;
                 json_decref(body);
                 return code;
         }
@@ -173,18 +173,18 @@ static int exec_start(ContainersGroup *group, const char *id, const ExecOptions 
                 _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 if (resize)
-                        (void)containers_ask(group, "POST", resize, NULL, &answer, NULL);
+                        (void)docker_ask(group->docker, "POST", resize, NULL, &answer, NULL);
         }
         containers_stream_start_input(&stream);
         while (!stream.ended)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         containers_stream_close(&stream);
         group->passes_status = true;
         return exec_exit_code(group, id);
 }
 
 static int exec_run(ContainersGroup *group, const ExecOptions *options, const StringList *arguments) {
-        _cleanup_free_ char *target = containers_target("containers", arguments->items[0], "/exec");
+        _cleanup_free_ char *target = docker_target("containers", arguments->items[0], "/exec");
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *environment = NULL, *body = NULL;
         Error error = ERROR_NONE;
@@ -196,7 +196,7 @@ static int exec_run(ContainersGroup *group, const ExecOptions *options, const St
                 return CLI_FAILED;
         }
         body = exec_body(options, arguments, environment);
-        code = target ? containers_request(group, "POST", target, body, &answer) : CLI_FAILED;
+        code = target ? docker_request(group->docker, "POST", target, body, &answer) : CLI_FAILED;
         return code ? code : exec_start(group, json_text(answer.json, "Id"), options);
 }
 

@@ -66,7 +66,7 @@ static int prune(ContainersGroup *group, const Kind *kind, const StringList *fil
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        code = containers_request(group, "POST", buffer_string(&target), NULL, &answer);
+        code = docker_request(group->docker, "POST", buffer_string(&target), NULL, &answer);
         print_deleted(json_object_get(answer.json, kind->deleted), kind->what);
         if (*json_text(answer.json, "Warning"))
                 (void)fprintf(stderr, "WARNING: %s\n", json_text(answer.json, "Warning"));
@@ -196,7 +196,7 @@ int containers_verb_df(void *userdata, int argc, char **argv) {
         if (verb_parse(verb_find(containers_verbs, "df", false), group->program, options, OPTIONS_GNU, argc, argv,
                        &arguments, &code) < 0)
                 return code;
-        code = containers_request(group, "GET", "/system/df", NULL, &answer);
+        code = docker_request(group->docker, "GET", "/system/df", NULL, &answer);
         if (code != CLI_OK)
                 return code;
         json_array_foreach (json_object_get(answer.json, "Images"), i, one)

@@ -61,13 +61,13 @@ static const HttpCallOps wait_ops = {.head = on_wait_head, .done = on_wait_done}
 
 static int wait_begin(ContainersGroup *group, ExitWait *wait, const char *id, const char *condition) {
         _cleanup_free_ char *target = str_printf("/containers/%s/wait?condition=%s", id, condition);
-        const HttpCallSpec spec = {.url = &group->endpoint, .method = "POST", .target = target, .body = slice_from("")};
+        const HttpCallSpec spec = {.url = &group->docker->endpoint, .method = "POST", .target = target, .body = slice_from("")};
 
         *wait = (ExitWait){.id = id, .since = clock_wall()};
-        if (!target || http_client_call(group->http, &spec, &wait_ops, wait, &wait->call) < 0)
+        if (!target || http_client_call(group->docker->http, &spec, &wait_ops, wait, &wait->call) < 0)
                 return -ENOMEM;
         while (!wait->ready && !wait->done)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         return wait->ready ? 0 : -EPROTO;
 }
 
@@ -89,10 +89,10 @@ static const HttpCallOps send_ops = {.done = on_sent};
 
 static void send_post(SignalProxy *proxy, char *target) {
         const HttpCallSpec spec = {
-                .url = &proxy->group->endpoint, .method = "POST", .target = target, .body = slice_from("")};
+                .url = &proxy->group->docker->endpoint, .method = "POST", .target = target, .body = slice_from("")};
 
         if (target)
-                (void)http_client_call(proxy->group->http, &spec, &send_ops, proxy, NULL);
+                (void)http_client_call(proxy->group->docker->http, &spec, &send_ops, proxy, NULL);
         free(target);
 }
 
@@ -128,7 +128,7 @@ static void proxy_begin(SignalProxy *proxy, ContainersGroup *group, const char *
 
         *proxy = (SignalProxy){.group = group, .id = id, .tty = tty};
         for (size_t i = 0; i < ARRAY_SIZE(numbers); i++) {
-                (void)uv_signal_init(&group->loop, &proxy->handles[i]);
+                (void)uv_signal_init(&group->docker->loop, &proxy->handles[i]);
                 proxy->handles[i].data = proxy;
                 proxy->open++;
                 if (!group->keeps_signals || numbers[i] == SIGWINCH)
@@ -156,7 +156,7 @@ static void proxy_end(SignalProxy *proxy) {
         for (size_t i = 0; proxy->open > 0 && i < ARRAY_SIZE(proxy->handles); i++)
                 uv_close((uv_handle_t *)&proxy->handles[i], on_proxy_closed);
         while (proxy->open > 0)
-                (void)uv_run(&proxy->group->loop, UV_RUN_ONCE);
+                (void)uv_run(&proxy->group->docker->loop, UV_RUN_ONCE);
 }
 
 /* ---- create ---- */
@@ -179,8 +179,8 @@ static char *create_target(const ContainersSpec *spec) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
 
         (void)buffer_append_string(&target, "/containers/create?");
-        containers_add_query(&target, "name", spec->name);
-        containers_add_query(&target, "platform", spec->platform);
+        docker_add_query(&target, "name", spec->name);
+        docker_add_query(&target, "platform", spec->platform);
         return buffer_steal_string(&target, NULL);
 }
 
@@ -188,7 +188,7 @@ static int pull_missing(ContainersGroup *group, const ContainersSpec *spec, cons
         if (!spec->quiet)
                 (void)fprintf(stderr, "Unable to find image '%s%s' locally\n", image,
                               strchr(strrchr(image, '/') ?: image, ':') ? "" : ":latest");
-        return containers_pull(group, image, spec->platform, spec->quiet, stderr) == 0 ? 0 : CONTAINERS_EXIT_ENGINE;
+        return docker_pull(group->docker, image, spec->platform, false, spec->quiet, stderr) == 0 ? 0 : CONTAINERS_EXIT_ENGINE;
 }
 
 static void print_warnings(json_t *answer) {
@@ -208,7 +208,7 @@ static int add_proxies(const ContainersGroup *group, json_t *environment) {
         for (size_t i = 0; r >= 0 && i < given; i++)
                 r = string_list_add(&variables, json_string_value(json_array_get(environment, i)) ?: "");
         if (r >= 0)
-                r = docker_config_add_proxies(config, group->endpoint_text, &variables);
+                r = docker_config_add_proxies(config, group->docker->endpoint_text, &variables);
         for (size_t i = given; r >= 0 && i < variables.length; i++)
                 r = json_array_append_new(environment, json_string(variables.items[i]));
         return r;
@@ -224,13 +224,13 @@ static int create(ContainersGroup *group, const ContainersSpec *spec, const char
                 return CONTAINERS_EXIT_ENGINE;
         }
         if (spec->pull && str_equals(spec->pull, "always") &&
-            containers_pull(group, image, spec->platform, spec->quiet, stderr) != 0)
+            docker_pull(group->docker, image, spec->platform, false, spec->quiet, stderr) != 0)
                 return CONTAINERS_EXIT_ENGINE;
         for (int attempt = 0; target && attempt < 2; attempt++) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
 
-                if (containers_ask(group, "POST", target, body, &answer, &error) < 0) {
-                        (void)containers_complain_unreachable(group, &error);
+                if (docker_ask(group->docker, "POST", target, body, &answer, &error) < 0) {
+                        (void)docker_complain_unreachable(group->docker, &error);
                         return CONTAINERS_EXIT_ENGINE;
                 }
                 if (answer.status == 404 && attempt == 0 && !str_equals(spec->pull ?: "", "never")) {
@@ -241,7 +241,7 @@ static int create(ContainersGroup *group, const ContainersSpec *spec, const char
                         continue;
                 }
                 if (answer.status >= 400) {
-                        (void)containers_complain(group, &answer);
+                        (void)docker_complain(group->docker, &answer);
                         return CONTAINERS_EXIT_ENGINE;
                 }
                 print_warnings(answer.json);
@@ -325,7 +325,7 @@ static int parse_and_create(ContainersGroup *group, const char *verb_name, int a
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return refused;
         }
-        if (!spec->name && !spec->detach && str_equals(verb_name, "run") && containers_in_unit())
+        if (!spec->name && !spec->detach && str_equals(verb_name, "run") && docker_in_unit())
                 label_for_fleet(body);
         code = create(group, spec, arguments.items[0], body, ret_id);
         json_decref(body);
@@ -359,17 +359,17 @@ static int start_exit_code(const JsonAnswer *answer) {
 }
 
 static int start(ContainersGroup *group, const char *id) {
-        _cleanup_free_ char *target = containers_target("containers", id, "/start");
+        _cleanup_free_ char *target = docker_target("containers", id, "/start");
         _cleanup_json_answer_ JsonAnswer answer = {0};
         Error error = ERROR_NONE;
 
-        if (!target || containers_ask(group, "POST", target, NULL, &answer, &error) < 0) {
-                (void)containers_complain_unreachable(group, &error);
+        if (!target || docker_ask(group->docker, "POST", target, NULL, &answer, &error) < 0) {
+                (void)docker_complain_unreachable(group->docker, &error);
                 return CONTAINERS_EXIT_ENGINE;
         }
         if (answer.status < 400)
                 return 0;
-        (void)containers_complain(group, &answer);
+        (void)docker_complain(group->docker, &answer);
         return start_exit_code(&answer);
 }
 
@@ -381,25 +381,25 @@ static bool has_detached(ContainersGroup *group, const ExitWait *wait) {
 
         (void)buffer_printf(&target, "/events?since=%.6f&until=%.6f", (double)wait->since / USEC_PER_SEC,
                             (double)clock_wall() / USEC_PER_SEC);
-        containers_add_query(&target, "filters", filters);
+        docker_add_query(&target, "filters", filters);
         return filters && buffer_string(&target) &&
-               containers_ask(group, "GET", buffer_string(&target), NULL, &answer, NULL) >= 0 && answer.status == 200 &&
+               docker_ask(group->docker, "GET", buffer_string(&target), NULL, &answer, NULL) >= 0 && answer.status == 200 &&
                answer.body && answer.body[0];
 }
 
 /* To the end. -ENOTCONN: the engine went away, which the container does not. */
 static int follow(ContainersGroup *group, ContainersStream *stream, ExitWait *wait) {
         while (!wait->done && !stream->ended)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         if (!wait->done && stream->tty && has_detached(group, wait) && !wait->done)
                 return CLI_OK;
         while (!wait->done)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         while (wait->r >= 0 && !stream->ended)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         if (wait->r >= 0)
                 return (int)(wait->status & 0xff);
-        if (containers_in_unit())
+        if (docker_in_unit())
                 return -ENOTCONN;
         cli_complain(group->program, "cannot wait for the container to exit: %s", wait->text);
         return CONTAINERS_EXIT_ENGINE;
@@ -419,10 +419,10 @@ static int reconnect(ContainersGroup *group, const ContainersSpec *spec, const c
                 return -ENOMEM;
         if (containers_stream_open(stream, group, target, NULL, false, spec->tty) != 0)
                 return stream->status < 200 ? -ENOTCONN : -EPROTO; /* removed meanwhile: how it ended is not known */
-        if (containers_ask(group, "GET", look, NULL, &answer, &error) < 0)
+        if (docker_ask(group->docker, "GET", look, NULL, &answer, &error) < 0)
                 return -ENOTCONN;
         if (answer.status >= 400) {
-                (void)containers_complain(group, &answer);
+                (void)docker_complain(group->docker, &answer);
                 return -EPROTO;
         }
         state = json_object_get(answer.json, "State");
@@ -444,7 +444,7 @@ static int follow_again(ContainersGroup *group, const ContainersSpec *spec, Sign
 
         cli_complain(group->program, "lost the connection to the engine; the container keeps running. Waiting for the "
                                      "engine");
-        group->waited = group->asks_again = true;
+        group->docker->waited = group->docker->asks_again = true;
         do {
                 ContainersStream stream = {.group = group};
                 ExitWait wait = {0};
@@ -457,7 +457,7 @@ static int follow_again(ContainersGroup *group, const ContainersSpec *spec, Sign
                 wait_cancel(&wait);
                 containers_stream_close(&stream);
                 if (r == -ENOTCONN)
-                        containers_pause(group, CONTAINERS_PAUSE_MSEC);
+                        docker_pause(group->docker, DOCKER_PAUSE_MSEC);
         } while (r == -ENOTCONN);
         return code;
 }
@@ -475,7 +475,7 @@ static char *attach_target(const ContainersSpec *spec, const char *id) {
         (void)buffer_printf(&target, "/containers/%s/attach?stderr=%d&stdout=%d%s&stream=1", id,
                             is_attached(spec, "stderr"), is_attached(spec, "stdout"),
                             spec->interactive ? "&stdin=1" : "");
-        containers_add_query(&target, "detachKeys", spec->detach_keys);
+        docker_add_query(&target, "detachKeys", spec->detach_keys);
         return buffer_steal_string(&target, NULL);
 }
 
@@ -531,10 +531,10 @@ int containers_verb_run(void *userdata, int argc, char **argv) {
 /* ---- attach ---- */
 
 int containers_follow(ContainersGroup *group, const char *name, bool starts, bool input, const char *keys) {
-        _cleanup_free_ char *target = containers_target("containers", name, "/json");
+        _cleanup_free_ char *target = docker_target("containers", name, "/json");
         _cleanup_containers_spec_ ContainersSpec spec = {.detach_keys = keys ? strdup(keys) : NULL};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = target ? containers_request(group, "GET", target, NULL, &answer) : CLI_FAILED;
+        int code = target ? docker_request(group->docker, "GET", target, NULL, &answer) : CLI_FAILED;
         const json_t *config = json_object_get(answer.json, "Config");
 
         if (code != 0)

@@ -112,23 +112,23 @@ static int look(ContainersGroup *group, const StringList *names, bool all, json_
         int code = CLI_OK;
 
         if (names->length == 0) {
-                code = containers_request(group, "GET", all ? "/containers/json?all=1" : "/containers/json", NULL,
-                                          &list);
+                code = docker_request(group->docker, "GET", all ? "/containers/json?all=1" : "/containers/json", NULL,
+                                      &list);
                 json_array_foreach (list.json, i, row)
                         (void)string_list_add(&running, json_text(row, "Id"));
         }
         for (i = 0; code == CLI_OK && i < (names->length ? names->length : running.length); i++) {
                 const char *name = names->length ? names->items[i] : running.items[i];
-                _cleanup_free_ char *target = containers_target("containers", name, "/stats?stream=0&one-shot=1");
+                _cleanup_free_ char *target = docker_target("containers", name, "/stats?stream=0&one-shot=1");
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
 
-                if (!target || containers_ask(group, "GET", target, NULL, &answer, &error) < 0)
-                        code = containers_complain_unreachable(group, &error);
+                if (!target || docker_ask(group->docker, "GET", target, NULL, &answer, &error) < 0)
+                        code = docker_complain_unreachable(group->docker, &error);
                 else if (answer.status < 400)
                         (void)json_object_set(found, name, answer.json);
                 else if (names->length)
-                        code = containers_complain(group, &answer);
+                        code = docker_complain(group->docker, &answer);
         }
         *ret = found;
         return code;
@@ -168,7 +168,7 @@ int containers_verb_stats(void *userdata, int argc, char **argv) {
                 return code;
         code = look(group, &names, all, &before);
         for (bool more = code == CLI_OK; more; more = code == CLI_OK && !once) {
-                containers_pause(group, PERIOD_MSEC);
+                docker_pause(group->docker, PERIOD_MSEC);
                 code = look(group, &names, all, &now);
                 if (code == CLI_OK && !once && isatty(STDOUT_FILENO))
                         printf("\033[H\033[J");

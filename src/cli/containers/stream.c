@@ -107,9 +107,9 @@ void containers_stream_start_input(ContainersStream *stream) {
                 return;
         }
         set_raw_mode(stream);
-        (void)uv_idle_init(&stream->group->loop, &stream->idle);
+        (void)uv_idle_init(&stream->group->docker->loop, &stream->idle);
         stream->idle.data = stream;
-        stream->poll.data = uv_poll_init(&stream->group->loop, &stream->poll, STDIN_FILENO) >= 0 ? stream : NULL;
+        stream->poll.data = uv_poll_init(&stream->group->docker->loop, &stream->poll, STDIN_FILENO) >= 0 ? stream : NULL;
         stream->handles_open = true;
         resume_input(stream);
 }
@@ -119,7 +119,7 @@ void containers_stream_start_input(ContainersStream *stream) {
 static void end(ContainersStream *stream) {
         stream->ended = true;
         stop_input(stream);
-        uv_stop(&stream->group->loop);
+        uv_stop(&stream->group->docker->loop);
 }
 
 static void on_output(Stream *connection, const char *bytes, size_t length) {
@@ -182,13 +182,13 @@ static const HttpCallOps call_ops = {.upgraded = on_upgraded, .done = on_done};
 
 static int complain(ContainersStream *stream) {
         if (stream->status == 0)
-                return containers_complain_unreachable(stream->group, &stream->error);
+                return docker_complain_unreachable(stream->group->docker, &stream->error);
         {
                 _cleanup_json_answer_ JsonAnswer answer = {.status = stream->status,
                                                          .json = json_loads(stream->refusal ?: "", 0, NULL)};
 
                 answer.body = take_ptr(stream->refusal);
-                return containers_complain(stream->group, &answer);
+                return docker_complain(stream->group->docker, &answer);
         }
 }
 
@@ -196,7 +196,7 @@ int containers_stream_open(ContainersStream *stream, ContainersGroup *group, con
                            bool input, bool tty) {
         _cleanup_free_ char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
         const HttpCallSpec spec = {
-                .url = &group->endpoint,
+                .url = &group->docker->endpoint,
                 .method = "POST",
                 .target = target,
                 .headers = body ? "Connection: Upgrade\r\nUpgrade: tcp\r\nContent-Type: application/json\r\n"
@@ -207,13 +207,13 @@ int containers_stream_open(ContainersStream *stream, ContainersGroup *group, con
         int r;
 
         *stream = (ContainersStream){.group = group, .input = input, .tty = tty, .output = {.raw = tty}};
-        r = http_client_call(group->http, &spec, &call_ops, stream, &stream->call);
+        r = http_client_call(group->docker->http, &spec, &call_ops, stream, &stream->call);
         if (r < 0) {
                 (void)error_set_errno(&stream->error, r, "cannot send the request");
-                return containers_complain_unreachable(group, &stream->error);
+                return docker_complain_unreachable(group->docker, &stream->error);
         }
         while (!stream->connected && !stream->ended)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         return stream->connected ? 0 : complain(stream);
 }
 
@@ -236,7 +236,7 @@ void containers_stream_close(ContainersStream *stream) {
                 uv_close((uv_handle_t *)&stream->idle, on_handle_closed);
         }
         while (stream->stream || (stream->handles_open && (stream->idle.data || stream->poll.data)))
-                (void)uv_run(&stream->group->loop, UV_RUN_ONCE);
+                (void)uv_run(&stream->group->docker->loop, UV_RUN_ONCE);
         free(take_ptr(stream->refusal));
 }
 

@@ -71,10 +71,10 @@ static int inspect_all(ContainersGroup *group, const char *kind, const StringLis
         int code = CLI_OK;
 
         for (size_t i = 0; i < names->length; i++) {
-                _cleanup_free_ char *target = containers_target(kind, names->items[i], "");
+                _cleanup_free_ char *target = docker_target(kind, names->items[i], "");
                 _cleanup_json_answer_ JsonAnswer answer = {0};
 
-                if (target && containers_request(group, "GET", target, NULL, &answer) == 0)
+                if (target && docker_request(group->docker, "GET", target, NULL, &answer) == 0)
                         (void)json_array_append(found, answer.json);
                 else
                         code = CLI_FAILED;
@@ -118,7 +118,7 @@ static int list(ContainersGroup *group, const Verb *verbs, const char *kind, int
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        code = containers_request(group, "GET", buffer_string(&target), NULL, &answer);
+        code = docker_request(group->docker, "GET", buffer_string(&target), NULL, &answer);
         return code != CLI_OK ? code : show(group, answer.json, quiet, whole, format);
 }
 
@@ -220,7 +220,7 @@ static int network_create(void *userdata, int argc, char **argv) {
                          "Options", pairs_json(&driver_options), "IPAM", "Config",
                          pools_json(&subnets, &gateways, &ranges, &reserved));
         (void)json_object_set_new(body, "Attachable", json_boolean(attachable));
-        code = body ? containers_request(group, "POST", "/networks/create", body, &answer) : CLI_FAILED;
+        code = body ? docker_request(group->docker, "POST", "/networks/create", body, &answer) : CLI_FAILED;
         json_decref(body);
         if (*json_text(answer.json, "Warning"))
                 (void)fprintf(stderr, "WARNING: %s\n", json_text(answer.json, "Warning"));
@@ -258,10 +258,10 @@ static int network_inspect(void *userdata, int argc, char **argv) {
 }
 
 static int network_change(ContainersGroup *group, const char *action, const StringList *names, json_t *endpoint) {
-        _cleanup_free_ char *target = containers_target("networks", names->items[0], action);
+        _cleanup_free_ char *target = docker_target("networks", names->items[0], action);
         json_t *body = json_pack("{s:s, s:o}", "Container", names->items[1], "EndpointConfig", endpoint);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = target && body ? containers_request(group, "POST", target, body, &answer) : CLI_FAILED;
+        int code = target && body ? docker_request(group->docker, "POST", target, body, &answer) : CLI_FAILED;
 
         json_decref(body);
         return code;
@@ -376,7 +376,7 @@ static int volume_create(void *userdata, int argc, char **argv) {
                 return code;
         body = json_pack("{s:s, s:s, s:o, s:o}", "Name", names.length > 0 ? names.items[0] : name ?: "", "Driver",
                          driver ?: "local", "Labels", pairs_json(&labels), "DriverOpts", pairs_json(&driver_options));
-        code = body ? containers_request(group, "POST", "/volumes/create", body, &answer) : CLI_FAILED;
+        code = body ? docker_request(group->docker, "POST", "/volumes/create", body, &answer) : CLI_FAILED;
         json_decref(body);
         if (code == 0)
                 printf("%s\n", json_text(answer.json, "Name"));

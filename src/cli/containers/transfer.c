@@ -4,52 +4,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/unit-clients.h"
 #include "cli/containers/containers.h"
-#include "dockerclient/credentials.h"
 #include "dockerclient/lines.h"
 
 enum { LINE_MAX_BYTES = 65536 };
 
 /* ---- pull ---- */
-
-/* Where the tag or digest of a name begins; NULL: none. */
-static const char *find_version(const char *name) {
-        const char *at = strchr(name, '@'), *colon = strrchr(name, ':');
-
-        if (at)
-                return at;
-        return colon && !strchr(colon, '/') ? colon : NULL;
-}
-
-/* `image`: whose registry is told the name and password that are kept for it. */
-static int show_job(ContainersGroup *group, const char *target, const char *image, bool quiet, FILE *out) {
-        Lines lines = {.group = group, .out = out, .quiet = quiet, .terminal = isatty(fileno(out)), .file = -1};
-        _cleanup_free_ char *credentials = credentials_header(image);
-        int code = credentials ? lines_post(&lines, target, credentials) : CLI_FAILED;
-
-        lines_deinit(&lines);
-        return code;
-}
-
-static int pull(ContainersGroup *group, const char *name, const char *platform, bool all_tags, bool quiet, FILE *out) {
-        const char *version = find_version(name);
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        int code;
-
-        (void)buffer_append_string(&target, "/images/create?fromImage=");
-        (void)url_encode(&target, URL_SEGMENT, (Slice){name, version ? (size_t)(version - name) : strlen(name)});
-        containers_add_query(&target, "tag", version ? version + 1 : all_tags ? NULL : "latest");
-        containers_add_query(&target, "platform", platform);
-        code = buffer_string(&target) ? show_job(group, buffer_string(&target), name, quiet, out) : CLI_FAILED;
-        if (code != CLI_OK && containers_in_unit()) /* fleet reads the unit's log, and tries again */
-                cli_complain(group->program, UNIT_CLIENT_PULL_FAILED);
-        return code;
-}
-
-int containers_pull(ContainersGroup *group, const char *name, const char *platform, bool quiet, FILE *out) {
-        return pull(group, name, platform, false, quiet, out);
-}
 
 int containers_verb_push(void *userdata, int argc, char **argv) {
         ContainersGroup *group = userdata;
@@ -68,7 +28,7 @@ int containers_verb_push(void *userdata, int argc, char **argv) {
         if (verb_parse(verb_find(containers_verbs, "push", false), group->program, options, OPTIONS_GNU, argc, argv,
                        &arguments, &code) < 0)
                 return code;
-        version = arguments.length == 1 ? find_version(arguments.items[0]) : NULL;
+        version = arguments.length == 1 ? docker_find_version(arguments.items[0]) : NULL;
         if (arguments.length != 1 || (all && version)) {
                 cli_complain(group->program, all && version ? "a tag cannot be used with --all-tags" : "push needs the name of an image");
                 return CONTAINERS_BAD_ARGUMENTS;
@@ -81,8 +41,8 @@ int containers_verb_push(void *userdata, int argc, char **argv) {
                 (void)buffer_append_string(&action, "?tag=");
                 (void)url_encode(&action, URL_SEGMENT, slice_from(version ? version + 1 : "latest"));
         }
-        target = name && buffer_string(&action) ? containers_target("images", name, buffer_string(&action)) : NULL;
-        code = target ? show_job(group, target, name, quiet, stdout) : CLI_FAILED;
+        target = name && buffer_string(&action) ? docker_target("images", name, buffer_string(&action)) : NULL;
+        code = target ? docker_run_job(group->docker, target, name, quiet, stdout) : CLI_FAILED;
         if (code == CLI_OK && quiet)
                 printf("%s%s\n", arguments.items[0], version || all ? "" : ":latest");
         return code;
@@ -108,11 +68,11 @@ int containers_verb_pull(void *userdata, int argc, char **argv) {
                 cli_complain(group->program, "pull needs the name of an image");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        if (!find_version(arguments.items[0]) && !all && !quiet)
+        if (!docker_find_version(arguments.items[0]) && !all && !quiet)
                 printf("Using default tag: latest\n");
-        code = pull(group, arguments.items[0], platform, all, quiet, stdout);
+        code = docker_pull(group->docker, arguments.items[0], platform, all, quiet, stdout);
         if (code == 0)
-                printf("%s%s\n", arguments.items[0], all || find_version(arguments.items[0]) ? "" : ":latest");
+                printf("%s%s\n", arguments.items[0], all || docker_find_version(arguments.items[0]) ? "" : ":latest");
         return code;
 }
 
@@ -132,14 +92,6 @@ static int send_file(ContainersGroup *group, const char *target, const char *pat
         return code;
 }
 
-int containers_upload(ContainersGroup *group, const char *method, const char *target, int file) {
-        Lines lines = {.group = group, .out = stdout, .method = method, .file = file};
-        int code = lines_post(&lines, target, "Content-Type: application/x-tar\r\n");
-
-        lines_deinit(&lines);
-        return code;
-}
-
 int containers_verb_import(void *userdata, int argc, char **argv) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList changes = {0}, arguments = {0};
@@ -150,7 +102,7 @@ int containers_verb_import(void *userdata, int argc, char **argv) {
                 {"message", 'm', OPTION_STRING, "TEXT", NULL, "a remark", &message, NULL},
                 {0},
         };
-        Lines lines = {.group = group, .out = stdout, .quiet = true, .file = -1};
+        Lines lines = {.client = group->docker, .out = stdout, .quiet = true, .file = -1};
         bool is_url;
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         int code;
@@ -164,7 +116,7 @@ int containers_verb_import(void *userdata, int argc, char **argv) {
         }
         (void)buffer_append_string(&target, "/images/create?");
         is_url = str_starts_with(arguments.items[0], "http://") || str_starts_with(arguments.items[0], "https://");
-        containers_add_query(&target, "fromSrc", is_url ? arguments.items[0] : "-");
+        docker_add_query(&target, "fromSrc", is_url ? arguments.items[0] : "-");
         if (arguments.length == 2) {
                 (void)buffer_append_string(&target, "&repo=");
                 (void)url_encode(&target, URL_SEGMENT, slice_from(arguments.items[1]));
@@ -198,7 +150,7 @@ int containers_verb_load(void *userdata, int argc, char **argv) {
                 {"quiet", 'q', OPTION_SWITCH, NULL, NULL, "hide progress", &quiet, NULL},
                 {0},
         };
-        Lines lines = {.group = group, .out = stdout};
+        Lines lines = {.client = group->docker, .out = stdout};
         _cleanup_string_list_ StringList arguments = {0};
         int code;
 
@@ -257,15 +209,15 @@ static const HttpCallOps save_ops = {.body = on_saved_piece, .done = on_save_don
 
 int containers_download_to(ContainersGroup *group, const char *target, int file) {
         Save save = {.file = file, .refusal = BUFFER_INIT_LIMIT(LINE_MAX_BYTES)};
-        const HttpCallSpec spec = {.url = &group->endpoint, .target = target};
+        const HttpCallSpec spec = {.url = &group->docker->endpoint, .target = target};
         int code = CLI_OK;
 
-        if (http_client_call(group->http, &spec, &save_ops, &save, NULL) < 0)
+        if (http_client_call(group->docker->http, &spec, &save_ops, &save, NULL) < 0)
                 return CLI_FAILED;
         while (!save.done)
-                (void)uv_run(&group->loop, UV_RUN_ONCE);
+                (void)uv_run(&group->docker->loop, UV_RUN_ONCE);
         if (save.r < 0 && save.status == 0)
-                code = containers_complain_unreachable(group, &save.error);
+                code = docker_complain_unreachable(group->docker, &save.error);
         else if (save.r < 0) {
                 cli_complain(group->program, "%s", save.error.text);
                 code = CLI_FAILED;
@@ -273,7 +225,7 @@ int containers_download_to(ContainersGroup *group, const char *target, int file)
                 JsonAnswer answer = {.status = save.status,
                                     .json = json_loads(buffer_string(&save.refusal) ?: "", 0, NULL)};
 
-                code = containers_complain(group, &answer);
+                code = docker_complain(group->docker, &answer);
                 json_answer_deinit(&answer);
         }
         buffer_deinit(&save.refusal);

@@ -26,7 +26,8 @@ enum {
 CLEANUP_DEFINE(DIR, closedir)
 
 static bool addresses_own_engine(const ContainersGroup *group) {
-        return !group->endpoint_text || !*group->endpoint_text || str_equals(group->endpoint_text, ENDPOINT_DEFAULT);
+        return !group->docker->endpoint_text || !*group->docker->endpoint_text ||
+               str_equals(group->docker->endpoint_text, DOCKER_ENDPOINT_DEFAULT);
 }
 
 /* The engine's socket is asked by name: when it is missing, the group's requests go to Docker's. */
@@ -40,9 +41,9 @@ bool containers_must_stop_without_engine(ContainersGroup *group) {
                                    .head_timeout = PING_SEC * USEC_PER_SEC};
 
         if (!getenv("SERVICE_RESULT") || !addresses_own_engine(group) ||
-            url_parse(ENDPOINT_DEFAULT, 0, &engine, &error) < 0)
+            url_parse(DOCKER_ENDPOINT_DEFAULT, 0, &engine, &error) < 0)
                 return false;
-        return json_call(&group->loop, group->http, &ping, &answer, &error) < 0;
+        return json_call(&group->docker->loop, group->docker->http, &ping, &answer, &error) < 0;
 }
 
 /* ---- finding the container ---- */

@@ -3,8 +3,13 @@
  * fleet drop the volume. So an interrupted command leaves a volume that is whole or gone, and can be repeated.
  */
 #include "base/json.h"
-#include "cli/app/engine.h"
 #include "cli/volume/volume.h"
+#include "dockerclient/tunnel.h"
+
+static int open_engine(FleetGroup *group, const char *machine, DockerClient **ret) {
+        *ret = docker_open_machine(&group->client, &group->ui, machine, &group->error);
+        return *ret ? 0 : ui_fail(&group->ui, "%s", group->error.text);
+}
 
 static bool has_files_to_delete(const json_t *volume) {
         return *json_text(volume, "machine") && !volume_is_path(json_text(volume, "name"));
@@ -14,17 +19,17 @@ static bool has_files_to_delete(const json_t *volume) {
 static int check_containers(FleetGroup *group, const json_t *volume) {
         const char *name = json_text(volume, "name"), *machine = json_text(volume, "machine");
         _cleanup_free_ char *filters = str_printf("{\"volume\":[\"%s\"]}", name);
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         const char *user;
-        int code = app_engine_open(group, machine, &engine);
+        int code = open_engine(group, machine, &engine);
 
         (void)buffer_append_string(&target, "/containers/json?all=1");
-        containers_add_query(&target, "filters", filters);
+        docker_add_query(&target, "filters", filters);
         if (code != 0 || !filters || !buffer_string(&target))
                 return CLI_FAILED;
-        code = containers_request(engine, "GET", buffer_string(&target), NULL, &answer);
+        code = docker_request(engine, "GET", buffer_string(&target), NULL, &answer);
         user = json_string_value(json_array_get(json_object_get(json_array_get(answer.json, 0), "Names"), 0));
         if (code != 0 || !user)
                 return code;
@@ -111,14 +116,14 @@ static void describe(const json_t *volume, const json_t *all, const json_t *chos
 }
 
 static int delete_files(FleetGroup *group, const json_t *volume) {
-        _cleanup_app_engine_ ContainersGroup *engine = NULL;
+        _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const char *name = json_text(volume, "name"), *machine = json_text(volume, "machine");
-        int code = app_engine_open(group, machine, &engine)
-                           ?: containers_ask_about(engine, "DELETE", "volumes", name, "", NULL, &answer);
+        int code = open_engine(group, machine, &engine)
+                           ?: docker_ask_about(engine, "DELETE", "volumes", name, "", NULL, &answer);
 
         if (code == 0 && answer.status == 409)
-                code = containers_complain(engine, &answer);
+                code = docker_complain(engine, &answer);
         if (code == 0 && answer.status == 404)
                 fleet_complain(group, "%s had no files of volume %s", fleet_machine_label(machine).text, name);
         if (code != 0)
