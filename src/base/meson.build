@@ -21,6 +21,7 @@ base_sources = files(
   'rate.c',
   'str.c',
   'suggest.c',
+  'table.c',
   'ui.c',
   'utf16.c',
   'wire.c',

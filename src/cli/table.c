@@ -1,26 +1,8 @@
 #include "cli/table.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { TAB_WIDTH = 8, SPACING = 2, SPACING_WIDE = 3, LEAST_WIDE = 10 };
-
-void table_init(Table *table, size_t columns) {
-        *table = (Table){.columns = columns};
-}
-
-void table_deinit(Table *table) {
-        string_list_deinit(&table->cells);
-        free(table->widths);
-        table->widths = NULL;
-}
-
-int table_add(Table *table, const char *text) {
-        if (!table->widths)
-                table->widths = calloc(table->columns, sizeof(*table->widths));
-        return table->widths ? string_list_add(&table->cells, text) : -ENOMEM;
-}
 
 static void measure_columns(const Table *table, TableStyle style, size_t first) {
         const size_t least = style == TABLE_WIDE ? max_of(table->least, (size_t)LEAST_WIDE) - SPACING_WIDE : 0;

@@ -3,7 +3,7 @@
 #include <jansson.h>
 
 #include "base/error.h"
-#include "cli/table.h"
+#include "base/table.h"
 
 /* For lsblk --json --bytes --paths. The kernel gives a new DISK-SEQ to each disk or card that is plugged in. */
 #define DISKS_COLUMNS "NAME,TYPE,SIZE,RO,MODEL,SERIAL,TRAN,DISK-SEQ,PTTYPE,PARTUUID,FSTYPE,LABEL,UUID,MOUNTPOINT"

@@ -11,6 +11,7 @@
 #include "cli/install/invitation.h"
 #include "cli/install/keys.h"
 #include "cli/install/printable.h"
+#include "cli/table.h"
 #include "cli/verb.h"
 
 enum { ANSWER_MAX = 4097 }; /* a terminal's longest line, and NUL */
