@@ -2,7 +2,7 @@
 #include "cli/dashboard/dashboard.h"
 
 #include "cli/dashboard/feed.h"
-#include "cli/dashboard/server.h"
+#include "cli/dashboard/place.h"
 
 static const Verb verb = {"dashboard", "", "show the cluster in a browser on this computer", NULL,
                           "dashboard --read-only"};
@@ -12,9 +12,10 @@ int dashboard_main(const char *program, int argc, char **argv) {
         _cleanup_(place_deinit) Place place = {.group = &group};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *feed = NULL;
+        const Ui ui = cli_ui("faering");
         uint64_t port = 0;
         const Option options[] = {
-                {"read-only", 0, OPTION_SWITCH, NULL, NULL, "allow no actions", &place.is_read_only, NULL},
+                {"read-only", 0, OPTION_SWITCH, NULL, NULL, "allow no actions", &place.base.is_read_only, NULL},
                 {"port", 0, OPTION_U64, "N", NULL, "listen on this port of 127.0.0.1 (default: a free one)", &port,
                  NULL},
                 {"dir", 0, OPTION_STRING, "DIR", "FAERING_LOCAL_DIR",
@@ -28,11 +29,11 @@ int dashboard_main(const char *program, int argc, char **argv) {
         if (code != 0 || verb_parse(&verb, "faering", options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
                 return code;
         if (feed && str_equals(feed, "cluster"))
-                return feed_cluster();
+                return feed_cluster(&ui);
         if (feed && str_equals(feed, "facts"))
-                return feed_facts();
+                return feed_facts(&ui);
         if (feed && str_equals(feed, "usage"))
-                return feed_usage(&arguments);
+                return feed_usage(&ui, &arguments);
         if (feed)
                 cli_complain(program, "this release has no feed \"%s\"; use the same release on both computers", feed);
         else if (arguments.length > 0)
@@ -40,6 +41,7 @@ int dashboard_main(const char *program, int argc, char **argv) {
         else if (port > UINT16_MAX)
                 cli_complain(program, "--port must be a number up to %u", UINT16_MAX);
         else
-                return place_open(&place) ?: dashboard_serve(&place, (uint16_t)port);
+                return place_open(&place)
+                               ?: dashboard_serve(&group.client.loop, &place.base, &group.ui, (uint16_t)port);
         return CLI_USAGE;
 }

@@ -2,7 +2,6 @@
 #include "base/json.h"
 #include "cli/dashboard/feed.h"
 #include "cli/status/facts.h"
-#include "cli/verb.h"
 #include "fleetclient/client.h"
 
 #define ANSWER_TIMEOUT (5 * USEC_PER_SEC)
@@ -21,6 +20,7 @@ typedef struct Sampled {
 } Sampled;
 
 struct Sampler {
+        const Ui *ui;
         FleetClient fleet;
         Sampled *machines; /* ends with one without an ID */
         Error failure;     /* the daemon that passes the questions on does not answer */
@@ -40,7 +40,7 @@ static void on_usage(HttpCall *call, int r, const Error *error) {
         line = http_call_status(call) == 200 ? json_incref(answer)
                                              : json_pack("{s:s, s:s}", "machine", machine->id, "error",
                                                          json_text(json_object_get(answer, "error"), "message"));
-        feed_print(line);
+        feed_print(machine->sampler->ui, line);
 }
 
 static void on_due(uv_timer_t *timer) {
@@ -61,9 +61,9 @@ static void on_due(uv_timer_t *timer) {
         }
 }
 
-int feed_usage(const StringList *machines) {
+int feed_usage(const Ui *ui, const StringList *machines) {
         _cleanup_free_ Sampled *list = calloc(machines->length + 1, sizeof(*list));
-        Sampler sampler = {.machines = list, .failure = {"out of memory"}};
+        Sampler sampler = {.ui = ui, .machines = list, .failure = {"out of memory"}};
         uv_timer_t timer = {.data = &sampler};
 
         if (list && fleet_client_open(&sampler.fleet, &sampler.failure) >= 0) {
@@ -76,6 +76,6 @@ int feed_usage(const StringList *machines) {
                 uv_close((uv_handle_t *)&timer, NULL);
         }
         fleet_client_deinit(&sampler.fleet);
-        cli_complain("faering", "%s", sampler.failure.text);
-        return CLI_FAILED;
+        ui_complain(ui, "%s", sampler.failure.text);
+        return UI_FAILED;
 }

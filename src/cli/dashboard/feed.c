@@ -13,7 +13,6 @@
 #include "cli/dashboard/view.h"
 #include "cli/machine/daemons.h"
 #include "cli/status/facts.h"
-#include "cli/verb.h"
 #include "context/context.h"
 #include "fleetclient/client.h"
 
@@ -52,6 +51,7 @@ typedef struct Reader {
 } Reader;
 
 struct Feed {
+        const Ui *ui;
         FleetClient fleet;
         Context *context;
         json_t *facts, *printed;
@@ -67,10 +67,12 @@ struct Feed {
         Error failure;
 };
 
-void feed_print(const json_t *object) {
-        if (json_dumpf(object, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6)) == 0)
-                printf("\n");
-        cli_flush();
+void feed_print(const Ui *ui, const json_t *object) {
+        _cleanup_free_ char *line = json_dumps(object, JSON_COMPACT | JSON_REAL_PRECISION(6));
+
+        if (line)
+                ui_say(ui, "%s\n", line);
+        ui->flush();
 }
 
 /* If fleet has never answered, the survey is waited for: it can still say what is wrong. */
@@ -102,7 +104,7 @@ static void on_print_due(uv_timer_t *timer) {
         json_object_foreach (view, key, value)
                 if (!json_equal(value, json_object_get(feed->printed, key)))
                         (void)json_object_set(line, key, value);
-        feed_print(line);
+        feed_print(feed->ui, line);
         if (!feed->survey && view_has_silent_problem(feed->facts, view) &&
             uv_timer_get_due_in(&feed->survey_timer) > SURVEY_TROUBLED_MSEC)
                 (void)uv_timer_start(&feed->survey_timer, on_survey_due, SURVEY_TROUBLED_MSEC, 0);
@@ -117,22 +119,22 @@ static void print_soon(Feed *feed) {
 
 /* ---- the survey ---- */
 
-int feed_facts(void) {
+int feed_facts(const Ui *ui) {
         static const FactsProbes rounds[] = {0, FACTS_ALL};
         Error error = {"out of memory"};
         Context *context = NULL;
         int r = context_selected(&context, &error);
-        json_auto_t *host = r < 0 || context ? NULL : daemons_look_here();
+        json_auto_t *host = r < 0 || context ? NULL : daemons_look();
 
         for (size_t i = 0; r == 0 && i < ARRAY_SIZE(rounds); i++) {
                 json_auto_t *facts = NULL;
 
                 r = facts_gather(host, rounds[i], &facts, &error);
-                feed_print(facts);
+                feed_print(ui, facts);
         }
         if (r < 0)
-                cli_complain("faering", "%s", error.text);
-        return r < 0 ? CLI_FAILED : CLI_OK;
+                ui_complain(ui, "%s", error.text);
+        return r < 0 ? UI_FAILED : 0;
 }
 
 /* What the feed reads itself is newer than the survey's. The probes stay until the survey's second line replaces them. */
@@ -302,7 +304,7 @@ static void take_beat(Feed *feed, Slice line) {
         if (has_turned || json_int(beat, "number") != feed->number)
                 read_all(feed);
         else
-                feed_print(alive);
+                feed_print(feed->ui, alive);
         feed->number = json_int(beat, "number");
         feed->is_current = json_flag(beat, "current");
 }
@@ -357,19 +359,20 @@ static void follow(Feed *feed, const Error *unreachable) {
                 uv_close((uv_handle_t *)timers[i], NULL);
 }
 
-int feed_cluster(void) {
+int feed_cluster(const Ui *ui) {
         const json_int_t now = clock_wall() / (WallUsec)USEC_PER_SEC;
-        Feed feed = {.facts = json_pack("{s:I, s:{}}", "now", now, "versions"), .stream.limit = STREAM_LINE_MAX};
+        Feed feed = {
+                .ui = ui, .facts = json_pack("{s:I, s:{}}", "now", now, "versions"), .stream.limit = STREAM_LINE_MAX};
         Error error = {"out of memory"};
         const int r = context_selected(&feed.context, &error) ?: fleet_client_open(&feed.fleet, &error);
 
         if (feed.facts && (r == 0 || r == -EHOSTUNREACH))
                 follow(&feed, r < 0 ? &error : NULL);
         fleet_client_deinit(&feed.fleet);
-        (void)fprintf(stderr, "%s\n", *feed.failure.text ? feed.failure.text : error.text);
+        ui_remark(ui, "%s\n", *feed.failure.text ? feed.failure.text : error.text);
         json_decref(feed.facts);
         json_decref(feed.printed);
         buffer_deinit(&feed.stream);
         free(feed.version);
-        return CLI_FAILED;
+        return UI_FAILED;
 }

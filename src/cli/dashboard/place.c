@@ -6,6 +6,7 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "cli/machine/daemons.h"
+#include "cli/machine/machine.h"
 #include "context/context.h"
 
 static bool has_tunnel(const Place *place) {
@@ -53,7 +54,7 @@ static int choose_here(Place *place, Error *error) {
         _cleanup_free_ char *directory = take_ptr(place->directory);
         json_auto_t *daemons = NULL;
 
-        if (daemons_have_local_machines(directory)) {
+        if (machine_daemon_runs(directory)) {
                 if (geteuid() != 0)
                         return error_set(error, -EPERM, "only root can enter the local machines; run it with sudo");
                 place->directory = realpath(directory ?: MACHINES_DIRECTORY_DEFAULT, NULL);
@@ -63,7 +64,7 @@ static int choose_here(Place *place, Error *error) {
         if (directory)
                 return error_set(error, -ENOENT, "no local machines run in %s; \"faering local up\" creates them",
                                  directory);
-        daemons = daemons_look_here();
+        daemons = daemons_look();
         if (json_flag(json_object_get(daemons, "fleet"), "wanted"))
                 return 0;
         return error_set(error, -ENOENT,
@@ -96,24 +97,9 @@ static int choose(Place *place, Error *error) {
         free(take_ptr(place->directory));
         if (context) {
                 place->context = context_name(context);
-                place->is_read_only |= context_is_read_only(context);
+                place->base.is_read_only |= context_is_read_only(context);
         }
         return 0;
-}
-
-int place_open(Place *place) {
-        Error error = {"out of memory"};
-        const int r = choose(place, &error);
-
-        if (r >= 0)
-                return fleet_tunnel_open(place->group);
-        fleet_complain(place->group, "%s", error.text);
-        return r == -EINVAL ? CLI_USAGE : CLI_FAILED;
-}
-
-void place_deinit(Place *place) {
-        fleet_tunnel_close(place->group);
-        free(place->directory);
 }
 
 static void append_word(Buffer *to, const char *before, const char *word) {
@@ -128,7 +114,8 @@ static int add_all(StringList *list, const char *const *words) {
         return 0;
 }
 
-int place_make_command(Place *place, const StringList *words, StringList *command, Error *error) {
+static int make_command(DashboardPlace *base, const StringList *words, StringList *command, Error *error) {
+        Place *place = container_of(base, Place, base);
         const char *const self[] = {"faering", "--context", place->context ?: CONTEXT_DEFAULT, NULL};
         const char *const enter[] = {"local", "exec", "--dir", place->directory, place->machine, "--", NULL};
         _cleanup_buffer_ Buffer script = BUFFER_INIT;
@@ -149,7 +136,9 @@ int place_make_command(Place *place, const StringList *words, StringList *comman
         return add_all(command, self) ?: string_list_add_all(command, words);
 }
 
-void place_show_command(const Place *place, const StringList *words, Buffer *to) {
+static void show_command(const DashboardPlace *base, const StringList *words, Buffer *to) {
+        const Place *place = container_of(base, Place, base);
+
         (void)buffer_append_string(to, "faering");
         if (place->context)
                 append_word(to, " --context ", place->context);
@@ -168,7 +157,8 @@ void place_show_command(const Place *place, const StringList *words, Buffer *to)
                 append_word(to, " ", words->items[i]);
 }
 
-json_t *place_describe(const Place *place) {
+static json_t *describe(const DashboardPlace *base) {
+        const Place *place = container_of(base, Place, base);
         json_auto_t *local = NULL;
 
         if (place->directory) /* without an answer, links merely do not follow the forwarded ports */
@@ -177,5 +167,23 @@ json_t *place_describe(const Place *place) {
                          has_tunnel(place) ? json_sprintf("through %s", place->group->ssh.tunnel)
                          : place->context  ? json_sprintf("context %s", place->context)
                                            : json_string(place->directory ? "local machines" : "this machine"),
-                         "readOnly", place->is_read_only, "forwards", json_object_get(local, "forwards"));
+                         "readOnly", place->base.is_read_only, "forwards", json_object_get(local, "forwards"));
+}
+
+int place_open(Place *place) {
+        Error error = {"out of memory"};
+        const int r = choose(place, &error);
+
+        place->base.make_command = make_command;
+        place->base.show_command = show_command;
+        place->base.describe = describe;
+        if (r >= 0)
+                return fleet_tunnel_open(place->group);
+        fleet_complain(place->group, "%s", error.text);
+        return r == -EINVAL ? CLI_USAGE : CLI_FAILED;
+}
+
+void place_deinit(Place *place) {
+        fleet_tunnel_close(place->group);
+        free(place->directory);
 }

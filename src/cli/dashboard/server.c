@@ -33,7 +33,9 @@ enum { QUEUED_MAX = 1 << 20 }; /* bytes that the browser has not read; above, th
 static const int stop_signals[] = {SIGINT, SIGTERM, SIGHUP};
 
 typedef struct Server {
-        Place *place;
+        uv_loop_t *loop;
+        DashboardPlace *place;
+        const Ui *ui;
         HttpServer *http; /* NULL: it is stopping */
         Gate gate;
         List runs;
@@ -42,6 +44,7 @@ typedef struct Server {
 
 typedef struct Run {
         ListNode link;
+        const Ui *ui;
         HttpRequest *request; /* NULL: the page has gone, and the action goes on */
         Child *child;
         char *shown;
@@ -92,7 +95,7 @@ static void on_lines(void *userdata, bool is_error, Slice lines) {
         Run *run = userdata;
 
         if (!run->request) {
-                (void)fprintf(stderr, "%.*s\n", (int)lines.length, lines.data);
+                ui_remark(run->ui, "%.*s\n", (int)lines.length, lines.data);
                 return;
         }
         if (!run->changes && http_request_queued(run->request) > QUEUED_MAX)
@@ -105,7 +108,7 @@ static void on_ended(void *userdata, int code) {
         Run *run = userdata;
 
         if (run->changes)
-                (void)fprintf(stderr, "%s: %s\n", code == 0 ? "Done" : "Failed", run->shown);
+                ui_remark(run->ui, "%s: %s\n", code == 0 ? "Done" : "Failed", run->shown);
         run->child = NULL;
         run->is_held = true;
         if (run->request) {
@@ -121,15 +124,16 @@ static int run_start(Server *server, const PageCommand *asked, Run *run, Error *
         static const ChildOps ops = {.lines = on_lines, .ended = on_ended};
         _cleanup_string_list_ StringList command = {0};
         _cleanup_buffer_ Buffer shown = BUFFER_INIT;
-        int r = place_make_command(server->place, &asked->words, &command, error);
+        int r = server->place->make_command(server->place, &asked->words, &command, error);
 
         if (r < 0)
                 return r;
-        place_show_command(server->place, &asked->shown, &shown);
+        server->place->show_command(server->place, &asked->shown, &shown);
         run->shown = buffer_steal_string(&shown, NULL);
         if (!run->shown)
                 return -ENOMEM;
-        r = child_start(&server->place->group->client.loop, &command, &ops, run, &run->child);
+        run->ui = server->ui;
+        r = child_start(server->loop, &command, &ops, run, &run->child);
         return r < 0 ? error_set_errno(error, r, "cannot start %s", command.items[0]) : 0;
 }
 
@@ -174,7 +178,7 @@ static GateSecret make_secret(void) {
 
 /* The code stands behind "#", so that the browser sends it nowhere by itself. */
 static void print_link(const Server *server, const char *sentence) {
-        printf("%s\n\n    %s/#code=%s\n\n", sentence, server->gate.origin, server->gate.code.text);
+        ui_say(server->ui, "%s\n\n    %s/#code=%s\n\n", sentence, server->gate.origin, server->gate.code.text);
         (void)fflush(stdout);
 }
 
@@ -188,7 +192,7 @@ static void serve_login(Server *server, HttpRequest *request) {
 }
 
 static void serve_about(const Server *server, HttpRequest *request) {
-        json_auto_t *about = place_describe(server->place);
+        json_auto_t *about = server->place->describe(server->place);
         _cleanup_free_ char *text = json_dumps(about, JSON_COMPACT);
 
         respond(request, text ? 200 : 500, text ?: "out of memory");
@@ -253,7 +257,7 @@ static void on_signal(uv_signal_t *handle, int number) {
                         http_request_set_drained(take_ptr(run->request), NULL);
                 }
                 if (run->changes && server->http)
-                        (void)fprintf(stderr, "Waiting for \"%s\". Ctrl-C interrupts it.\n", run->shown);
+                        ui_remark(run->ui, "Waiting for \"%s\". Ctrl-C interrupts it.\n", run->shown);
                 else
                         run_free(run);
         }
@@ -261,11 +265,10 @@ static void on_signal(uv_signal_t *handle, int number) {
                 http_server_close(take_ptr(server->http), NULL, NULL);
 }
 
-int dashboard_serve(Place *place, uint16_t port) {
+int dashboard_serve(uv_loop_t *loop, DashboardPlace *place, const Ui *ui, uint16_t port) {
         static const HttpServerOps ops = {.handle = on_request};
         const Url url = {.scheme = URL_HTTP, .host = "127.0.0.1", .port = port};
-        uv_loop_t *loop = &place->group->client.loop;
-        Server server = {.place = place};
+        Server server = {.loop = loop, .place = place, .ui = ui};
         Error error = {"out of memory"};
         int r;
 
@@ -273,11 +276,10 @@ int dashboard_serve(Place *place, uint16_t port) {
         server.http = http_server_new(loop, &ops, &server, NULL);
         r = server.http ? http_server_listen(server.http, &url, 0, NULL, &port, &error) : -ENOMEM;
         if (r < 0) {
-                fleet_complain(place->group, "%s%s", error.text,
-                               url.port ? "; without --port, a free one is taken" : "");
+                ui_complain(ui, "%s%s", error.text, url.port ? "; without --port, a free one is taken" : "");
                 if (server.http)
                         http_server_close(server.http, NULL, NULL);
-                return CLI_FAILED;
+                return UI_FAILED;
         }
         for (size_t i = 0; i < ARRAY_SIZE(stop_signals); i++) {
                 (void)uv_signal_init(loop, &server.signals[i]);
@@ -288,7 +290,7 @@ int dashboard_serve(Place *place, uint16_t port) {
         }
         gate_init(&server.gate, port, make_secret(), make_secret());
         if (getenv("SSH_CONNECTION"))
-                printf("If your browser is on another computer, first run there: ssh -N -L %u:127.0.0.1:%u HOST\n",
+                ui_say(ui, "If your browser is on another computer, first run there: ssh -N -L %u:127.0.0.1:%u HOST\n",
                        port, port);
         print_link(&server, "The dashboard runs until you press Ctrl-C. This link opens it once:");
         (void)uv_run(loop, UV_RUN_DEFAULT);
@@ -296,5 +298,5 @@ int dashboard_serve(Place *place, uint16_t port) {
         for (size_t i = 0; i < ARRAY_SIZE(stop_signals); i++)
                 uv_close((uv_handle_t *)&server.signals[i], NULL);
         (void)uv_run(loop, UV_RUN_DEFAULT);
-        return CLI_OK;
+        return 0;
 }

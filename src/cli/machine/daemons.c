@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <stdio.h>
-#include <sys/socket.h>
-#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/json.h"
+#include "net/http-client.h"
 
 #define BUSY_TIMEOUT (10 * USEC_PER_SEC) /* a daemon on a busy machine must not pass for one that is down */
 
@@ -25,47 +27,84 @@ static bool is_enabled(const char *name) {
         return link && access(link, F_OK) == 0;
 }
 
-json_t *daemons_look(MachineGroup *group) {
-        MachineCall calls[ARRAY_SIZE(daemons)] = {{0}};
-        json_t *all = json_object();
+typedef struct Probe {
+        size_t *pending;
+        int r;
+        Error error;
+} Probe;
+
+static void on_answer(HttpCall *call, int r, const Error *error) {
+        const Slice body = http_call_body(call);
+        json_auto_t *answer = json_loadb(body.data ?: "", body.length, 0, NULL);
+        const char *message = json_text(json_object_get(answer, "error"), "message");
+        Probe *probe = http_call_userdata(call);
+
+        (*probe->pending)--;
+        if (r < 0)
+                probe->r = error_set(&probe->error, r, "%s", error->text);
+        else if (http_call_status(call) >= 400 && *message)
+                probe->r = error_set(&probe->error, -EREMOTEIO, "%s", message);
+        else if (http_call_status(call) >= 400)
+                probe->r = error_set(&probe->error, -EREMOTEIO, "HTTP status %u", http_call_status(call));
+}
+
+static void probe_all(uv_loop_t *loop, HttpClient *http, Probe *probes) {
+        static const HttpCallOps ops = {.done = on_answer};
+        size_t pending = 0;
 
         for (size_t i = 0; i < ARRAY_SIZE(daemons); i++) {
+                const Usec timeout = daemons[i].socket ? PROBE_TIMEOUT : BUSY_TIMEOUT;
                 Url url = daemons[i].url;
+                const HttpCallSpec spec = {.url = &url,
+                                           .target = daemons[i].target,
+                                           .connect_timeout = timeout,
+                                           .head_timeout = timeout,
+                                           .idle_timeout = timeout};
 
                 if (daemons[i].socket && access(daemons[i].socket, W_OK) == 0) {
                         url = (Url){.scheme = URL_UNIX};
                         (void)snprintf(url.host, sizeof(url.host), "%s", daemons[i].socket);
                 }
-                machine_call_url(group, &url, daemons[i].target, daemons[i].socket ? PROBE_TIMEOUT : BUSY_TIMEOUT,
-                                 &calls[i]);
+                probes[i].pending = &pending;
+                probes[i].r = http_client_call(http, &spec, &ops, &probes[i], NULL);
+                pending += probes[i].r >= 0;
         }
-        machine_await(group, calls, ARRAY_SIZE(calls));
+        while (pending > 0)
+                (void)uv_run(loop, UV_RUN_ONCE);
+}
+
+static json_t *describe(const Probe *probes) {
+        json_t *all = json_object();
+
         for (size_t i = 0; i < ARRAY_SIZE(daemons); i++) {
                 const bool has_socket = access(daemons[i].socket ?: daemons[i].url.host, F_OK) == 0;
-                const int r = calls[i].r;
+                const int r = probes[i].r;
                 /* A store without a majority thinks about its health for longer than the probe waits. */
                 const bool answers = r >= 0 || r == -EREMOTEIO || (r == -ETIMEDOUT && daemons[i].socket);
 
                 (void)json_object_set_new(
                         all, daemons[i].name,
-                        json_pack("{s:b, s:s, s:b, s:b}", "up", r >= 0, "why", r < 0 ? calls[i].error.text : "",
-                                  "answers", answers, "wanted",
-                                  r != -EACCES && (answers || has_socket || is_enabled(daemons[i].name))));
-                machine_call_deinit(&calls[i]);
+                        json_pack("{s:b, s:s, s:b, s:b}", "up", r >= 0, "why", probes[i].error.text, "answers", answers,
+                                  "wanted", r != -EACCES && (answers || has_socket || is_enabled(daemons[i].name))));
         }
         return all;
 }
 
-json_t *daemons_look_here(void) {
-        MachineGroup group = {0};
-        json_t *found;
+json_t *daemons_look(void) {
+        Probe probes[ARRAY_SIZE(daemons)] = {{0}};
+        HttpClient *http;
+        uv_loop_t loop;
 
-        if (uv_loop_init(&group.loop) < 0)
+        if (uv_loop_init(&loop) < 0)
                 return NULL;
-        group.http = http_client_new(&group.loop, NULL);
-        found = group.http ? daemons_look(&group) : NULL;
-        machine_group_deinit(&group);
-        return found;
+        http = http_client_new(&loop, NULL);
+        if (http) {
+                probe_all(&loop, http, probes);
+                http_client_close(http);
+        }
+        (void)uv_run(&loop, UV_RUN_DEFAULT);
+        (void)uv_loop_close(&loop);
+        return http ? describe(probes) : NULL;
 }
 
 void daemons_trim(json_t *found) {
@@ -76,15 +115,4 @@ void daemons_trim(json_t *found) {
                 (void)json_object_del(daemon, "answers");
                 (void)json_object_del(daemon, "wanted");
         }
-}
-
-bool daemons_have_local_machines(const char *directory) {
-        _cleanup_free_ char *path = str_printf("%s/control.sock", directory ?: MACHINES_DIRECTORY_DEFAULT);
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        struct sockaddr_un address = {.sun_family = AF_UNIX};
-
-        if (!path || fd < 0 || strlen(path) >= sizeof(address.sun_path))
-                return true; /* "faering local status" says what is wrong */
-        memcpy(address.sun_path, path, strlen(path));
-        return connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 || errno == EAGAIN;
 }

@@ -1,6 +1,8 @@
 #pragma once
 /* The daemons of the machine on which the command runs. */
-#include "cli/machine/machine.h"
+#include <jansson.h>
+
+#include "base/clock.h"
 
 #define PROBE_TIMEOUT (2 * USEC_PER_SEC)
 
@@ -16,13 +18,7 @@ enum { STORE_PORT = 2379 };
  *     answers    whether it answers at all, as it also does without a majority
  *     wanted     whether it is meant to run here, and this user may ask it
  */
-json_t *daemons_look(MachineGroup *group);
-
-/* The same without a group. */
-json_t *daemons_look_here(void);
+json_t *daemons_look(void);
 
 /* Leaves only "up" and "why" in such an object, for printing. */
 void daemons_trim(json_t *found);
-
-/* Whether the daemon of local machines runs for that directory, which may be NULL. */
-bool daemons_have_local_machines(const char *directory);

@@ -1,6 +1,8 @@
 #include "cli/machine/machine.h"
 
 #include <errno.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <stdio.h>
 
 #include "base/json.h"
@@ -171,4 +173,15 @@ json_t *machine_in(const json_t *answer, const char *name) {
 
         json_array_foreach(list, i, machine) if (str_equals(json_text(machine, "name"), name)) return machine;
         return NULL;
+}
+
+bool machine_daemon_runs(const char *directory) {
+        _cleanup_free_ char *path = str_printf("%s/control.sock", directory ?: MACHINES_DIRECTORY_DEFAULT);
+        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        struct sockaddr_un address = {.sun_family = AF_UNIX};
+
+        if (!path || fd < 0 || strlen(path) >= sizeof(address.sun_path))
+                return true; /* "faering local status" says what is wrong */
+        memcpy(address.sun_path, path, strlen(path));
+        return connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 || errno == EAGAIN;
 }

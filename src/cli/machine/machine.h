@@ -79,6 +79,9 @@ int machine_ask(MachineGroup *group, const char *method, const char *target, Sli
 /* Whether the answer (of machine_ask()) means that no daemon has this directory. */
 bool machine_is_nobody_there(int r);
 
+/* Whether the daemon of local machines runs for that directory, which may be NULL. */
+bool machine_daemon_runs(const char *directory);
+
 /* The machine of that name in an answer to GET machines, or NULL. */
 json_t *machine_in(const json_t *answer, const char *name);
 

@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "cli/machine/daemons.h"
+#include "cli/machine/machine.h"
 
 typedef struct Status {
         MachineGroup *group;
@@ -207,7 +208,7 @@ static int print_machines(Status *status, const json_t *answer) {
 }
 
 static int print_host(const Status *status) {
-        json_auto_t *daemons = daemons_look(status->group);
+        json_auto_t *daemons = daemons_look();
         _cleanup_table_ Table table;
         const char *name;
         json_t *daemon;

@@ -16,16 +16,11 @@
 #include "base/version.h"
 #include "boot/config/late.h"
 #include "boot/session.h"
-#include "cli/context/verbs.h"
-#include "cli/group.h"
 #include "cli/status/console-cluster.h"
 #include "cli/status/console-text.h"
-#include "cli/status/status.h"
+#include "cli/status/console.h"
 #include "os/file.h"
 #include "os/run-program.h"
-
-#define ISSUE_FOLDER "/run/issue.d"
-#define ISSUE_FILE ISSUE_FOLDER "/faering.issue"
 
 enum { INTERVAL_SEC = 5, ADDRESSES_OF_A_FAMILY_MAX = 4 };
 
@@ -110,7 +105,7 @@ static void add_fingerprint(Buffer *screen) {
         console_text_add(screen, "SSH key:", text ?: "none yet");
 }
 
-static char *describe(ConsoleCluster *cluster) {
+char *console_describe(ConsoleCluster *cluster) {
         json_auto_t *boot = json_load_file(BOOT_STATE_PATH, 0, NULL);
         _cleanup_free_ char *late = read_trimmed(LATE_RESULT);
         _cleanup_buffer_ Buffer screen = BUFFER_INIT;
@@ -136,12 +131,12 @@ static int show(const char *text, Error *error) {
         return r < 0 ? r : run_program(reload, slice_from(""), error);
 }
 
-static _Noreturn void follow(const char *program, ConsoleCluster *cluster) {
+_Noreturn void console_follow(const Ui *ui, ConsoleCluster *cluster) {
         char *shown = NULL;
         bool is_failing = false;
 
         for (;; system_sleep(cluster->system, INTERVAL_SEC * USEC_PER_SEC)) {
-                _cleanup_free_ char *text = describe(cluster);
+                _cleanup_free_ char *text = console_describe(cluster);
                 Error error = ERROR_NONE;
                 int r;
 
@@ -149,39 +144,9 @@ static _Noreturn void follow(const char *program, ConsoleCluster *cluster) {
                         continue;
                 r = show(text, &error);
                 if (r < 0 && !is_failing)
-                        cli_complain(program, "cannot update the console, and will keep trying: %s", error.text);
+                        ui_complain(ui, "cannot update the console, and will keep trying: %s", error.text);
                 is_failing = r < 0;
                 free(shown);
                 shown = take_ptr(text);
         }
-}
-
-int status_console(const char *program, const Verb *verb, int argc, char **argv) {
-        bool is_issue = false;
-        const Option options[] = {
-                {"issue", 0, OPTION_SWITCH, NULL, NULL, "keep the text current in " ISSUE_FILE ", until stopped",
-                 &is_issue, NULL},
-                {0},
-        };
-        _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
-        _cleanup_string_list_ StringList arguments = {0};
-        ConsoleCluster cluster = {.system = system};
-        _cleanup_free_ char *text = NULL;
-        int code = context_refuse("faering machine console", argc, argv);
-
-        if (code != 0 || cli_parse_exactly(verb, program, options, argc, argv, &arguments, 0, &code) < 0)
-                return code;
-        if (geteuid() != 0) {
-                cli_complain(program, "console needs root: run it with sudo");
-                return CLI_FAILED;
-        }
-        if (system && is_issue)
-                follow(program, &cluster);
-        text = system ? describe(&cluster) : NULL;
-        if (!text) {
-                cli_complain(program, "out of memory");
-                return CLI_FAILED;
-        }
-        printf("%s", text);
-        return CLI_OK;
 }

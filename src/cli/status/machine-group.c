@@ -1,8 +1,10 @@
 /* "faering machine" gathers the verbs about the cluster's machines. Their work is done by the groups that had them first. */
 #include "cli/cluster/cluster.h"
+#include "cli/context/verbs.h"
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/group.h"
+#include "cli/status/console.h"
 #include "cli/status/status.h"
 
 static const char about[] = "Lists the machines of the cluster, empties them for maintenance, and removes them.";
@@ -21,6 +23,37 @@ const Verb machine_group_verbs[] = {
         {0},
 };
 
+static int run_console(const char *program, const Verb *verb, int argc, char **argv) {
+        bool is_issue = false;
+        const Option options[] = {
+                {"issue", 0, OPTION_SWITCH, NULL, NULL, "keep the text current in " ISSUE_FILE ", until stopped",
+                 &is_issue, NULL},
+                {0},
+        };
+        _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
+        _cleanup_string_list_ StringList arguments = {0};
+        const Ui ui = cli_ui(program);
+        ConsoleCluster cluster = {.system = system};
+        _cleanup_free_ char *text = NULL;
+        int code = context_refuse("faering machine console", argc, argv);
+
+        if (code != 0 || cli_parse_exactly(verb, program, options, argc, argv, &arguments, 0, &code) < 0)
+                return code;
+        if (geteuid() != 0) {
+                cli_complain(program, "console needs root: run it with sudo");
+                return CLI_FAILED;
+        }
+        if (system && is_issue)
+                console_follow(&ui, &cluster);
+        text = system ? console_describe(&cluster) : NULL;
+        if (!text) {
+                cli_complain(program, "out of memory");
+                return CLI_FAILED;
+        }
+        printf("%s", text);
+        return CLI_OK;
+}
+
 int machine_group_main(const char *program, int argc, char **argv) {
         int code;
         const Verb *verb = cli_find_verb(machine_group_verbs, program, about, argc, argv, &code);
@@ -32,6 +65,6 @@ int machine_group_main(const char *program, int argc, char **argv) {
         if (verb->run)
                 return fleet_group_main_of(machine_group_verbs, about, program, argc, argv);
         if (str_equals(verb->name, "console"))
-                return status_console(program, verb, argc - 1, argv + 1);
+                return run_console(program, verb, argc - 1, argv + 1);
         return status_list_machines(program, verb, argc - 1, argv + 1);
 }

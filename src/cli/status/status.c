@@ -6,8 +6,9 @@
 
 #include "base/json.h"
 #include "cli/machine/daemons.h"
+#include "cli/machine/machine.h"
 #include "cli/status/facts.h"
-#include "cli/status/report.h"
+#include "cli/status/print.h"
 #include "context/context.h"
 
 enum { NO_CLUSTER_HERE = 1 };
@@ -51,7 +52,7 @@ static int gather(bool has_local_machines, json_t **ret, Error *error) {
                 return facts_gather(NULL, FACTS_ALL, ret, error);
         if (has_local_machines)
                 return NO_CLUSTER_HERE;
-        host = daemons_look_here();
+        host = daemons_look();
         r = host ? facts_gather(host, FACTS_ALL, ret, error) : -ENOMEM;
         return r == -ENOENT ? NO_CLUSTER_HERE : r;
 }
@@ -75,7 +76,7 @@ int status_main(const char *program, int argc, char **argv) {
 
         if (parse(program, &status_verb, options, argc, argv, &code) < 0)
                 return code;
-        r = gather(daemons_have_local_machines(directory), &facts, &error);
+        r = gather(machine_daemon_runs(directory), &facts, &error);
         if (r == NO_CLUSTER_HERE)
                 return machine_verb_main(program, machine_verb_find("status"), argc, argv);
         report = r < 0 ? NULL : report_make(facts);
