@@ -6,9 +6,9 @@
 #include <sys/stat.h>
 
 #include "cli/cluster/cluster-link.h"
-#include "cli/cluster/cluster.h"
 #include "cluster/invitation/founding.h"
 #include "cluster/rules/admit.h"
+#include "cluster/rules/commands.h"
 #include "cluster/rules/machine.h"
 #include "cluster/rules/port.h"
 #include "cluster/system.h"
@@ -19,7 +19,7 @@
 enum { LOCK_SECONDS = 300, PAUSE_SECONDS = 30, LOOK_SECONDS = 1 };
 
 typedef struct Assembly {
-        const ClusterGroup *group;
+        const Ui *ui;
         System *system;
         StringList machines;
         const char *own; /* the one of them that is this machine */
@@ -28,6 +28,33 @@ typedef struct Assembly {
         char name[MACHINE_NAME_MAX + 1]; /* "": the host's */
         char said[sizeof(((Error *)0)->text)];
 } Assembly;
+
+static int parse_voter(const char *text, Url *ret, Error *error) {
+        bool six = strchr(text, ':') != strrchr(text, ':') && *text != '[';
+        _cleanup_free_ char *url = str_printf(six ? "https://[%s]" : "https://%s", text);
+        int r = strstr(text, "://") ? -EINVAL : url ? url_parse(url, JOIN_PORT, ret, error) : -ENOMEM;
+
+        return r == -EINVAL ? error_set(error, r, "\"%s\" is not the address of a machine, such as 10.0.0.1", text) : r;
+}
+
+int join_voter(System *system, const Ui *ui, const char *voter, const Token *token, const Newcomer *newcomer,
+               bool *ret_later, Error *error) {
+        _cleanup_self_ Self self = {0};
+        Url url = {0};
+        int r = parse_voter(voter, &url, error);
+
+        if (r < 0)
+                return r;
+        r = command_join(system, &(Invitation){url.host, url.port, *token, *newcomer}, ret_later, error);
+        if (r != 0)
+                return r;
+        r = self_read(system, &self, error);
+        if (r < 0)
+                return r;
+        ui_say(ui, "%s (%s) belongs to cluster \"%s\" now%s.\n", self.own.name, self.own.address, self.cluster,
+               self.own.role == MACHINE_WORKER ? ", as a worker" : "");
+        return 0;
+}
 
 static void assembly_deinit(Assembly *assembly) {
         explicit_bzero(&assembly->token, sizeof(assembly->token));
@@ -50,8 +77,8 @@ static void say(Assembly *assembly, const char *text) {
         if (str_equals(assembly->said, text))
                 return;
         (void)snprintf(assembly->said, sizeof(assembly->said), "%s", text);
-        printf("%s\n", text);
-        cli_flush();
+        ui_say(assembly->ui, "%s\n", text);
+        assembly->ui->flush();
         assemble_write_note("not joined yet: ", text);
 }
 
@@ -381,12 +408,13 @@ static int join_one(Assembly *assembly, const char *voter, bool *ret_later, Erro
         if (machine_name_check(name, NULL) < 0)
                 name_by_address(assembly, "machine", own.address);
         if (!*assembly->name) {
-                r = cluster_join(assembly->group, voter, &assembly->token, &(Newcomer){0}, ret_later, error);
+                r = join_voter(assembly->system, assembly->ui, voter, &assembly->token, &(Newcomer){0}, ret_later,
+                               error);
                 if (r == 0 || !str_starts_with(error->text, ADMIT_NAME_TAKEN))
                         return r;
                 change_name(assembly, name, own.address);
         }
-        return cluster_join(assembly->group, voter, &assembly->token, &renamed, ret_later, error);
+        return join_voter(assembly->system, assembly->ui, voter, &assembly->token, &renamed, ret_later, error);
 }
 
 static int join_any(Assembly *assembly, Error *error) {
@@ -409,15 +437,15 @@ static int join_any(Assembly *assembly, Error *error) {
         }
 }
 
-/* ---- the verb ---- */
-
 static int assemble(Assembly *assembly, const char *machines, const char *token, Error *error) {
         int r = machine_list_parse(machines ?: "", &assembly->machines, error);
 
         if (r >= 0)
                 r = token_parse(token ?: "", &assembly->token, error);
         if (r >= 0)
-                r = cluster_take_machine(assembly->group, error);
+                r = system_check_root(error);
+        if (r >= 0)
+                r = system_lock(assembly->system, true, error);
         if (r < 0)
                 return r;
         if (token_is_founding(&assembly->token))
@@ -428,30 +456,16 @@ static int assemble(Assembly *assembly, const char *machines, const char *token,
         return join_any(assembly, error);
 }
 
-int cluster_verb_assemble(void *userdata, int argc, char **argv) {
-        const ClusterGroup *group = userdata;
-        _cleanup_free_ char *machines = NULL, *token = NULL;
-        _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_(assembly_deinit) Assembly assembly = {.group = group, .system = group->system};
-        const Option options[] = {
-                {"machines", 0, OPTION_STRING, "ADDRESSES", "FAERING_CLUSTER_MACHINES",
-                 "addresses of the machines that create the cluster, or of some members", &machines, NULL},
-                {"token", 0, OPTION_STRING, "TOKEN", "FAERING_CLUSTER_TOKEN",
-                 "of \"token --new\" to create a cluster, of \"token\" to join one", &token, NULL},
-                {0},
-        };
-        Error error = ERROR_NONE;
+int assemble_machine(System *system, const Ui *ui, const char *machines, const char *token, Error *error) {
+        _cleanup_(assembly_deinit) Assembly assembly = {.ui = ui, .system = system};
         _cleanup_self_ Self machine = {0};
-        int code;
 
-        if (cluster_parse(group, "assemble", options, argc, argv, &arguments, 0, &code) < 0)
-                return code;
         assemble_write_note("not joined yet: ", "asking the listed machines");
-        if (assemble(&assembly, machines, token, &error) < 0 || self_read(group->system, &machine, &error) < 0) {
-                assemble_write_note("cannot join: ", error.text);
-                return cluster_fail(group, "assemble", &error);
+        if (assemble(&assembly, machines, token, error) < 0 || self_read(system, &machine, error) < 0) {
+                assemble_write_note("cannot join: ", error->text);
+                return -EIO;
         }
         assemble_write_note("", "");
-        printf("%s belongs to cluster \"%s\".\n", machine.identity.name, machine.cluster);
-        return CLI_OK;
+        ui_say(ui, "%s belongs to cluster \"%s\".\n", machine.identity.name, machine.cluster);
+        return 0;
 }

@@ -51,10 +51,6 @@ int cluster_follow(System *system, int (*step)(System *system, void *userdata, E
 /* Makes a token and prints how it is used. */
 int cluster_print_token(const ClusterGroup *group, const char *verb, const TokenOffer *offer);
 
-/* `voter`: an address or a name, also with a port. *ret_later: see command_join(). */
-int cluster_join(const ClusterGroup *group, const char *voter, const Token *token, const Newcomer *newcomer,
-                 bool *ret_later, Error *error);
-
 int cluster_verb_init(void *group, int argc, char **argv);
 int cluster_verb_join(void *group, int argc, char **argv);
 int cluster_verb_assemble(void *group, int argc, char **argv);
