@@ -10,7 +10,7 @@
 #include "cli/containers/seed.h"
 
 typedef struct Making {
-        ContainersGroup *group;
+        DockerClient *engine;
         const char *name, *app;
         unsigned number;
         json_t *plan, *body; /* container.json, and the body in it */
@@ -29,8 +29,7 @@ static void making_deinit(Making *making) {
 }
 
 static int out_of_memory(const Making *making) {
-        cli_complain(making->group->program, "out of memory");
-        return CLI_FAILED;
+        return ui_fail(making->engine->ui, "out of memory");
 }
 
 /* The tag keeps the image from being pruned, and lets a later deploy collect it. */
@@ -40,18 +39,18 @@ static int provide_image(Making *making) {
         const char *platform = *json_text(image, "platform") ? json_text(image, "platform") : NULL;
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = action ? docker_ask_about(making->group->docker, "GET", "images", use, "/json", NULL, &answer)
+        int code = action ? docker_ask_about(making->engine, "GET", "images", use, "/json", NULL, &answer)
                           : out_of_memory(making);
 
         if (code != 0 || json_has_text(json_object_get(answer.json, "RepoTags"), tag))
                 return code;
         if (answer.status == 404) {
-                (void)fprintf(stderr, "Unable to find image '%s' locally\n", use);
-                code = docker_pull(making->group->docker, use, platform, false, false, stderr);
+                ui_remark(making->engine->ui, "Unable to find image '%s' locally\n", use);
+                code = docker_pull(making->engine, use, platform, false, false, stderr);
         }
         return code != 0 || str_equals(use, tag)
                        ? code
-                       : docker_ask_about(making->group->docker, "POST", "images", use, action, NULL, &answer);
+                       : docker_ask_about(making->engine, "POST", "images", use, action, NULL, &answer);
 }
 
 /* ---- volumes and files ---- */
@@ -97,25 +96,22 @@ static int provide_volumes(Making *making) {
         json_array_foreach (json_object_get(making->plan, "volumes"), i, volume) {
                 code = fill_in(making, json_object_get(volume, "Name")) < 0
                                ? out_of_memory(making)
-                               : docker_ask_about(making->group->docker, "POST", "volumes", "create", "", volume,
-                                                  &answer);
+                               : docker_ask_about(making->engine, "POST", "volumes", "create", "", volume, &answer);
                 if (code != 0)
                         return code;
-                if (answer.status < 400 && !has_options(answer.json, json_object_get(volume, "DriverOpts"))) {
-                        cli_complain(making->group->program,
-                                     "the volume %s exists with other driver_opts, which cannot be changed. Give it "
-                                     "another name in the Compose file",
-                                     json_text(volume, "Name"));
-                        return CLI_FAILED;
-                }
+                if (answer.status < 400 && !has_options(answer.json, json_object_get(volume, "DriverOpts")))
+                        return ui_fail(making->engine->ui,
+                                       "the volume %s exists with other driver_opts, which cannot be changed. Give it "
+                                       "another name in the Compose file",
+                                       json_text(volume, "Name"));
         }
         if (!*folder)
                 return 0;
-        code = docker_ask_about(making->group->docker, "POST", "volumes", "create", "", own, &answer);
+        code = docker_ask_about(making->engine, "POST", "volumes", "create", "", own, &answer);
         if (code != 0)
                 return code;
         making->folder = strdup(json_text(answer.json, "Mountpoint"));
-        return making->folder && making->folder[0] == '/' ? 0 : docker_complain(making->group->docker, &answer);
+        return making->folder && making->folder[0] == '/' ? 0 : docker_complain(making->engine, &answer);
 }
 
 /* An upload lies in a volume of its own, which ends with the file "complete". */
@@ -125,7 +121,7 @@ static int merge_seed(Making *making, const json_t *entry) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *from = NULL, *mark = NULL, *key = NULL;
         Error error = {.text = "out of memory"};
-        int r = *incoming ? docker_ask_about(making->group->docker, "GET", "volumes", incoming, "", NULL, &answer) : 0;
+        int r = *incoming ? docker_ask_about(making->engine, "GET", "volumes", incoming, "", NULL, &answer) : 0;
 
         if (r != 0)
                 return r;
@@ -138,16 +134,14 @@ static int merge_seed(Making *making, const json_t *entry) {
         seed.is_upload = *incoming;
         seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
         r = from && key && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
-        if (r < 0) {
-                cli_complain(making->group->program, "%s", error.text);
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return ui_fail(making->engine->ui, "%s", error.text);
         if (r == SEED_NOT_AT_HAND)
-                cli_complain(making->group->program,
-                             "%s keeps the files of a later version, as it is too large for a rollback", seed.to);
+                ui_complain(making->engine->ui,
+                            "%s keeps the files of a later version, as it is too large for a rollback", seed.to);
         /* Files that nobody writes to stay for a rollback. The folder has links to them, so they take no more room. */
         return *incoming && seed.from && !seed.mirror
-                       ? docker_ask_about(making->group->docker, "DELETE", "volumes", incoming, "", NULL, &answer)
+                       ? docker_ask_about(making->engine, "DELETE", "volumes", incoming, "", NULL, &answer)
                        : 0;
 }
 
@@ -162,9 +156,9 @@ static int provide_files(Making *making) {
                         return code;
         }
         for (i = 0; i < making->conflicts.length; i++)
-                cli_complain(making->group->program,
-                             "%s has changed both at the source and in the volume, and stays as it is",
-                             making->conflicts.items[i]);
+                ui_complain(making->engine->ui,
+                            "%s has changed both at the source and in the volume, and stays as it is",
+                            making->conflicts.items[i]);
         return 0;
 }
 
@@ -175,29 +169,27 @@ static int provide_network(Making *making, const json_t *entry) {
         json_t *body = json_object_get(entry, "create");
         const char *name = json_text(body, "Name"), *settings;
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
-        int code = docker_ask_about(making->group->docker, "GET", "networks", name, "", NULL, &found);
+        int code = docker_ask_about(making->engine, "GET", "networks", name, "", NULL, &found);
         bool is_there = found.status == 200 && str_equals(json_text(found.json, "Name"), name);
 
         settings = docker_label(found.json, APP_SETTINGS_LABEL);
         if (code == 0 && is_there && *settings && !json_flag(entry, "external") &&
             !str_equals(settings, docker_label(body, APP_SETTINGS_LABEL))) {
-                if (json_object_size(json_object_get(found.json, "Containers")) > 0) {
-                        cli_complain(
-                                making->group->program,
+                if (json_object_size(json_object_get(found.json, "Containers")) > 0)
+                        return ui_fail(
+                                making->engine->ui,
                                 "the network %s has other settings, and cannot be changed while containers use it. "
                                 "Stop the applications that are in it, and deploy again",
                                 name);
-                        return CLI_FAILED;
-                }
-                code = docker_ask_about(making->group->docker, "DELETE", "networks", json_text(found.json, "Id"), "",
-                                        NULL, &answer);
+                code = docker_ask_about(making->engine, "DELETE", "networks", json_text(found.json, "Id"), "", NULL,
+                                        &answer);
                 is_there = false;
         }
         if (code == 0 && !is_there) /* another service may be faster, which gives 409 */
-                code = docker_ask_about(making->group->docker, "POST", "networks", "create", "", body, &answer)
-                               ?: docker_ask_about(making->group->docker, "GET", "networks", name, "", NULL, &found);
+                code = docker_ask_about(making->engine, "POST", "networks", "create", "", body, &answer)
+                               ?: docker_ask_about(making->engine, "GET", "networks", name, "", NULL, &found);
         if (code == 0 && found.status != 200)
-                return docker_complain(making->group->docker, answer.status >= 400 ? &answer : &found);
+                return docker_complain(making->engine, answer.status >= 400 ? &answer : &found);
         if (code != 0)
                 return code;
         return app_list_add(making->networks, json_text(found.json, "Id")) < 0 ? out_of_memory(making) : 0;
@@ -258,11 +250,11 @@ static bool joins_another(const json_t *body) {
         return json_array_size(json_object_get(host, "VolumesFrom")) > 0;
 }
 
-static void print_warnings(const JsonAnswer *answer) {
+static void pass_on_warnings(const Making *making, const JsonAnswer *answer) {
         const json_t *warnings = json_object_get(answer->json, "Warnings");
 
         for (size_t i = 0; i < json_array_size(warnings); i++)
-                (void)fprintf(stderr, "WARNING: %s\n", json_item(warnings, i));
+                ui_remark(making->engine->ui, "WARNING: %s\n", json_item(warnings, i));
 }
 
 /* An engine drops memory limits that its kernel cannot apply. After a reboot it may take them; otherwise it warns again. */
@@ -280,39 +272,36 @@ static int restore_memory_limits(Making *making, const json_t *container) {
                          json_int(wanted, "MemorySwap"));
         if (!body)
                 return out_of_memory(making);
-        code = docker_ask_about(making->group->docker, "POST", "containers", json_text(container, "Id"), "/update",
-                                body, &answer);
+        code = docker_ask_about(making->engine, "POST", "containers", json_text(container, "Id"), "/update", body,
+                                &answer);
         if (code == 0 && answer.status >= 400) /* Docker's engine wants a swap limit with it */
-                (void)fprintf(stderr, "WARNING: the container has no memory limit: %s\n",
-                              json_text(answer.json, "message"));
-        print_warnings(&answer);
+                ui_remark(making->engine->ui, "WARNING: the container has no memory limit: %s\n",
+                          json_text(answer.json, "message"));
+        pass_on_warnings(making, &answer);
         return code;
 }
 
 /* *ret_id stays NULL unless the container of an earlier start can run again. */
 static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
         _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
-        int code = docker_ask_about(making->group->docker, "GET", "containers", making->name, "/json", NULL, &found);
+        int code = docker_ask_about(making->engine, "GET", "containers", making->name, "/json", NULL, &found);
         const char *id = json_text(found.json, "Id"),
                    *failure = json_text(json_object_get(found.json, "State"), "Error");
 
         if (code != 0 || found.status != 200 || !str_equals(json_text(found.json, "Name") + 1, making->name))
                 return code;
-        if (!str_equals(docker_label(found.json, APPLICATION_LABEL), making->app)) {
-                cli_complain(making->group->program,
-                             "the container %s on this machine does not belong to %s. Rename it", making->name,
-                             making->app);
-                return CLI_FAILED;
-        }
+        if (!str_equals(docker_label(found.json, APPLICATION_LABEL), making->app))
+                return ui_fail(making->engine->ui, "the container %s on this machine does not belong to %s. Rename it",
+                               making->name, making->app);
         if (json_flag(json_object_get(found.json, "State"), "Running"))
-                code = docker_ask_about(making->group->docker, "POST", "containers", id, "/stop", NULL, &answer);
+                code = docker_ask_about(making->engine, "POST", "containers", id, "/stop", NULL, &answer);
         if (code != 0 || !str_equals(docker_label(found.json, APP_SETTINGS_LABEL), digest) ||
             joins_another(making->body))
                 return code
-                               ?: docker_ask_about(making->group->docker, "DELETE", "containers", id, "?force=1&v=1",
-                                                   NULL, &answer);
+                               ?: docker_ask_about(making->engine, "DELETE", "containers", id, "?force=1&v=1", NULL,
+                                                   &answer);
         if (*failure) /* the warnings of its creation are far back in the log by now */
-                (void)fprintf(stderr, "WARNING: its last run failed: %s\n", failure);
+                ui_remark(making->engine->ui, "WARNING: its last run failed: %s\n", failure);
         code = restore_memory_limits(making, found.json);
         if (code != 0)
                 return code;
@@ -339,11 +328,11 @@ static int provide_container(Making *making, char **ret_id) {
         if (!buffer_string(&action) || json_object_set_new(labels, APP_SETTINGS_LABEL, json_string(digest)) < 0 ||
             (i > 0 && json_object_set_new(labels, APP_CONFLICTS_LABEL, json_string(buffer_string(&conflicts))) < 0))
                 return out_of_memory(making);
-        code = docker_ask_about(making->group->docker, "POST", "containers", "create", buffer_string(&action),
-                                making->body, &answer);
+        code = docker_ask_about(making->engine, "POST", "containers", "create", buffer_string(&action), making->body,
+                                &answer);
         if (code != 0 || answer.status >= 400)
-                return code ?: docker_complain(making->group->docker, &answer);
-        print_warnings(&answer);
+                return code ?: docker_complain(making->engine, &answer);
+        pass_on_warnings(making, &answer);
         *ret_id = strdup(json_text(answer.json, "Id"));
         return *ret_id ? 0 : out_of_memory(making);
 }
@@ -357,25 +346,24 @@ static int read_plan(Making *making, const char *path) {
         making->body = json_object_get(making->plan, "create");
         making->app = json_text(making->plan, "application");
         if (json_int(making->plan, "format") > APP_FORMAT)
-                cli_complain(making->group->program, "%s has format %lld, and this release knows formats up to %d",
-                             path, (long long)json_int(making->plan, "format"), APP_FORMAT);
+                ui_complain(making->engine->ui, "%s has format %lld, and this release knows formats up to %d", path,
+                            (long long)json_int(making->plan, "format"), APP_FORMAT);
         else if (!making->bundle)
-                cli_complain(making->group->program, "cannot read %s: %s", path, strerror(errno));
+                ui_complain(making->engine->ui, "cannot read %s: %s", path, strerror(errno));
         else if (!*making->app || !json_is_object(json_object_get(making->body, "Labels")))
-                cli_complain(making->group->program, "%s is not a container.json of \"faering deploy\"", path);
+                ui_complain(making->engine->ui, "%s is not a container.json of \"faering deploy\"", path);
         else if (!number || str_parse_u64(slice_from(number + 1), UINT32_MAX, &value) < 0)
-                cli_complain(making->group->program,
-                             "with --from, the name must end with a dot and the instance's number");
+                ui_complain(making->engine->ui, "with --from, the name must end with a dot and the instance's number");
         else {
                 *strrchr(making->bundle, '/') = '\0';
                 making->number = (unsigned)value;
                 return 0;
         }
-        return CLI_FAILED;
+        return UI_FAILED;
 }
 
-int instance_prepare(ContainersGroup *group, const char *name, const char *path, char **ret_id) {
-        _cleanup_(making_deinit) Making making = {.group = group, .name = name, .networks = json_array()};
+int runner_prepare_container(DockerClient *engine, const char *name, const char *path, char **ret_id) {
+        _cleanup_(making_deinit) Making making = {.engine = engine, .name = name, .networks = json_array()};
         int code = read_plan(&making, path) ?: provide_image(&making) ?: provide_volumes(&making) ?: provide_files(&making);
         const json_t *networks = json_object_get(making.plan, "networks");
 

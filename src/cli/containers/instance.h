@@ -1,9 +1,9 @@
 #pragma once
 /* "run --from FILE": makes the container of an application's instance as its container.json describes it. */
-#include "cli/containers/containers.h"
+#include "dockerclient/client.h"
 
 /*
  * Provides the image, volumes, networks and files, and creates the container `name`, which ends with the instance's
- * number. A container of an earlier start is kept if nothing has changed. *ret_id is the caller's. 0 or the exit code.
+ * number. A container of an earlier start is kept if nothing has changed. *ret_id is the caller's. 0 or UI_FAILED.
  */
-int instance_prepare(ContainersGroup *group, const char *name, const char *path, char **ret_id);
+int runner_prepare_container(DockerClient *engine, const char *name, const char *path, char **ret_id);

@@ -270,7 +270,7 @@ static int create_from_file(ContainersGroup *group, int argc, char **argv, Conta
                 cli_complain(group->program, "--from needs --name, and takes no other option and no image");
                 return CONTAINERS_EXIT_ENGINE;
         }
-        return instance_prepare(group, spec->name, spec->from, ret_id) == 0 ? 0 : CONTAINERS_EXIT_ENGINE;
+        return runner_prepare_container(group->docker, spec->name, spec->from, ret_id) == 0 ? 0 : CONTAINERS_EXIT_ENGINE;
 }
 
 /* SIGTERM stops the container with its own signal and grace period. This program then ends by SIGTERM, which is a clean
