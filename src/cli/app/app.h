@@ -48,6 +48,12 @@ int app_request(FleetGroup *group, const char *method, const json_t *body, JsonA
 
 /* ---- records.c ---- */
 
+/* All heads, also those of removed applications, by name. The caller releases them. Errors come with `error`. */
+int app_load_heads(FleetClient *fleet, json_t **ret, Error *error);
+
+/* A version of the application `name`, likewise. -ENOENT: the store lacks it. */
+int app_load_version(FleetClient *fleet, const char *name, json_int_t number, json_t **ret, Error *error);
+
 /* All heads, also those of removed applications, by name. The caller releases them. */
 int app_read_heads(FleetGroup *group, json_t **ret);
 

@@ -75,6 +75,56 @@ static int read_records(FleetGroup *group, const char *resource, const char *nam
         return 0;
 }
 
+/* *ret has each record by its name. Its member "index" is the store's. */
+static int load_records(FleetClient *fleet, const char *resource, const char *name, json_t **ret, Error *error) {
+        _cleanup_free_ char *target = str_printf("/faering/v1/%s%s%s", resource, *name ? "/" : "", name);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        json_auto_t *all = json_object();
+        json_t *record;
+        size_t i;
+        const int r = fleet_client_send(fleet, &(FleetRequest){.method = "GET", .target = target, .key = "records"},
+                                        &answer, error);
+
+        if (r < 0)
+                return r;
+        json_array_foreach (json_object_get(answer.json, "records"), i, record) {
+                json_t *value = json_loads(json_text(record, "value"), 0, NULL);
+
+                if (json_object_set(value, "index", json_object_get(record, "index")) < 0 ||
+                    json_object_set_new(all, json_text(record, "name"), value) < 0)
+                        return error_set(error, -EBADMSG, "the store's record of %s cannot be read",
+                                         json_text(record, "name"));
+                if (*name && json_int(value, "format") != APP_FORMAT)
+                        return error_set(
+                                error, -ENOTSUP,
+                                "the record of %s has format %lld, and this release knows only format %d. Nothing was "
+                                "changed: use the release that wrote it, or a later one",
+                                name, (long long)json_int(value, "format"), APP_FORMAT);
+        }
+        *ret = take_ptr(all);
+        return 0;
+}
+
+int app_load_heads(FleetClient *fleet, json_t **ret, Error *error) {
+        return load_records(fleet, "applications", "", ret, error);
+}
+
+int app_load_version(FleetClient *fleet, const char *name, json_int_t number, json_t **ret, Error *error) {
+        _cleanup_free_ char *key = str_printf("%s@%lld", name, (long long)number);
+        json_auto_t *found = NULL;
+        const int r = key ? load_records(fleet, "application-versions", key, &found, error) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        *ret = json_incref(json_object_get(found, key));
+        if (!*ret)
+                return error_set(error, -ENOENT,
+                                 "%s has no version %lld; \"faering app versions %s\" lists those that are kept", name,
+                                 (long long)number, name);
+        (void)json_object_del(*ret, "index");
+        return 0;
+}
+
 int app_read_heads(FleetGroup *group, json_t **ret) {
         return read_records(group, "applications", "", ret);
 }

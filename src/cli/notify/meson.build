@@ -1,4 +1,5 @@
 cli_sources += files(
+  'notify.c',
   'outlet.c',
   'post.c',
   'receivers.c',

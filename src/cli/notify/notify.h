@@ -1,16 +1,12 @@
 #pragma once
-/* "faering notify": a message when the cluster needs somebody (docs/notifications.md). src/notify makes the decisions. */
+/* The service that sends a message when the cluster needs somebody (docs/notifications.md), and its records in the store. */
+#include "base/ui.h"
 #include "cli/offsite/service.h"
 #include "cluster/rules/keys.h"
 #include "notify/fields.h"
 #include "notify/records.h"
 
-#define NOTIFY_PROGRAM "faering notify"
 #define NOTIFY_DIRECTORY "/var/lib/faering/notify"
-
-extern const Verb notify_verbs[];
-
-int notify_group_main(const char *program, int argc, char **argv);
 
 /* A connection to the store, and what was last read from it. */
 typedef struct NotifyStore {
@@ -26,7 +22,7 @@ void notify_store_deinit(NotifyStore *store);
 int notify_store_read(NotifyStore *store, Freshness freshness, Error *error);
 
 /* For a verb: connects and reads. */
-int notify_store_open(NotifyStore *store, const FleetGroup *group, Freshness freshness, Error *error);
+int notify_store_open(NotifyStore *store, const FleetClient *fleet, Freshness freshness, Error *error);
 
 /* Writes a key unless it has changed since it was read, which gives -EEXIST. */
 int notify_store_swap(NotifyStore *store, const char *key, const json_t *value, unsigned ttl, Error *error);
@@ -45,6 +41,5 @@ static inline int64_t notify_now(void) {
         return clock_wall() / (WallUsec)USEC_PER_SEC;
 }
 
-int notify_verb_add(void *group, int argc, char **argv);
-int notify_verb_remove(void *group, int argc, char **argv);
-int notify_verb_serve(void *group, int argc, char **argv);
+/* serve.c: what the unit runs on each voter. With `until_majority` it only reports a missing majority, and ends when there is one. */
+int notify_serve(const Ui *ui, bool until_majority, Error *error);

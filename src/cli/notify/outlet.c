@@ -45,13 +45,13 @@ static Key own_path(const Outlet *outlet) {
         return key_in(NOTIFY_DIRECTORY, json_text(outlet->receiver, "id"));
 }
 
-static json_t *load_own_ledger(const char *path) {
+static json_t *load_own_ledger(const Outlet *outlet, const char *path) {
         json_auto_t *ledger = json_load_file(path, 0, NULL);
 
         if (notify_number(ledger, "format") <= NOTIFY_FORMAT)
                 return json_is_object(ledger) ? take_ptr(ledger) : new_ledger();
-        cli_complain(
-                NOTIFY_PROGRAM,
+        ui_complain(
+                outlet->ui,
                 "%s has format %lld, and this release reads format %d, so this voter does not report a lost majority",
                 path, notify_number(ledger, "format"), NOTIFY_FORMAT);
         return NULL;
@@ -70,7 +70,7 @@ Outlet *outlet_free(Outlet *outlet) {
         return next;
 }
 
-int outlets_update(Outlet **list, const json_t *records) {
+int outlets_update(Outlet **list, const Ui *ui, const json_t *records) {
         json_t *receivers = json_object_get(records, "receivers"), *receiver;
         bool has_new = false;
         const char *name;
@@ -102,9 +102,9 @@ int outlets_update(Outlet **list, const json_t *records) {
                         outlet = malloc(sizeof(*outlet));
                         if (!outlet)
                                 return -ENOMEM;
-                        *outlet = (Outlet){.next = *list, .receiver = json_incref(receiver)};
+                        *outlet = (Outlet){.next = *list, .ui = ui, .receiver = json_incref(receiver)};
                         TEXT_COPY(outlet->name, name);
-                        outlet->own_ledger = load_own_ledger(own_path(outlet).text);
+                        outlet->own_ledger = load_own_ledger(outlet, own_path(outlet).text);
                         *list = outlet;
                         has_new = true;
                 }
@@ -137,10 +137,10 @@ static int send_message(const Outlet *outlet, const json_t *message, Post **slot
 
 static void end_post(const Outlet *outlet, const NotifyOutcome *outcome, Post **slot) {
         if (*outcome->failure)
-                cli_complain(NOTIFY_PROGRAM, "message %s has not reached %s: %s", outcome->id, outlet->name,
-                             outcome->failure);
+                ui_complain(outlet->ui, "message %s has not reached %s: %s", outcome->id, outlet->name,
+                            outcome->failure);
         else
-                cli_complain(NOTIFY_PROGRAM, "message %s has reached %s", outcome->id, outlet->name);
+                ui_complain(outlet->ui, "message %s has reached %s", outcome->id, outlet->name);
         *slot = post_free(*slot);
 }
 
@@ -165,7 +165,7 @@ static void save_own_ledger(const Outlet *outlet, const json_t *ledger) {
         Error error = {"out of memory"};
 
         if (!text || file_replace(own_path(outlet).text, 0600, slice_from(text), true, &error) < 0)
-                cli_complain(NOTIFY_PROGRAM, "a restart would forget what %s was told: %s", outlet->name, error.text);
+                ui_complain(outlet->ui, "a restart would forget what %s was told: %s", outlet->name, error.text);
 }
 
 int outlet_serve_own(Outlet *outlet, NotifyLook look, int64_t *next) {

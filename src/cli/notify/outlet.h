@@ -8,6 +8,7 @@
 
 typedef struct Outlet {
         struct Outlet *next;
+        const Ui *ui;
         char name[NOTIFY_NAME_MAX + 1];
         json_t *receiver;
         char *url; /* kept, since the store may be gone when it is needed; NULL: `url_error` says why */
@@ -20,7 +21,7 @@ typedef struct Outlet {
 } Outlet;
 
 /* Makes the list have the usable receivers of the records. Returns whether it has a new or changed one, or -ENOMEM. */
-int outlets_update(Outlet **list, const json_t *records);
+int outlets_update(Outlet **list, const Ui *ui, const json_t *records);
 
 /* Removes the files of receivers that the records do not have. */
 void outlets_sweep_files(const json_t *records);

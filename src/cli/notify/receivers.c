@@ -4,10 +4,9 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/secret.h"
-#include "cli/app/app.h"
 #include "cli/files/files.h"
-#include "cli/notify/notify.h"
 #include "cli/notify/post.h"
+#include "cli/notify/verbs.h"
 #include "cli/offsite/notes.h"
 #include "notify/message.h"
 
@@ -41,7 +40,7 @@ static int remove_bundle(FleetGroup *group, const char *bundle, Error *error) {
 
         if (!str_starts_with(bundle, UNIT_BUNDLE))
                 return 0;
-        return service_from_fleet(app_request(group, "DELETE", NULL, &answer, "/faering/v1/files/%s", bundle), error);
+        return fleet_client_call(&group->client, "DELETE", NULL, &answer, error, "/faering/v1/files/%s", bundle);
 }
 
 /* ---- add ---- */
@@ -165,7 +164,7 @@ static int await_sender(NotifyStore *store, Error *error) {
 }
 
 static int add(Adding *adding, Error *error) {
-        int r = notify_store_open(&adding->store, adding->group, READ_QUORUM, error)
+        int r = notify_store_open(&adding->store, &adding->group->client, READ_QUORUM, error)
                         ?: fleet_client_put_secret(&adding->group->client, URL_BUNDLE, "url", slice_from(adding->url),
                                                    &adding->bundle, error);
 
@@ -202,15 +201,14 @@ int notify_verb_add(void *group, int argc, char **argv) {
                 fleet_complain(group, "%s", error.text);
                 return CLI_USAGE;
         }
-        return service_end(group, r ?: add(&adding, &error), &error);
+        return ui_check(fleet_ui(group), r ?: add(&adding, &error), &error);
 }
 
 /* ---- remove ---- */
 
 static int remove_unit(FleetGroup *group, Error *error) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        const int r =
-                service_from_fleet(app_request(group, "DELETE", NULL, &answer, "/fleet/v1/units/" NOTIFY_UNIT), error);
+        const int r = fleet_client_call(&group->client, "DELETE", NULL, &answer, error, "/fleet/v1/units/" NOTIFY_UNIT);
 
         return r ?: fleet_client_remove_secrets(&group->client, UNIT_BUNDLE, "", error);
 }
@@ -218,7 +216,8 @@ static int remove_unit(FleetGroup *group, Error *error) {
 /* The receiver's key goes last. */
 static int remove_receiver(FleetGroup *group, const char *name, Error *error) {
         _cleanup_notify_store_ NotifyStore store = {0};
-        int r = notify_store_open(&store, group, READ_QUORUM, error) ?: notify_store_check_name(&store, name, error);
+        int r = notify_store_open(&store, &group->client, READ_QUORUM, error)
+                        ?: notify_store_check_name(&store, name, error);
         const json_t *receiver = json_object_get(notify_store_receivers(&store), name);
         const bool is_last = json_object_size(notify_store_receivers(&store)) == 1;
 
@@ -247,5 +246,5 @@ int notify_verb_remove(void *group, int argc, char **argv) {
         const int code = files_parse(group, &(FilesUsage){NULL, 1, 1}, argc, argv, &arguments);
 
         return code != 0 ? max_of(code, 0)
-                         : service_end(group, remove_receiver(group, arguments.items[0], &error), &error);
+                         : ui_check(fleet_ui(group), remove_receiver(group, arguments.items[0], &error), &error);
 }

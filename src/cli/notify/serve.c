@@ -10,7 +10,6 @@
 #include <sys/file.h>
 
 #include "base/json.h"
-#include "cli/files/files.h"
 #include "cli/notify/outlet.h"
 #include "cli/notify/wake.h"
 #include "cli/status/facts.h"
@@ -34,6 +33,7 @@ enum {
 
 /* Times are in seconds of the monotonic clock, and 0 means never. */
 typedef struct Server {
+        const Ui *ui;
         NotifyStore store;
         Outlet *outlets;
         bool until_majority;
@@ -86,7 +86,7 @@ static int hold_key(Server *server, Error *error) {
         if (r < 0)
                 return r;
         if (!server->renewed)
-                cli_complain(NOTIFY_PROGRAM, "%s sends the cluster's messages", server->name);
+                ui_complain(server->ui, "%s sends the cluster's messages", server->name);
         server->renewed = now;
         return 0;
 }
@@ -103,8 +103,8 @@ static int yield_if_unfit(Server *server, Error *error) {
         }
         if (!is_blind && !is_cut_off)
                 return 0;
-        cli_complain(NOTIFY_PROGRAM, "%s lets another voter send: %s", server->name,
-                     is_blind ? "its fleet does not know the cluster's state" : "it cannot reach a receiver");
+        ui_complain(server->ui, "%s lets another voter send: %s", server->name,
+                    is_blind ? "its fleet does not know the cluster's state" : "it cannot reach a receiver");
         for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next)
                 outlet->unreached = 0;
         server->yielded = uptime();
@@ -146,7 +146,7 @@ static int look_at_cluster(Server *server, Error *error) {
         r = notify_store_read(&server->store, READ_QUORUM, error) ?: hold_key(server, error);
         if (r < 0)
                 return r;
-        if (outlets_update(&server->outlets, server->store.records) < 0)
+        if (outlets_update(&server->outlets, server->ui, server->store.records) < 0)
                 return -ENOMEM;
         next = notify_now() + (server->has_glimpsed ? CHANGE_SEC : server->blind_since ? RENEW_SEC : LOOK_SEC);
         for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next) {
@@ -193,7 +193,7 @@ static int work_with_store(Server *server, Error *error) {
 
         if (r < 0)
                 (void)notify_store_read(store, READ_LOCAL, error);
-        has_new = outlets_update(&server->outlets, store->records);
+        has_new = outlets_update(&server->outlets, server->ui, store->records);
         if (r < 0 || has_new < 0)
                 return r ?: has_new;
         if (has_new) {
@@ -216,7 +216,7 @@ static bool watch_majority(Server *server, const char *why, int64_t *pause) {
 
         for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next) {
                 if (!sight || outlet_serve_own(outlet, look, &next) < 0)
-                        cli_complain(NOTIFY_PROGRAM, "out of memory");
+                        ui_complain(server->ui, "out of memory");
                 is_sending |= outlet->own_post != NULL;
         }
         *pause = next - look.now;
@@ -250,7 +250,7 @@ static void run(Server *server) {
                 else
                         pause = min_of(server->renewed + RENEW_SEC, server->next_look) - uptime();
                 if (had_majority && !has_majority)
-                        cli_complain(NOTIFY_PROGRAM, "%s waits for a majority: %s", server->name, error.text);
+                        ui_complain(server->ui, "%s waits for a majority: %s", server->name, error.text);
                 had_majority = has_majority;
                 if (!watch_majority(server, has_majority ? NULL : error.text, &pause) && has_majority &&
                     server->until_majority)
@@ -288,16 +288,8 @@ static int serve(Server *server, Error *error) {
         return 0;
 }
 
-int notify_verb_serve(void *group, int argc, char **argv) {
-        _cleanup_(server_deinit) Server server = {0};
-        const Option options[] = {
-                {"until-majority", 0, OPTION_SWITCH, NULL, NULL,
-                 "only report a missing majority, and end when there is one", &server.until_majority, NULL},
-                {0},
-        };
-        _cleanup_string_list_ StringList arguments = {0};
-        Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+int notify_serve(const Ui *ui, bool until_majority, Error *error) {
+        _cleanup_(server_deinit) Server server = {.ui = ui, .until_majority = until_majority};
 
-        return code != 0 ? max_of(code, 0) : service_end(group, serve(&server, &error), &error);
+        return serve(&server, error);
 }

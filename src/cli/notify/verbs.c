@@ -1,78 +1,15 @@
-/* The table of verbs, their access to the store, and the two verbs that change no setting: "list" and "test". */
+/* The table of verbs, and those that change no setting: "list", "test" and "serve". */
 #include <errno.h>
 
 #include "base/json.h"
-#include "base/random.h"
 #include "cli/files/files.h"
 #include "cli/group.h"
-#include "cli/notify/notify.h"
+#include "cli/notify/verbs.h"
 #include "cli/offsite/notes.h"
 #include "notify/message.h"
 
 /* Enough for another voter to take over from a dead sender, and for a receiver that hangs. */
 enum { TEST_SEC = 60 };
-
-/* ---- the store ---- */
-
-void notify_store_deinit(NotifyStore *store) {
-        (void)system_free(store->system);
-        keys_deinit(&store->keys);
-        json_decref(store->records);
-}
-
-int notify_store_read(NotifyStore *store, Freshness freshness, Error *error) {
-        _cleanup_keys_ Keys keys = {0};
-        const int r = system_get(store->system, STORE_HERE, NOTIFY_KEYS, freshness, &keys, error);
-        json_t *records = r < 0 ? NULL : notify_records_parse(&keys.paths, &keys.values);
-
-        if (!records)
-                return r < 0 ? r : -ENOMEM;
-        json_decref(store->records);
-        store->records = records;
-        string_list_swap(&store->keys.paths, &keys.paths);
-        string_list_swap(&store->keys.values, &keys.values);
-        return 0;
-}
-
-int notify_store_open(NotifyStore *store, const FleetGroup *group, Freshness freshness, Error *error) {
-        return service_open_store(group, &store->system, error) ?: notify_store_read(store, freshness, error);
-}
-
-int notify_store_swap(NotifyStore *store, const char *key, const json_t *value, unsigned ttl, Error *error) {
-        _cleanup_free_ char *text = value ? json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
-        const char *before = NULL;
-
-        if (!text)
-                return -ENOMEM;
-        for (size_t i = 0; i < store->keys.paths.length; i++)
-                if (str_equals(store->keys.paths.items[i], key))
-                        before = store->keys.values.items[i];
-        return system_swap(store->system, STORE_HERE, key, before, text, ttl, error);
-}
-
-int notify_store_check_name(const NotifyStore *store, const char *name, Error *error) {
-        _cleanup_buffer_ Buffer names = BUFFER_INIT;
-        const char *known;
-        json_t *receiver;
-
-        json_object_foreach (notify_store_receivers(store), known, receiver) {
-                if (!name || str_equals(name, known))
-                        return 0;
-                text_list(&names, known);
-        }
-        if (buffer_length(&names) == 0)
-                return error_set(error, -ENOENT, "this cluster has no receiver; \"faering notify add\" gives it one");
-        return error_set(error, -ENOENT, "no receiver has that name; the names are: %s", text_of(&names));
-}
-
-Key notify_make_id(void) {
-        unsigned long long random;
-        Key id;
-
-        random_secret(&random, sizeof(random));
-        (void)snprintf(id.text, sizeof(id.text), "%016llx", random);
-        return id;
-}
 
 /* ---- list ---- */
 
@@ -121,7 +58,8 @@ static void print_receivers(const json_t *all, bool legend) {
                 printf("%s sends the messages.\n", *json_text(all, "sender") ? json_text(all, "sender") : "No machine");
 }
 
-static int verb_list(void *group, int argc, char **argv) {
+static int verb_list(void *userdata, int argc, char **argv) {
+        FleetGroup *group = userdata;
         bool as_json = false, no_legend = false;
         const Option options[] = {
                 {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "print only the receivers", &no_legend, NULL},
@@ -135,10 +73,10 @@ static int verb_list(void *group, int argc, char **argv) {
 
         if (r != 0)
                 return max_of(r, 0);
-        r = notify_store_open(&store, group, READ_LOCAL, &error);
+        r = notify_store_open(&store, &group->client, READ_LOCAL, &error);
         all = r < 0 ? NULL : describe_receivers(&store);
         if (!all)
-                return service_end(group, r ?: -ENOMEM, &error);
+                return ui_check(fleet_ui(group), r ?: -ENOMEM, &error);
         if (as_json)
                 return cli_print_json(take_ptr(all));
         print_receivers(all, !no_legend);
@@ -162,7 +100,7 @@ static int request_test(Testing *testing, const char *name, const json_t *receiv
         const Key id = notify_make_id();
 
         if (notify_records_check(testing->store.records, receiver, error) < 0) {
-                cli_complain(NOTIFY_PROGRAM, "%s cannot be used: %s", name, error->text);
+                cli_complain("faering notify", "%s cannot be used: %s", name, error->text);
                 testing->has_failed = true;
                 return 0;
         }
@@ -185,7 +123,7 @@ static void print_results(Testing *testing) {
                 if (!*machine)
                         continue;
                 if (*failure)
-                        cli_complain(NOTIFY_PROGRAM, "%s could not send to %s: %s", machine, name, failure);
+                        cli_complain("faering notify", "%s could not send to %s: %s", machine, name, failure);
                 else
                         printf("%s has sent a test message to %s.\n", machine, name);
                 cli_flush();
@@ -200,13 +138,14 @@ static int test(Testing *testing, FleetGroup *group, const char *only, Error *er
         NotifyStore *store = &testing->store;
         const char *name;
         json_t *receiver;
-        int r = notify_store_open(store, group, READ_QUORUM, error) ?: notify_store_check_name(store, only, error);
+        int r = notify_store_open(store, &group->client, READ_QUORUM, error)
+                        ?: notify_store_check_name(store, only, error);
 
         if (r < 0)
                 return r;
         /* fleet tells a worker or a read-only client what it lacks. The store would only ask for authentication. */
-        r = service_from_fleet(files_request(group, &(FilesRequest){.method = "GET", .resource = "files"}, NULL),
-                               error);
+        r = fleet_client_send_secret(&group->client, &(FilesRequest){.method = "GET", .resource = "files"}, NULL,
+                                     error);
         if (r < 0)
                 return r;
         json_object_foreach (notify_store_receivers(store), name, receiver) {
@@ -238,7 +177,22 @@ static int verb_test(void *group, int argc, char **argv) {
         if (r != 0)
                 return max_of(r, 0);
         r = test(&testing, group, arguments.length > 0 ? arguments.items[0] : NULL, &error);
-        return service_end(group, r, &error) ?: testing.has_failed ? CLI_FAILED : CLI_OK;
+        return ui_check(fleet_ui(group), r, &error) ?: testing.has_failed ? CLI_FAILED : CLI_OK;
+}
+
+static int verb_serve(void *group, int argc, char **argv) {
+        bool until_majority = false;
+        const Option options[] = {
+                {"until-majority", 0, OPTION_SWITCH, NULL, NULL,
+                 "only report a missing majority, and end when there is one", &until_majority, NULL},
+                {0},
+        };
+        _cleanup_string_list_ StringList arguments = {0};
+        Error error = ERROR_NONE;
+        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+
+        return code != 0 ? max_of(code, 0)
+                         : ui_check(fleet_ui(group), notify_serve(fleet_ui(group), until_majority, &error), &error);
 }
 
 const Verb notify_verbs[] = {
@@ -247,8 +201,7 @@ const Verb notify_verbs[] = {
         {"list", "", "list the receivers, and whether messages reach them", verb_list, "list"},
         {"test", "[NAME]", "have the cluster send a test message to one receiver, or to all", verb_test, "test phone"},
         {"remove", "NAME", "stop sending to a receiver, and forget its URL", notify_verb_remove, "remove phone"},
-        {"serve", "", "watch the cluster and send; " NOTIFY_UNIT " runs this on each voter", notify_verb_serve,
-         "serve"},
+        {"serve", "", "watch the cluster and send; " NOTIFY_UNIT " runs this on each voter", verb_serve, "serve"},
         {0},
 };
 

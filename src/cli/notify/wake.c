@@ -9,6 +9,7 @@
 
 #include "base/json.h"
 #include "cli/notify/notify.h"
+#include "fleetclient/client.h"
 
 #define IDLE_PAUSE (3 * USEC_PER_SEC) /* fleet is away, or another voter sends */
 #define PATIENCE (10 * USEC_PER_SEC)

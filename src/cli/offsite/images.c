@@ -10,13 +10,12 @@
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/snapshots.h"
 
-static int add_images(FleetGroup *group, const char *name, const json_t *head, StringList *images, Error *error) {
+static int add_images(FleetClient *fleet, const char *name, const json_t *head, StringList *images, Error *error) {
         const json_int_t number = json_int(head, "current") ?: json_int(head, "pending");
-        App app = {.group = group, .name = name};
         json_auto_t *version = NULL;
         const json_t *record;
         const char *service;
-        const int r = number > 0 ? service_from_fleet(app_read_version(&app, number, &version), error) : 0;
+        const int r = number > 0 ? app_load_version(fleet, name, number, &version, error) : 0;
 
         json_object_foreach (json_object_get(version, "services"), service, record) {
                 const char *use = json_text(json_object_get(record, "image"), "use");
@@ -29,17 +28,17 @@ static int add_images(FleetGroup *group, const char *name, const json_t *head, S
 }
 
 /* A tag has the image's ID in it, so the digest of the tags stands for the content. */
-static int list_images(FleetGroup *group, StringList *images, char digest[static APP_DIGEST_TEXT], Error *error) {
+static int list_images(FleetClient *fleet, StringList *images, char digest[static APP_DIGEST_TEXT], Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_auto_t *heads = NULL;
         const json_t *head;
         const char *name;
-        int r = service_from_fleet(app_read_heads(group, &heads), error);
+        int r = app_load_heads(fleet, &heads, error);
 
         if (r < 0)
                 return r;
         json_object_foreach (heads, name, head) {
-                r = add_images(group, name, head, images, error);
+                r = add_images(fleet, name, head, images, error);
                 if (r < 0)
                         return r;
         }
@@ -61,7 +60,7 @@ int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *d
         _cleanup_string_list_ StringList images = {0}, words = {0};
         json_auto_t *snapshot = NULL;
         char digest[APP_DIGEST_TEXT];
-        int r = list_images(offsite->group, &images, digest, error);
+        int r = list_images(offsite->fleet, &images, digest, error);
 
         if (r < 0 || images.length == 0)
                 return r;
@@ -86,21 +85,21 @@ int offsite_save_images(Offsite *offsite, const json_t *snapshots, const char *d
         r = restic_save(&offsite->restic, snapshot, directory,
                         (const char *const[]){"--force", OFFSITE_IMAGES_FILE, NULL}, error);
         if (r == 0)
-                printf("Saved %zu built image%s\n", images.length, images.length == 1 ? "" : "s");
+                ui_say(offsite->ui, "Saved %zu built image%s\n", images.length, images.length == 1 ? "" : "s");
         return r;
 }
 
-static size_t count_missing(const Restic *restic, const StringList *images, bool tells) {
+static size_t count_missing(const Offsite *offsite, const StringList *images, bool tells) {
         size_t count = 0;
 
         for (size_t i = 0; i < images->length; i++) {
-                if (provide(restic, images->items[i], NULL) == 0)
+                if (provide(&offsite->restic, images->items[i], NULL) == 0)
                         continue;
                 count++;
                 if (tells)
-                        cli_complain("faering offsite",
-                                     "warning: the repository lacks the image %s. Deploy its application again",
-                                     images->items[i]);
+                        ui_complain(offsite->ui,
+                                    "warning: the repository lacks the image %s. Deploy its application again",
+                                    images->items[i]);
         }
         return count;
 }
@@ -111,13 +110,13 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char
         char digest[APP_DIGEST_TEXT];
         const json_t *snapshot;
         size_t missing;
-        int r = path ? list_images(offsite->group, &images, digest, error) : -ENOMEM;
+        int r = path ? list_images(offsite->fleet, &images, digest, error) : -ENOMEM;
 
         if (r < 0)
                 return r;
-        missing = count_missing(&offsite->restic, &images, false);
+        missing = count_missing(offsite, &images, false);
         if (missing == 0 && images.length > 0)
-                printf("The cluster has all built images, so those in the repository were not read.\n");
+                ui_say(offsite->ui, "The cluster has all built images, so those in the repository were not read.\n");
         if (missing == 0)
                 return 0;
         snapshot = snapshots_find(snapshots, "images", digest, INT64_MAX)
@@ -130,8 +129,8 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char
                 if (r < 0)
                         return error_prefix(error, r, "cannot restore the built images");
         }
-        missing -= min_of(missing, count_missing(&offsite->restic, &images, true));
+        missing -= min_of(missing, count_missing(offsite, &images, true));
         if (missing > 0)
-                printf("Restored %zu built image%s.\n", missing, missing == 1 ? "" : "s");
+                ui_say(offsite->ui, "Restored %zu built image%s.\n", missing, missing == 1 ? "" : "s");
         return 0;
 }

@@ -1,6 +1,8 @@
 cli_sources += files(
   'images.c',
   'notes.c',
+  'offsite.c',
+  'read.c',
   'restic.c',
   'restore.c',
   'save.c',

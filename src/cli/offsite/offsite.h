@@ -1,10 +1,9 @@
 #pragma once
 /*
- * "faering offsite": finished copies, built images and the cluster's backup in a restic repository (docs/offsite.md).
- * The verbs get a FleetGroup. Other functions return a negative errno with `error`, which is empty if a request to fleet
- * has failed and has said why.
+ * Off-site saving: finished copies, built images and the cluster's backup in a restic repository (docs/offsite.md).
+ * Functions return a negative errno with `error`.
  */
-#include "cli/fleet/fleet.h"
+#include "base/ui.h"
 #include "cli/offsite/notes.h"
 #include "cli/offsite/restic.h"
 #include "cli/offsite/service.h"
@@ -21,15 +20,12 @@
 #define OFFSITE_PASSPHRASE_BUNDLE OFFSITE_BUNDLE ".passphrase"
 #define OFFSITE_PASSPHRASE_FILE "passphrase"
 
-/* ---- verbs.c ---- */
+/* ---- offsite.c ---- */
 
-extern const Verb offsite_verbs[];
-
-int offsite_group_main(const char *program, int argc, char **argv);
-
-/* What a verb works with. Zeroed but for `group`, it is ready. */
+/* What a command or the service works with. Zeroed but for the first two, it is ready. */
 typedef struct Offsite {
-        FleetGroup *group;
+        FleetClient *fleet;
+        const Ui *ui;
         System *system;
         json_t *notes;
         json_t *settings; /* the sealed ones, or as much of them as the command line gives */
@@ -43,7 +39,7 @@ void offsite_deinit(Offsite *offsite);
 int offsite_read_notes(Offsite *offsite, Freshness freshness, bool must_be_on, Error *error);
 
 /* Appends a file of a bundle NAME@VERSION. Only voters and contexts with full access get it. */
-int offsite_unseal(FleetGroup *group, const char *bundle, const char *path, Buffer *to, Error *error);
+int offsite_unseal(FleetClient *fleet, const char *bundle, const char *path, Buffer *to, Error *error);
 
 /* Takes the variables from `env_file`, or if that is NULL, unseals the cluster's settings. `image` may be NULL. */
 int offsite_load_settings(Offsite *offsite, const char *env_file, const char *image, Error *error);
@@ -57,11 +53,6 @@ int offsite_request_run(Offsite *offsite, Error *error);
 static inline int64_t offsite_now(void) {
         return clock_wall() / (WallUsec)USEC_PER_SEC;
 }
-
-#define OFFSITE_IMAGE_OPTION(image)                                                                                    \
-        {"image",  0,    OPTION_STRING,                                                                                \
-         "IMAGE",  NULL, "run restic in this image if it is not installed (default: " OFFSITE_IMAGE_DEFAULT ")",       \
-         &(image), NULL}
 
 /* ---- save.c ---- */
 
@@ -87,14 +78,29 @@ int offsite_restore_images(Offsite *offsite, const json_t *snapshots, const char
 /* ---- serve.c ---- */
 
 /* What the unit runs on each machine. `directory` has its bundle. It returns only if it cannot begin. */
-int offsite_serve(FleetGroup *group, const char *directory, Error *error);
+int offsite_serve(FleetClient *fleet, const Ui *ui, const char *directory, Error *error);
 
-/* ---- the verbs ---- */
+/* ---- restore.c ---- */
 
-int offsite_verb_fetch(void *group, int argc, char **argv);
-int offsite_verb_list(void *group, int argc, char **argv);
-int offsite_verb_off(void *group, int argc, char **argv);
-int offsite_verb_restore(void *group, int argc, char **argv);
-int offsite_verb_run(void *group, int argc, char **argv);
-int offsite_verb_set(void *group, int argc, char **argv);
-int offsite_verb_show(void *group, int argc, char **argv);
+/* What the user has asked of the repository. It owns its members. */
+typedef struct OffsiteReading {
+        Offsite offsite;
+        StringList arguments;                    /* for a restore, the volumes; none means all that lack their data */
+        char *env_file, *image, *cluster, *when; /* the options; each may be NULL */
+        int64_t at;                              /* `when` in seconds since 1970; INT64_MAX without it */
+        json_t *snapshots;
+} OffsiteReading;
+
+void offsite_reading_deinit(OffsiteReading *reading);
+
+/* Sets `snapshots`. Without a cluster's name from the user or the settings, these are the snapshots of all clusters. */
+int offsite_read_snapshots(OffsiteReading *reading, Error *error);
+
+/* The same, but it fails if the snapshots are of several clusters. */
+int offsite_read_one_cluster(OffsiteReading *reading, Error *error);
+
+/* Brings copies and built images back to this machine, and says how to start from each copy. */
+int offsite_restore(OffsiteReading *reading, Error *error);
+
+CopiesText offsite_snapshot_time(const json_t *snapshot);
+CopiesText offsite_snapshot_age(const json_t *snapshot);

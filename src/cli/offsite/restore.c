@@ -1,4 +1,4 @@
-/* "faering offsite list", "fetch" and "restore": the verbs that read the repository. They take no lock in it. */
+/* Reads the repository's snapshots, and restores copies from them. It takes no lock in the repository. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
@@ -7,17 +7,12 @@
 #include "app/names.h"
 #include "base/encode.h"
 #include "base/json.h"
-#include "base/moment.h"
 #include "base/text.h"
-#include "cli/backup/target.h"
-#include "cli/context/verbs.h"
-#include "cli/files/files.h"
-#include "cli/fleet/volumes.h"
-#include "cli/group.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
 #include "cli/offsite/snapshots.h"
 #include "fleetclient/copies.h"
+#include "fleetclient/volumes.h"
 #include "os/file.h"
 
 /* fleet passes over this name, and a rename within one directory cannot cross file systems. */
@@ -32,15 +27,7 @@ typedef enum Outcome {
         OUTCOME_UNREAD, /* the cluster has the copy */
 } Outcome;
 
-typedef struct Reading {
-        Offsite offsite;
-        StringList arguments;
-        char *env_file, *image, *cluster, *when;
-        int64_t at;
-        json_t *snapshots;
-} Reading;
-
-static void reading_deinit(Reading *reading) {
+void offsite_reading_deinit(OffsiteReading *reading) {
         offsite_deinit(&reading->offsite);
         string_list_deinit(&reading->arguments);
         free(reading->env_file);
@@ -50,69 +37,23 @@ static void reading_deinit(Reading *reading) {
         json_decref(reading->snapshots);
 }
 
-#define READING_OPTIONS(reading)                                                                                       \
-        {"env-file",                                                                                                   \
-         0,                                                                                                            \
-         OPTION_STRING,                                                                                                \
-         "FILE",                                                                                                       \
-         NULL,                                                                                                         \
-         "the repository's variables (default: those that the cluster has)",                                           \
-         &(reading).env_file,                                                                                          \
-         NULL},                                                                                                        \
-                {"cluster",                                                                                            \
-                 0,                                                                                                    \
-                 OPTION_STRING,                                                                                        \
-                 "NAME",                                                                                               \
-                 NULL,                                                                                                 \
-                 "whose snapshots, if several clusters share the repository",                                          \
-                 &(reading).cluster,                                                                                   \
-                 NULL},                                                                                                \
-                {"at",                                                                                                 \
-                 0,                                                                                                    \
-                 OPTION_STRING,                                                                                        \
-                 "TIME",                                                                                               \
-                 NULL,                                                                                                 \
-                 "take nothing later than this, such as \"yesterday 14:00\" or 3d",                                    \
-                 &(reading).when,                                                                                      \
-                 NULL},                                                                                                \
-                OFFSITE_IMAGE_OPTION((reading).image)
-
-/* 0, -1 after --help, or the exit code. */
-static int parse(Reading *reading, const FilesUsage *usage, int argc, char **argv) {
-        FleetGroup *group = reading->offsite.group;
-        const int code = files_parse(group, usage, argc, argv, &reading->arguments);
-        time_t at;
-
-        reading->at = INT64_MAX;
-        if (code != 0 || !reading->when)
-                return code;
-        if (moment_parse(reading->when, (time_t)offsite_now(), &at, NULL) < 0) {
-                fleet_complain(group, "--at \"%s\": expected a time in the past, such as \"yesterday 14:00\" or 3d",
-                               reading->when);
-                return CLI_USAGE;
-        }
-        reading->at = at;
-        return 0;
-}
-
-/* Without a name from the user or the settings, it reads the snapshots of all clusters. */
-static int read_snapshots(Reading *reading, Error *error) {
+int offsite_read_snapshots(OffsiteReading *reading, Error *error) {
         Offsite *offsite = &reading->offsite;
         const int r = offsite_load_settings(offsite, reading->env_file, reading->image, error);
         const char *own = json_text(json_object_get(offsite->notes, "settings"), "cluster");
 
-        return r
-                       ?: restic_snapshots(&offsite->restic,
-                                           reading->cluster
-                                                   ?: *own ? own
-                                                           : NULL,
-                                           &reading->snapshots, error);
+        if (r < 0)
+                return r;
+        return restic_snapshots(&offsite->restic, reading->cluster ?: (*own ? own : NULL), &reading->snapshots, error);
 }
 
-static int check_one_cluster(const Reading *reading, Error *error) {
+int offsite_read_one_cluster(OffsiteReading *reading, Error *error) {
+        const int r = offsite_read_snapshots(reading, error);
         json_auto_t *names = json_array();
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
+        if (r < 0)
+                return r;
         for (size_t i = 0; i < json_array_size(reading->snapshots); i++)
                 if (app_list_add(names, json_text(json_array_get(reading->snapshots, i), "cluster")) < 0)
                         return -ENOMEM;
@@ -125,109 +66,18 @@ static int check_one_cluster(const Reading *reading, Error *error) {
                          text_of(&text));
 }
 
-static CopiesText time_of(const json_t *snapshot) {
+CopiesText offsite_snapshot_time(const json_t *snapshot) {
         json_auto_t *copy = json_pack("{s:I}", "at", json_int(snapshot, "at") * 1000);
 
         return copies_time(copy);
 }
 
-static CopiesText age_of(const json_t *snapshot) {
+CopiesText offsite_snapshot_age(const json_t *snapshot) {
         return copies_span((uint64_t)max_of(offsite_now() - json_int(snapshot, "at"), 0));
 }
 
-/* ---- list ---- */
-
-static int print_list(const json_t *snapshots, bool legend) {
-        static const char *const header[] = {"SNAPSHOT", "TIME", "AGE", "CLUSTER", "KIND", "VOLUMES"};
-        _cleanup_table_ Table table = {0};
-
-        table_init(&table, ARRAY_SIZE(header));
-        for (size_t i = 0; i < ARRAY_SIZE(header); i++)
-                if (table_add(&table, header[i]) < 0)
-                        return -ENOMEM;
-        for (size_t i = 0; i < json_array_size(snapshots); i++) {
-                const json_t *snapshot = json_array_get(snapshots, i);
-                _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
-                char id[sizeof("01234567")];
-
-                TEXT_COPY(id, json_text(snapshot, "id"));
-                copies_join(json_object_get(snapshot, "volumes"), &volumes);
-                if (table_add(&table, id) < 0 || table_add(&table, time_of(snapshot).text) < 0 ||
-                    table_add(&table, age_of(snapshot).text) < 0 ||
-                    table_add(&table, json_text(snapshot, "cluster")) < 0 ||
-                    table_add(&table, json_text(snapshot, "kind")) < 0 ||
-                    table_add(&table, buffer_length(&volumes) > 0 ? text_of(&volumes) : "-") < 0)
-                        return -ENOMEM;
-        }
-        table_print(&table, TABLE_SPACES, legend);
-        return 0;
-}
-
-int offsite_verb_list(void *group, int argc, char **argv) {
-        _cleanup_(reading_deinit) Reading reading = {.offsite.group = group};
-        bool as_json = false, no_legend = false;
-        const Option options[] = {READING_OPTIONS(reading),
-                                  {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
-                                  VERB_FORM_OPTION(as_json),
-                                  {0}};
-        Error error = ERROR_NONE;
-        const int code = parse(&reading, &(FilesUsage){.options = options}, argc, argv);
-        int r;
-
-        if (code != 0)
-                return max_of(code, 0);
-        r = read_snapshots(&reading, &error);
-        if (r < 0)
-                return service_end(group, r, &error);
-        while (json_array_size(reading.snapshots) > 0 &&
-               json_int(json_array_get(reading.snapshots, 0), "at") > reading.at)
-                (void)json_array_remove(reading.snapshots, 0);
-        return as_json ? cli_print_json(json_incref(reading.snapshots))
-                       : service_end(group, print_list(reading.snapshots, !no_legend), &error);
-}
-
-/* ---- fetch ---- */
-
-static int fetch(Reading *reading, const char *path, Error *error) {
-        _cleanup_backup_target_ BackupTarget target = BACKUP_TARGET_INIT;
-        const json_t *snapshot;
-        int r = read_snapshots(reading, error) ?: check_one_cluster(reading, error);
-
-        if (r < 0)
-                return r;
-        snapshot = snapshots_find(reading->snapshots, "backup", NULL, reading->at);
-        if (!snapshot)
-                return error_set(error, -ENOENT,
-                                 "the repository has no %sbackup; \"faering offsite list\" shows what it has",
-                                 reading->when || reading->cluster ? "such " : "");
-        r = backup_target_open(&target, path, error);
-        if (r < 0)
-                return r;
-        r = restic_run(&reading->offsite.restic,
-                       (const char *const[]){"dump", "--no-lock", "--quiet", json_text(snapshot, "id"),
-                                             OFFSITE_BACKUP_FILE, NULL},
-                       NULL, (ResticOutput){.fd = &target.fd}, error)
-                    ?: backup_target_finish(&target, error);
-        if (r == 0)
-                (void)fprintf(target.path ? stdout : stderr, "Fetched the backup of %s, which is %s old.\n",
-                              time_of(snapshot).text, age_of(snapshot).text);
-        return r;
-}
-
-int offsite_verb_fetch(void *group, int argc, char **argv) {
-        _cleanup_(reading_deinit) Reading reading = {.offsite.group = group};
-        const Option options[] = {READING_OPTIONS(reading), {0}};
-        Error error = ERROR_NONE;
-        const int code = parse(&reading, &(FilesUsage){options, 1, 1}, argc, argv);
-
-        return code != 0 ? max_of(code, 0)
-                         : service_end(group, fetch(&reading, reading.arguments.items[0], &error), &error);
-}
-
-/* ---- restore ---- */
-
 /* Adds the snapshot of a volume to `chosen`, by the ID of its copy. *ret_found: there is one. */
-static int choose(const Reading *reading, const char *volume, json_t *chosen, bool *ret_found) {
+static int choose(const OffsiteReading *reading, const char *volume, json_t *chosen, bool *ret_found) {
         json_t *snapshot = snapshots_find(reading->snapshots, "copy", volume, reading->at);
 
         *ret_found = snapshot;
@@ -235,7 +85,7 @@ static int choose(const Reading *reading, const char *volume, json_t *chosen, bo
 }
 
 /* Without names, it takes the volumes whose data the cluster lacks. */
-static int choose_copies(const Reading *reading, const json_t *all, json_t *chosen, Error *error) {
+static int choose_copies(const OffsiteReading *reading, const json_t *all, json_t *chosen, Error *error) {
         const json_t *volume;
         bool found;
         size_t i;
@@ -255,8 +105,8 @@ static int choose_copies(const Reading *reading, const json_t *all, json_t *chos
                 if (choose(reading, json_text(volume, "name"), chosen, &found) < 0)
                         return -ENOMEM;
                 if (!found)
-                        fleet_complain(reading->offsite.group, "warning: the repository has no %scopy of %s",
-                                       reading->when ? "such " : "", json_text(volume, "name"));
+                        ui_complain(reading->offsite.ui, "warning: the repository has no %scopy of %s",
+                                    reading->when ? "such " : "", json_text(volume, "name"));
         }
         return 0;
 }
@@ -308,7 +158,7 @@ static int clear_stage(Error *error) {
 }
 
 /* The copy gets the name `id` when it is whole and on the disk. `copies` is the descriptor of its directory. */
-static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, const char *id, int copies,
+static int restore_copy(OffsiteReading *reading, json_t *all, const json_t *snapshot, const char *id, int copies,
                         Error *error) {
         const char *original = json_text(snapshot, "copy");
         json_auto_t *manifest = NULL;
@@ -330,7 +180,7 @@ static int restore_copy(Reading *reading, json_t *all, const json_t *snapshot, c
 }
 
 /* Reads all data of a snapshot and keeps none, so it needs no room. restic checks each piece against its digest. */
-static int read_through(const Reading *reading, const json_t *snapshot, Error *error) {
+static int read_through(const OffsiteReading *reading, const json_t *snapshot, Error *error) {
         const char *const words[] = {"dump", "--no-lock", "--quiet", json_text(snapshot, "id"), "/", NULL};
         const int r = restic_run(&reading->offsite.restic, words, NULL, (ResticOutput){0}, error);
 
@@ -343,14 +193,15 @@ static int read_through(const Reading *reading, const json_t *snapshot, Error *e
 }
 
 /* Waits until fleet lists the copy, so that the commands which are printed work at once. */
-static int wait_until_listed(FleetGroup *group, const json_t *snapshot, const char *id, Error *error) {
+static int wait_until_listed(FleetClient *fleet, const json_t *snapshot, const char *id, Error *error) {
         const Usec end = clock_monotonic() + NOTICE_SEC * USEC_PER_SEC;
 
         do {
                 json_auto_t *all = NULL;
+                const int r = fleet_client_get_volumes(fleet, &all, error);
 
-                if (fleet_get_volumes(group, &all) != 0)
-                        return service_from_fleet(CLI_FAILED, error);
+                if (r < 0)
+                        return r;
                 if (is_listed(all, snapshot, id))
                         return 0;
                 system_sleep(NULL, LOOK_MSEC * USEC_PER_MSEC);
@@ -361,19 +212,20 @@ static int wait_until_listed(FleetGroup *group, const json_t *snapshot, const ch
                          id);
 }
 
-static int print_command(const json_t *volume, const char *name, const char *id) {
+static int say_command(const Ui *ui, const json_t *volume, const char *name, const char *id) {
         const bool is_lost = volume && !str_equals(json_text(volume, "state"), "ready");
         _cleanup_buffer_ Buffer word = BUFFER_INIT;
 
         if (shell_quote_if_needed(name, &word) < 0)
                 return -ENOMEM;
-        printf("  faering volume %s %s %s %s%s\n", is_lost ? "recover" : "rewind", text_of(&word),
+        ui_say(ui, "  faering volume %s %s %s %s%s\n", is_lost ? "recover" : "rewind", text_of(&word),
                is_lost ? "--from" : "--to", id, volume ? "" : " --only");
         return 0;
 }
 
 /* One command takes all volumes that the cluster has. Each that it lacks needs its own, and comes back only if it was named. */
-static int announce(const Reading *reading, json_t *all, const json_t *snapshot, const char *id, Outcome outcome) {
+static int announce(const OffsiteReading *reading, json_t *all, const json_t *snapshot, const char *id,
+                    Outcome outcome) {
         static const struct {
                 const char *before, *after;
         } words[] = {
@@ -388,8 +240,9 @@ static int announce(const Reading *reading, json_t *all, const json_t *snapshot,
         const char *name;
 
         copies_join(json_object_get(snapshot, "volumes"), &volumes);
-        printf("%s the copy of %s from %s, which is %s old.%s To start from it:\n", words[outcome].before,
-               text_of(&volumes), time_of(snapshot).text, age_of(snapshot).text, words[outcome].after);
+        ui_say(reading->offsite.ui, "%s the copy of %s from %s, which is %s old.%s To start from it:\n",
+               words[outcome].before, text_of(&volumes), offsite_snapshot_time(snapshot).text,
+               offsite_snapshot_age(snapshot).text, words[outcome].after);
         json_object_foreach (json_object_get(snapshot, "volumes"), name, value) {
                 const json_t *volume = fleet_find_volume(all, name);
                 const bool is_wanted = reading->arguments.length > 0 ? string_list_contains(&reading->arguments, name)
@@ -398,15 +251,15 @@ static int announce(const Reading *reading, json_t *all, const json_t *snapshot,
                 if (!is_wanted || (volume && has_printed))
                         continue;
                 has_printed |= volume != NULL;
-                if (print_command(volume, name, id) < 0)
+                if (say_command(reading->offsite.ui, volume, name, id) < 0)
                         return -ENOMEM;
         }
-        cli_flush();
+        reading->offsite.ui->flush();
         return 0;
 }
 
 /* A copy that is set aside gets an ID of its own, since a machine may still have the original and be about to delete it. */
-static int bring_back(Reading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
+static int bring_back(OffsiteReading *reading, json_t *all, const json_t *snapshot, int copies, Error *error) {
         const char *original = json_text(snapshot, "copy");
         const bool is_same =
                 continues_history(all, snapshot) || (find_volume(all, snapshot) && is_listed(all, snapshot, original));
@@ -426,11 +279,11 @@ static int bring_back(Reading *reading, json_t *all, const json_t *snapshot, int
         }
         if (r < 0)
                 return r;
-        return wait_until_listed(reading->offsite.group, snapshot, id, error)
+        return wait_until_listed(reading->offsite.fleet, snapshot, id, error)
                        ?: announce(reading, all, snapshot, id, outcome);
 }
 
-static int restore_chosen(Reading *reading, json_t *all, json_t *chosen, int copies, Error *error) {
+static int restore_chosen(OffsiteReading *reading, json_t *all, json_t *chosen, int copies, Error *error) {
         const json_t *snapshot;
         const char *id;
         int r = reading->arguments.length > 0
@@ -445,11 +298,11 @@ static int restore_chosen(Reading *reading, json_t *all, json_t *chosen, int cop
                         return r;
         }
         if (json_object_size(chosen) == 0)
-                printf("No copy was restored. For a volume that has its data, give its name.\n");
+                ui_say(reading->offsite.ui, "No copy was restored. For a volume that has its data, give its name.\n");
         return 0;
 }
 
-static int restore(Reading *reading, Error *error) {
+int offsite_restore(OffsiteReading *reading, Error *error) {
         json_auto_t *all = NULL, *chosen = json_object();
         _cleanup_close_ int copies = -1, lock = -1;
         Offsite *offsite = &reading->offsite;
@@ -460,11 +313,10 @@ static int restore(Reading *reading, Error *error) {
         r = offsite_read_notes(offsite, READ_LOCAL, !reading->env_file, error);
         if (r < 0)
                 return r;
-        r = read_snapshots(reading, error) ?: check_one_cluster(reading, error);
+        r = offsite_read_one_cluster(reading, error);
         if (r < 0)
                 return r;
-        r = service_from_fleet(fleet_get_volumes(offsite->group, &all), error)
-                    ?: choose_copies(reading, all, chosen, error);
+        r = fleet_client_get_volumes(offsite->fleet, &all, error) ?: choose_copies(reading, all, chosen, error);
         if (r < 0)
                 return r;
         r = file_make_folder(OFFSITE_COPIES, 0700, error) ?: file_make_folder(OFFSITE_DIRECTORY, 0700, error);
@@ -478,14 +330,4 @@ static int restore(Reading *reading, Error *error) {
         r = restore_chosen(reading, all, chosen, copies, error);
         (void)file_remove_tree(STAGE, NULL);
         return r;
-}
-
-int offsite_verb_restore(void *group, int argc, char **argv) {
-        _cleanup_(reading_deinit) Reading reading = {.offsite.group = group};
-        const Option options[] = {READING_OPTIONS(reading), {0}};
-        Error error = ERROR_NONE;
-        const int code = context_refuse("faering offsite restore", argc, argv)
-                                 ?: parse(&reading, &(FilesUsage){options, 0, SIZE_MAX}, argc, argv);
-
-        return code != 0 ? max_of(code, 0) : service_end(group, restore(&reading, &error), &error);
 }

@@ -5,12 +5,12 @@
 
 #include "app/names.h"
 #include "base/json.h"
+#include "base/secret.h"
 #include "base/text.h"
-#include "cli/backup/backup.h"
-#include "cli/fleet/volumes.h"
 #include "cli/offsite/offsite.h"
 #include "cli/offsite/snapshots.h"
 #include "fleetclient/copies.h"
+#include "fleetclient/volumes.h"
 #include "os/file.h"
 
 #define WORK OFFSITE_DIRECTORY "/work"
@@ -119,7 +119,7 @@ static int save_copy(Offsite *offsite, const json_t *snapshots, const json_t *co
                         (const char *const[]){since, "--ignore-ctime", "copy.json", "data", NULL}, error);
         if (r < 0)
                 return error_prefix(error, r, "cannot save the copy %s", id);
-        printf("Saved the copy %s\n", id);
+        ui_say(offsite->ui, "Saved the copy %s\n", id);
         return file_remove_tree(UNFINISHED, error);
 }
 
@@ -140,7 +140,7 @@ static int hold_copies(Offsite *offsite, const char *machine, json_t *copies, He
         json_auto_t *all = NULL;
         const json_t *volume;
         size_t i;
-        const int r = service_from_fleet(fleet_get_volumes(offsite->group, &all), error);
+        const int r = fleet_client_get_volumes(offsite->fleet, &all, error);
 
         if (r < 0)
                 return r;
@@ -215,12 +215,14 @@ int offsite_survey(Offsite *offsite, json_t *note, Error *error) {
         json_auto_t *all = NULL;
         const json_t *volume;
         size_t i;
-        const int code =
-                fleet_get_volumes(offsite->group, &all)
-                        ?: fleet_request_own(offsite->group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
+        const FleetRequest machines = {.method = "GET", .target = "/faering/v1/machines", .key = "machines"};
+        int r = fleet_client_get_volumes(offsite->fleet, &all, error);
 
-        if (code != 0)
-                return service_from_fleet(code, error);
+        if (r < 0)
+                return r;
+        r = fleet_client_send(offsite->fleet, &machines, &answer, error);
+        if (r < 0)
+                return r;
         if (json_object_update_new(note, json_pack("{s:{}, s:{}, s:[]}", "holders", "untrusted", "uncopied")) < 0)
                 return -ENOMEM;
         json_array_foreach (json_object_get(all, "volumes"), i, volume)
@@ -234,8 +236,8 @@ static int save_backup(Offsite *offsite, const char *images, Error *error) {
         json_auto_t *snapshot = json_pack("{s:s, s:s, s:I, s:s}", "cluster", json_text(offsite->settings, "cluster"),
                                           "kind", "backup", "at", (json_int_t)offsite_now(), "images", images);
         const char *path = WORK "/" OFFSITE_BACKUP_FILE;
-        _cleanup_passphrase_ Buffer passphrase = BUFFER_INIT;
-        int r = snapshot ? offsite_unseal(offsite->group, json_text(offsite->settings, "passphrase"),
+        _cleanup_secret_ Buffer passphrase = BUFFER_INIT;
+        int r = snapshot ? offsite_unseal(offsite->fleet, json_text(offsite->settings, "passphrase"),
                                           OFFSITE_PASSPHRASE_FILE, &passphrase, error)
                          : -ENOMEM;
 
@@ -249,7 +251,7 @@ static int save_backup(Offsite *offsite, const char *images, Error *error) {
         r = restic_save(&offsite->restic, snapshot, WORK, (const char *const[]){"--force", OFFSITE_BACKUP_FILE, NULL},
                         error);
         if (r == 0)
-                printf("Saved the cluster's backup\n");
+                ui_say(offsite->ui, "Saved the cluster's backup\n");
         return r;
 }
 

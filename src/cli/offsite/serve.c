@@ -50,7 +50,6 @@ static void sleep_until_changed(int64_t seconds) {
         struct pollfd wanted = {.fd = wake_fd, .events = POLLIN};
         eventfd_t count;
 
-        cli_flush();
         if (poll(&wanted, 1, (int)min_of(max_of(seconds, (int64_t)0), (int64_t)SLEEP_MAX_SEC) * 1000) > 0)
                 (void)eventfd_read(wake_fd, &count);
 }
@@ -99,11 +98,8 @@ static json_t *begin_note(const Server *server, const json_t *last) {
         return take_ptr(note);
 }
 
-static int note_failure(json_t *note, int r, const Error *error) {
-        _cleanup_free_ char *text =
-                strdup(r == -ENOMEM   ? "out of memory"
-                       : *error->text ? error->text
-                                      : "fleet did not answer; the log of " OFFSITE_UNIT " says more");
+static int note_failure(const Server *server, json_t *note, int r, const Error *error) {
+        _cleanup_free_ char *text = strdup(r == -ENOMEM ? "out of memory" : *error->text ? error->text : strerror(-r));
 
         if (!text)
                 return -ENOMEM;
@@ -112,16 +108,16 @@ static int note_failure(json_t *note, int r, const Error *error) {
                         text[i] = '?';
         if (str_ends_with(text, "."))
                 text[strlen(text) - 1] = '\0';
-        cli_complain("faering offsite", "%s", text);
+        ui_complain(server->offsite.ui, "%s", text);
         return json_object_set_new(note, "failure", json_string(text)) < 0 ? -ENOMEM : 0;
 }
 
-/* -EREMOTE: fleet has not answered, as for a moment after an upgrade. That becomes a failure only if it outlasts a pause. */
+/* fleet may be away for a moment, as after an upgrade. That becomes a failure only if it outlasts a pause. */
 static int note_result(const Server *server, json_t *note, int r, const Error *error) {
-        if (r == -EREMOTE && !server->has_waited)
+        if (fleet_error_may_pass(r) && !server->has_waited)
                 return r;
         if (r < 0)
-                return note_failure(note, r, error);
+                return note_failure(server, note, r, error);
         return json_object_set(note, "time", json_object_get(note, "began")) < 0 ? -ENOMEM : 0;
 }
 
@@ -188,7 +184,7 @@ static int prune(Server *server, json_t *note, Error *error) {
         if (r < 0)
                 return r == -EBUSY ? 0
                                    : error_prefix(error, r, "the backup is saved, but old snapshots are not removed");
-        printf("Removed %zu old snapshot%s\n", ids.length, ids.length == 1 ? "" : "s");
+        ui_say(offsite->ui, "Removed %zu old snapshot%s\n", ids.length, ids.length == 1 ? "" : "s");
         return json_object_set_new(note, "pruned", json_integer(now)) < 0 ? -ENOMEM : 0;
 }
 
@@ -302,8 +298,8 @@ static int prepare(Server *server, const char *directory, Error *error) {
         return system_follow(offsite->system, OFFSITE_KEYS, on_changed, error);
 }
 
-int offsite_serve(FleetGroup *group, const char *directory, Error *error) {
-        Server server = {.offsite.group = group};
+int offsite_serve(FleetClient *fleet, const Ui *ui, const char *directory, Error *error) {
+        Server server = {.offsite = {.fleet = fleet, .ui = ui}};
         int r = prepare(&server, directory, error);
 
         if (r < 0) {
@@ -315,8 +311,11 @@ int offsite_serve(FleetGroup *group, const char *directory, Error *error) {
                 int64_t pause;
 
                 r = step(&server, &pause, error);
+                ui->flush();
                 if (r < 0 && !server.has_waited)
-                        (void)service_end(group, error_prefix(error, r, "waiting for the store"), error);
+                        (void)ui_check(ui,
+                                       fleet_error_may_pass(r) ? r : error_prefix(error, r, "waiting for the store"),
+                                       error);
                 server.has_waited = r < 0;
                 if (r < 0)
                         system_sleep(server.offsite.system, AWAY_SEC * USEC_PER_SEC);

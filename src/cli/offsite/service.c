@@ -1,21 +1,10 @@
-/* The requests to fleet and to the store with which a command sets up its service. */
+/* Reads a service's options, and writes its records. */
 #include "cli/offsite/service.h"
 
 #include <errno.h>
 
-#include "base/json.h"
 #include "context/context.h"
 #include "unitfile/value.h"
-
-int service_from_fleet(int code, Error *error) {
-        return code == 0 ? 0 : error_set(error, -EREMOTE, "%s", "");
-}
-
-int service_end(const FleetGroup *group, int r, const Error *error) {
-        if (r < 0 && r != -EREMOTE)
-                fleet_complain(group, "%s", *error->text && r != -ENOMEM ? error->text : strerror(-r));
-        return r < 0 ? CLI_FAILED : CLI_OK;
-}
 
 bool service_read_span(const char *text, json_int_t least, json_int_t most, json_int_t *seconds) {
         Usec span;
@@ -29,14 +18,14 @@ bool service_read_span(const char *text, json_int_t least, json_int_t most, json
 }
 
 /* The store is that of this machine or of the context, so fleet must be, too. */
-int service_open_store(const FleetGroup *group, System **ret, Error *error) {
+int service_open_store(const FleetClient *fleet, System **ret, Error *error) {
         Context *context;
         const int r = context_selected(&context, error);
 
         if (r < 0)
                 return r;
-        if (group->ssh.tunnel ||
-            (!context && group->client.endpoint_text && !str_starts_with(group->client.endpoint_text, "unix:")))
+        if (fleet->is_tunnelled ||
+            (!context && fleet->endpoint_text && !str_starts_with(fleet->endpoint_text, "unix:")))
                 return error_set(
                         error, -EINVAL,
                         "this needs the cluster's store, which --tunnel and --endpoint do not reach: run it on a "

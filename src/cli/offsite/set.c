@@ -6,12 +6,11 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/random.h"
-#include "cli/app/app.h"
 #include "cli/backup/backup.h"
 #include "cli/confirm.h"
 #include "cli/files/files.h"
-#include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
+#include "cli/offsite/verbs.h"
 #include "cluster/rules/self.h"
 #include "context/saved.h"
 #include "fleetclient/copies.h"
@@ -31,9 +30,9 @@ enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX
 /* ---- bundles ---- */
 
 /* Removes our bundles that the settings do not name. `settings` may be NULL. */
-static int remove_bundles(FleetGroup *group, const json_t *settings, Error *error) {
-        return fleet_client_remove_secrets(&group->client, OFFSITE_BUNDLE, json_text(settings, "bundle"), error)
-                       ?: fleet_client_remove_secrets(&group->client, OFFSITE_PASSPHRASE_BUNDLE,
+static int remove_bundles(FleetClient *fleet, const json_t *settings, Error *error) {
+        return fleet_client_remove_secrets(fleet, OFFSITE_BUNDLE, json_text(settings, "bundle"), error)
+                       ?: fleet_client_remove_secrets(fleet, OFFSITE_PASSPHRASE_BUNDLE,
                                                       json_text(settings, "passphrase"), error);
 }
 
@@ -86,21 +85,20 @@ static int store_settings(Setting *setting, json_t *record, Error *error) {
         _cleanup_free_ char *passphrase = NULL, *text = NULL, *bundle = NULL, *unit = NULL;
         int r = buffer_length(&setting->passphrase) == 0
                         ? 0
-                        : fleet_client_put_secret(&offsite->group->client, OFFSITE_PASSPHRASE_BUNDLE,
-                                                  OFFSITE_PASSPHRASE_FILE, buffer_slice(&setting->passphrase),
-                                                  &passphrase, error);
+                        : fleet_client_put_secret(offsite->fleet, OFFSITE_PASSPHRASE_BUNDLE, OFFSITE_PASSPHRASE_FILE,
+                                                  buffer_slice(&setting->passphrase), &passphrase, error);
 
         if (r < 0)
                 return r;
         if (json_object_set_new(record, "passphrase", json_string(passphrase ?: earlier)) < 0 ||
             json_object_update(offsite->settings, record) < 0 || !(text = json_dumps(offsite->settings, JSON_COMPACT)))
                 return -ENOMEM;
-        r = fleet_client_put_secret(&offsite->group->client, OFFSITE_BUNDLE, OFFSITE_SETTINGS_FILE, slice_from(text),
-                                    &bundle, error);
+        r = fleet_client_put_secret(offsite->fleet, OFFSITE_BUNDLE, OFFSITE_SETTINGS_FILE, slice_from(text), &bundle,
+                                    error);
         if (r < 0)
                 return r;
         unit = str_printf(UNIT_TEXT, bundle);
-        r = unit ? fleet_client_put_unit(&offsite->group->client, OFFSITE_UNIT, unit, "launched", error) : -ENOMEM;
+        r = unit ? fleet_client_put_unit(offsite->fleet, OFFSITE_UNIT, unit, "launched", error) : -ENOMEM;
         if (r < 0)
                 return r;
         if (json_object_set_new(record, "bundle", json_string(bundle)) < 0 ||
@@ -110,7 +108,7 @@ static int store_settings(Setting *setting, json_t *record, Error *error) {
         if (r < 0)
                 return r;
         return (setting->is_paused ? 0 : offsite_request_run(offsite, error))
-                       ?: remove_bundles(offsite->group, record, error);
+                       ?: remove_bundles(offsite->fleet, record, error);
 }
 
 /* A mount that is missing would leave the "off-site" data on the disk that it is meant to outlive. */
@@ -124,10 +122,10 @@ static void warn_of_own_disk(const Offsite *offsite) {
         for (size_t i = 0; i < ARRAY_SIZE(own); i++)
                 if (statx(AT_FDCWD, own[i], 0, STATX_MNT_ID, &other) == 0 &&
                     other.stx_mnt_id == repository.stx_mnt_id) {
-                        fleet_complain(offsite->group,
-                                       "warning: %s is on this machine's own disk, and is lost with it. Each machine "
-                                       "must have the same outside storage mounted there",
-                                       path);
+                        ui_complain(offsite->ui,
+                                    "warning: %s is on this machine's own disk, and is lost with it. Each machine "
+                                    "must have the same outside storage mounted there",
+                                    path);
                         return;
                 }
 }
@@ -138,7 +136,7 @@ static int check_passphrase(const Setting *setting, const char *bundle, Error *e
 
         if (setting->passphrase_file || !*bundle)
                 return -ENOENT;
-        return offsite_unseal(setting->offsite.group, bundle, OFFSITE_PASSPHRASE_FILE, &passphrase, error);
+        return offsite_unseal(setting->offsite.fleet, bundle, OFFSITE_PASSPHRASE_FILE, &passphrase, error);
 }
 
 static int set(Setting *setting, const char *env_file, json_int_t every, json_int_t keep, Error *error) {
@@ -194,7 +192,7 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
 }
 
 int offsite_verb_set(void *group, int argc, char **argv) {
-        _cleanup_(setting_deinit) Setting setting = {.offsite.group = group};
+        _cleanup_(setting_deinit) Setting setting = {.offsite = offsite_of_group(group)};
         const Option options[] = {
                 {"every", 0, OPTION_STRING, "TIME", NULL, "save this often (default: as before, or 1h)", &setting.every,
                  NULL},
@@ -221,7 +219,7 @@ int offsite_verb_set(void *group, int argc, char **argv) {
                 fleet_complain(group, "--keep \"%s\": expected a time from 1d to 50y, such as 90d", setting.keep);
                 return CLI_USAGE;
         }
-        return service_end(group, set(&setting, arguments.items[0], every, keep, &error), &error);
+        return ui_check(fleet_ui(group), set(&setting, arguments.items[0], every, keep, &error), &error);
 }
 
 /* ---- off ---- */
@@ -238,11 +236,10 @@ static int turn_off(Offsite *offsite, bool yes, Error *error) {
                         yes, error);
         if (r < 0)
                 return r;
-        r = service_from_fleet(app_request(offsite->group, "DELETE", NULL, &answer, "/fleet/v1/units/" OFFSITE_UNIT),
-                               error);
+        r = fleet_client_call(offsite->fleet, "DELETE", NULL, &answer, error, "/fleet/v1/units/" OFFSITE_UNIT);
         if (r < 0)
                 return r;
-        r = remove_bundles(offsite->group, NULL, error)
+        r = remove_bundles(offsite->fleet, NULL, error)
                     ?: system_clear(offsite->system, STORE_HERE, OFFSITE_KEYS, error);
         if (r == 0)
                 printf("Off-site saving is off.\n");
@@ -253,9 +250,9 @@ int offsite_verb_off(void *group, int argc, char **argv) {
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_offsite_ Offsite offsite = {.group = group};
+        _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
         const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
 
-        return code != 0 ? max_of(code, 0) : service_end(group, turn_off(&offsite, yes, &error), &error);
+        return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), turn_off(&offsite, yes, &error), &error);
 }

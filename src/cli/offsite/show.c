@@ -7,8 +7,8 @@
 #include "cli/confirm.h"
 #include "cli/files/files.h"
 #include "cli/group.h"
-#include "cli/offsite/offsite.h"
 #include "cli/offsite/settings.h"
+#include "cli/offsite/verbs.h"
 #include "fleetclient/copies.h"
 
 enum { SILENCE_SEC = 90, LOOK_MSEC = 250 };
@@ -124,11 +124,11 @@ int offsite_verb_show(void *group, int argc, char **argv) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_offsite_ Offsite offsite = {.group = group};
+        _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
         const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
 
-        return code != 0 ? max_of(code, 0) : service_end(group, show(&offsite, as_json, &error), &error);
+        return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), show(&offsite, as_json, &error), &error);
 }
 
 /* ---- run ---- */
@@ -208,13 +208,14 @@ int offsite_verb_run(void *group, int argc, char **argv) {
                 {0},
         };
         _cleanup_string_list_ StringList arguments = {0};
-        _cleanup_offsite_ Offsite offsite = {.group = group};
+        _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
         const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);
-        return service_end(group,
-                           directory ? offsite_serve(group, directory, &error) : run(&offsite, yes, no_block, &error),
-                           &error);
+        return ui_check(fleet_ui(group),
+                        directory ? offsite_serve(offsite.fleet, offsite.ui, directory, &error)
+                                  : run(&offsite, yes, no_block, &error),
+                        &error);
 }

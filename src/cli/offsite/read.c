@@ -1,0 +1,159 @@
+/* "faering offsite list", "fetch" and "restore": the verbs that read the repository. They take no lock in it. */
+#include <errno.h>
+
+#include "base/json.h"
+#include "base/moment.h"
+#include "base/text.h"
+#include "cli/backup/target.h"
+#include "cli/context/verbs.h"
+#include "cli/files/files.h"
+#include "cli/group.h"
+#include "cli/offsite/settings.h"
+#include "cli/offsite/snapshots.h"
+#include "cli/offsite/verbs.h"
+#include "fleetclient/copies.h"
+
+#define READING_OPTIONS(reading)                                                                                       \
+        {"env-file",                                                                                                   \
+         0,                                                                                                            \
+         OPTION_STRING,                                                                                                \
+         "FILE",                                                                                                       \
+         NULL,                                                                                                         \
+         "the repository's variables (default: those that the cluster has)",                                           \
+         &(reading).env_file,                                                                                          \
+         NULL},                                                                                                        \
+                {"cluster",                                                                                            \
+                 0,                                                                                                    \
+                 OPTION_STRING,                                                                                        \
+                 "NAME",                                                                                               \
+                 NULL,                                                                                                 \
+                 "whose snapshots, if several clusters share the repository",                                          \
+                 &(reading).cluster,                                                                                   \
+                 NULL},                                                                                                \
+                {"at",                                                                                                 \
+                 0,                                                                                                    \
+                 OPTION_STRING,                                                                                        \
+                 "TIME",                                                                                               \
+                 NULL,                                                                                                 \
+                 "take nothing later than this, such as \"yesterday 14:00\" or 3d",                                    \
+                 &(reading).when,                                                                                      \
+                 NULL},                                                                                                \
+                OFFSITE_IMAGE_OPTION((reading).image)
+
+/* 0, -1 after --help, or the exit code. */
+static int parse(FleetGroup *group, OffsiteReading *reading, const FilesUsage *usage, int argc, char **argv) {
+        const int code = files_parse(group, usage, argc, argv, &reading->arguments);
+        time_t at;
+
+        reading->at = INT64_MAX;
+        if (code != 0 || !reading->when)
+                return code;
+        if (moment_parse(reading->when, (time_t)offsite_now(), &at, NULL) < 0) {
+                fleet_complain(group, "--at \"%s\": expected a time in the past, such as \"yesterday 14:00\" or 3d",
+                               reading->when);
+                return CLI_USAGE;
+        }
+        reading->at = at;
+        return 0;
+}
+
+/* ---- list ---- */
+
+static int print_list(const json_t *snapshots, bool legend) {
+        static const char *const header[] = {"SNAPSHOT", "TIME", "AGE", "CLUSTER", "KIND", "VOLUMES"};
+        _cleanup_table_ Table table = {0};
+
+        table_init(&table, ARRAY_SIZE(header));
+        for (size_t i = 0; i < ARRAY_SIZE(header); i++)
+                if (table_add(&table, header[i]) < 0)
+                        return -ENOMEM;
+        for (size_t i = 0; i < json_array_size(snapshots); i++) {
+                const json_t *snapshot = json_array_get(snapshots, i);
+                _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
+                char id[sizeof("01234567")];
+
+                TEXT_COPY(id, json_text(snapshot, "id"));
+                copies_join(json_object_get(snapshot, "volumes"), &volumes);
+                if (table_add(&table, id) < 0 || table_add(&table, offsite_snapshot_time(snapshot).text) < 0 ||
+                    table_add(&table, offsite_snapshot_age(snapshot).text) < 0 ||
+                    table_add(&table, json_text(snapshot, "cluster")) < 0 ||
+                    table_add(&table, json_text(snapshot, "kind")) < 0 ||
+                    table_add(&table, buffer_length(&volumes) > 0 ? text_of(&volumes) : "-") < 0)
+                        return -ENOMEM;
+        }
+        table_print(&table, TABLE_SPACES, legend);
+        return 0;
+}
+
+int offsite_verb_list(void *group, int argc, char **argv) {
+        _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
+        bool as_json = false, no_legend = false;
+        const Option options[] = {READING_OPTIONS(reading),
+                                  {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
+                                  VERB_FORM_OPTION(as_json),
+                                  {0}};
+        Error error = ERROR_NONE;
+        const int code = parse(group, &reading, &(FilesUsage){.options = options}, argc, argv);
+        int r;
+
+        if (code != 0)
+                return max_of(code, 0);
+        r = offsite_read_snapshots(&reading, &error);
+        if (r < 0)
+                return ui_check(fleet_ui(group), r, &error);
+        while (json_array_size(reading.snapshots) > 0 &&
+               json_int(json_array_get(reading.snapshots, 0), "at") > reading.at)
+                (void)json_array_remove(reading.snapshots, 0);
+        return as_json ? cli_print_json(json_incref(reading.snapshots))
+                       : ui_check(fleet_ui(group), print_list(reading.snapshots, !no_legend), &error);
+}
+
+/* ---- fetch ---- */
+
+static int fetch(OffsiteReading *reading, const char *path, Error *error) {
+        _cleanup_backup_target_ BackupTarget target = BACKUP_TARGET_INIT;
+        const json_t *snapshot;
+        int r = offsite_read_one_cluster(reading, error);
+
+        if (r < 0)
+                return r;
+        snapshot = snapshots_find(reading->snapshots, "backup", NULL, reading->at);
+        if (!snapshot)
+                return error_set(error, -ENOENT,
+                                 "the repository has no %sbackup; \"faering offsite list\" shows what it has",
+                                 reading->when || reading->cluster ? "such " : "");
+        r = backup_target_open(&target, path, error);
+        if (r < 0)
+                return r;
+        r = restic_run(&reading->offsite.restic,
+                       (const char *const[]){"dump", "--no-lock", "--quiet", json_text(snapshot, "id"),
+                                             OFFSITE_BACKUP_FILE, NULL},
+                       NULL, (ResticOutput){.fd = &target.fd}, error)
+                    ?: backup_target_finish(&target, error);
+        if (r == 0)
+                (void)fprintf(target.path ? stdout : stderr, "Fetched the backup of %s, which is %s old.\n",
+                              offsite_snapshot_time(snapshot).text, offsite_snapshot_age(snapshot).text);
+        return r;
+}
+
+int offsite_verb_fetch(void *group, int argc, char **argv) {
+        _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
+        const Option options[] = {READING_OPTIONS(reading), {0}};
+        Error error = ERROR_NONE;
+        const int code = parse(group, &reading, &(FilesUsage){options, 1, 1}, argc, argv);
+
+        return code != 0 ? max_of(code, 0)
+                         : ui_check(fleet_ui(group), fetch(&reading, reading.arguments.items[0], &error), &error);
+}
+
+/* ---- restore ---- */
+
+int offsite_verb_restore(void *group, int argc, char **argv) {
+        _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
+        const Option options[] = {READING_OPTIONS(reading), {0}};
+        Error error = ERROR_NONE;
+        const int code = context_refuse("faering offsite restore", argc, argv)
+                                 ?: parse(group, &reading, &(FilesUsage){options, 0, SIZE_MAX}, argc, argv);
+
+        return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), offsite_restore(&reading, &error), &error);
+}
