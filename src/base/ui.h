@@ -6,8 +6,11 @@
  */
 #include "base/error.h"
 
-/* The result of a function that has failed, and has told its Ui why. It is also the exit code of such a command. */
-enum { UI_FAILED = 1 };
+/* Results of a function that has failed, and has told its Ui why. They are also the exit codes of such a command. */
+enum {
+        UI_FAILED = 1,
+        UI_BAD_USAGE = 2, /* the user's own words were wrong */
+};
 
 typedef enum UiKind {
         UI_RESULT,  /* progress or a result; the text has its own line ends */

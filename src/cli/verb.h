@@ -12,7 +12,7 @@
 enum {
         CLI_OK = 0,
         CLI_FAILED = UI_FAILED,
-        CLI_USAGE = 2,
+        CLI_USAGE = UI_BAD_USAGE,
 };
 
 typedef struct Verb {

@@ -1,22 +1,24 @@
 #pragma once
 /*
  * An application as the cluster has it: its records, its lock and its units. docs/formats/applications.md describes the
- * records. Unless a comment says otherwise, functions return 0, or the exit code after they have said why.
+ * records. Unless a comment says otherwise, functions return 0, or UI_FAILED after they have told the Ui why.
  */
 #include "app/draft.h"
 #include "app/instance.h"
-#include "cli/fleet/fleet.h"
+#include "dockerclient/client.h"
+#include "fleetclient/units.h"
 
 typedef struct AppLock {
-        char *holder; /* the lock's value; NULL: it is not held */
-        pid_t keeper; /* the process that renews it */
-        int pipe;     /* the keeper releases the lock when this is closed */
+        char *holder;  /* the lock's value; NULL: it is not held */
+        pid_t renewer; /* the child process that renews it */
+        int pipe;      /* the renewer releases the lock when this is closed */
         Usec checked;
 } AppLock;
 
-/* Zeroed but for `group` and `name`, it is ready. Owns its JSON. */
+/* Zeroed but for the first three, it is ready. Owns its JSON. */
 typedef struct App {
-        FleetGroup *group;
+        FleetClient *fleet;
+        const Ui *ui;
         const char *name;
         json_t *head;
         json_int_t index;       /* of the head in the store; 0: there is none yet */
@@ -27,7 +29,7 @@ typedef struct App {
         json_t *pending;        /* the version of a deploy that has not ended well, or NULL */
         json_t *units;          /* name → entry of /faering/v1/instances, for the application's own units */
         json_t *foreign;        /* name → true, for other units whose names begin alike */
-        json_int_t changes;
+        uint64_t changes;
         json_t *homes;   /* for the plan: new volume → the ID of the machine that has its data; may be NULL */
         json_t *planned; /* unit → the ID of the machine that the plan has named; NULL before the plan */
         json_t *routes;  /* all that the cluster publishes; NULL before the plan */
@@ -39,12 +41,16 @@ typedef struct App {
 void app_deinit(App *app);
 #define _cleanup_app_ _cleanup_(app_deinit)
 
-/* Says that, and returns the exit code. */
+/* Says that, and returns UI_FAILED. */
 int app_out_of_memory(const App *app);
 
-/* fleet_request() with a body of JSON, which may be NULL, and a formatted target. The answer replaces the one in `ret`. */
-int app_request(FleetGroup *group, const char *method, const json_t *body, JsonAnswer *ret, const char *format, ...)
+/* fleet_client_call() and fleet_client_send(), which here tell the Ui of a failure. */
+int app_request(const App *app, const char *method, const json_t *body, JsonAnswer *ret, const char *format, ...)
         _printf_(5, 6);
+int app_send(const App *app, const FleetRequest *request, JsonAnswer *ret);
+
+/* Tells the Ui that this answer is a refusal, and returns UI_FAILED. */
+int app_fail_refused(const App *app, const JsonAnswer *answer);
 
 /* ---- records.c ---- */
 
@@ -54,14 +60,13 @@ int app_load_heads(FleetClient *fleet, json_t **ret, Error *error);
 /* A version of the application `name`, likewise. -ENOENT: the store lacks it. */
 int app_load_version(FleetClient *fleet, const char *name, json_int_t number, json_t **ret, Error *error);
 
-/* All heads, also those of removed applications, by name. The caller releases them. */
-int app_read_heads(FleetGroup *group, json_t **ret);
+int app_read_heads(const App *app, json_t **ret);
 
 /* Reads the head, its two versions and the units. With `must_exist`, an unknown application is an error. */
 int app_read(App *app, bool must_exist);
 
 /* Takes the lock if `changes`, and reads an application that must exist. */
-int app_open(App *app, FleetGroup *group, const char *name, bool changes);
+int app_open(App *app, bool changes);
 
 /* The caller releases the version. If the store lacks it, the first sets NULL, and the second fails. */
 int app_find_version(App *app, json_int_t number, json_t **ret);
@@ -139,6 +144,9 @@ int app_machines(const App *app, json_t *ids);
 /* Appends the names of those machines, sorted and with commas; if there are many, their number. */
 void app_name_machines(const json_t *ids, Buffer *to);
 
+/* Whether the service's units must go before those of the version come, so that it is not replaced one by one. */
+bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service);
+
 /* The text of a service's unit or timer, with the settings for copies. The caller frees it. */
 int app_text_of(const App *app, const json_t *version, const char *service, bool is_timer, char **ret);
 
@@ -151,41 +159,6 @@ int app_put_unit(App *app, const char *unit, const char *text, const char *desir
 /* Stops the units, each before those that it depends on, and waits for that. With `destroy` they are removed, too. */
 int app_stop_units(App *app, const StringList *units, bool destroy);
 
-/* ---- apply.c ---- */
-
-typedef struct AppChange {
-        const json_t *version;
-        const json_t *earlier; /* the version that the units have; may be NULL */
-        const StringList
-                *only;      /* the services to look at; NULL: all, and the units that the version lacks are removed */
-        const json_t *work; /* AppDraft.work, for its uploads; may be NULL */
-        const StringList *restarts; /* the services whose instances are restarted; may be NULL */
-        bool is_undo;               /* fleet is not asked to undo a replacement that fails */
-        bool yes;                   /* to questions about volumes */
-
-        /* What came of it. */
-        size_t touched; /* units */
-        bool has_failed; /* something that was changed does not work. Neither flag is set if the cluster stopped answering */
-        bool is_applied; /* all that was changed works, even if the exit code reports a service that was broken before */
-} AppChange;
-
-/* Brings the units in line with the version, in the order of their dependencies, and waits until they work. */
-int app_apply(App *app, AppChange *change);
-
-/* Only says what app_apply() would do. */
-int app_preview(App *app, AppChange *change);
-
-/* Whether the service's units must go before those of the version come, so that it is not replaced one by one. */
-bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service);
-
-/* ---- switch.c ---- */
-
-/* Makes the version the current one, or goes back to that if it fails. The caller may set `only`, `work` and `yes` of `change`. */
-int app_switch(App *app, json_t *version, AppChange *change);
-
-/* Whether the version was current once, and is still kept. */
-bool app_keeps_version(const App *app, json_int_t number);
-
 /* ---- forecast.c ---- */
 
 /* Sets `planned`, and fails if a unit of the version could run nowhere. *ret_differs: any unit would change. */
@@ -197,63 +170,13 @@ int app_forecast_rows(App *app, const json_t *version, const StringList *only, j
 /* The ID of the machine that is planned for the volume's users, or else for any unit. NULL: none would run. Borrowed. */
 const char *app_planned_home(const App *app, const json_t *version, const char *volume);
 
-/* ---- published.c ---- */
-
-/* Sets `routes`, and fails if another owner has one of the version's names. */
-int app_check_published(App *app, const json_t *version);
-
-/* Print the plan's lines about the version's names, and the options that would replace labels for Traefik. */
-void app_describe_published(const App *app, const json_t *version);
-void app_suggest_published(const AppDraft *draft);
-
-/* Lets the entrance ask about its CA, if the version has a new name. */
-int app_ask_terms(App *app, const json_t *version, bool yes);
-
-/* A row for each name, with "url", "service", "port", "certificate" and "problem". The caller releases them. */
-json_t *app_list_published(const App *app, const json_t *version);
-
-/* ---- plan.c ---- */
-
-/* Fails if the cluster cannot run the version. *ret_differs: any unit would change. */
-int app_check_plan(App *app, const json_t *version, bool *ret_differs);
-
-/*
- * Prints what a switch to the version would do, and fails if the cluster cannot run it. `bundles` has the entries of the
- * bundles that are not stored yet, by service; it may be NULL. *ret_changes: there is anything to confirm.
- */
-int app_show_plan(App *app, const json_t *version, const json_t *bundles, bool *ret_changes);
-
-/* Appends the phrases of app_diff() for one service. `files` are the entries of the second bundle; NULL: it is stored. */
-int app_compare(App *app, const json_t *from, const json_t *to, const json_t *files, json_t *phrases);
-
-/* ---- copies.c ---- */
-
-/* Whether the switch to the version changes the service's settings for copies; whether it is the first to ask for copies. */
-bool app_copies_change(const App *app, const json_t *version, const char *service);
-bool app_copies_begin(const App *app, const json_t *version);
-
-/* Prints the plan's line about the copies of the version's data, if it has data. */
-void app_describe_copies(const App *app, const json_t *version);
-
-/* Copies the data of the services that the switch to the version replaces or removes; all data if it runs a job. */
-int app_copy_before(App *app, const json_t *version);
-/* Only says whose data that would copy. */
-int app_preview_copy(App *app, const json_t *version);
-#define APP_NO_COPY_OPTION(no_copy)                                                                                    \
-        {"no-copy", 0, OPTION_SWITCH, NULL, NULL, "do not copy the data before services are replaced", &(no_copy), NULL}
-
-/* Waits some seconds for the first copy of each group, and says where it is or why there is none. */
-void app_report_first_copy(App *app);
-
-/* ---- control.c and run.c ---- */
-
-/* Adds the services that those in the list depend on, directly or not. */
-int app_add_dependencies(const App *app, const json_t *version, StringList *services);
-
-/* Removes the units that a command "app run" has left behind because it was killed, once their containers have ended. */
-int app_sweep_one_offs(App *app);
-
 /* ---- collect.c ---- */
 
 /* Forgets the versions beyond the last ten, and removes what only those needed from the store and from all machines. */
 int app_collect(App *app);
+
+/* Removes the units that a command "app run" has left behind because it was killed, once their containers have ended. */
+int app_sweep_one_offs(App *app);
+
+/* Removes one such unit with its container and its unnamed volumes. `engine` is that of its machine, or NULL. */
+int app_remove_one_off(App *app, DockerClient *engine, const char *unit);

@@ -9,7 +9,7 @@
 #include "app/placement.h"
 #include "base/array.h"
 #include "base/json.h"
-#include "cli/app/app.h"
+#include "cli/app/rollout.h"
 #include "cli/app/upload.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/log-tail.h"
@@ -131,45 +131,6 @@ static int list_steps(Applying *run) {
 
 /* ---- what must go first ---- */
 
-static bool wants_port(const App *app, const json_t *version, const char *but, const char *port) {
-        const json_t *record;
-        const char *service;
-
-        json_object_foreach (json_object_get(version, "services"), service, record)
-                if (!str_equals(service, but) && json_has_text(json_object_get(record, "ports"), port) &&
-                    app_replicas(app, version, service) > 0)
-                        return true;
-        return false;
-}
-
-/*
- * As it was, the service may hold a port that another one wants, or be in a bridge whose settings change. It may change
- * between bridges and the cluster network, where it would not reach the others. Or it gets its first upload, which must go
- * to a machine that only the new unit can choose.
- */
-static bool blocks(const App *app, const json_t *version, const json_t *earlier, const char *service) {
-        const json_t *old = app_service(earlier, service), *new = app_service(version, service);
-        const json_t *ports = json_object_get(old, "ports"), *networks = json_object_get(old, "networks");
-        const AppName folder = app_folder_volume(app->name);
-
-        for (size_t i = 0; i < json_array_size(ports); i++)
-                if (wants_port(app, version, service, json_item(ports, i)))
-                        return true;
-        for (size_t i = 0; i < json_array_size(networks); i++)
-                if (app_network_changes(earlier, version, json_item(networks, i)))
-                        return true;
-        if (!old || !new)
-                return false;
-        return app_is_spread(old) != app_is_spread(new) ||
-               (app_is_spread(new) && json_array_size(json_object_get(version, "uploads")) > 0 &&
-                json_has_text(json_object_get(new, "volumes"), folder.text) &&
-                !json_has_text(json_object_get(old, "volumes"), folder.text));
-}
-
-bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service) {
-        return blocks(app, version, earlier, service) || blocks(app, version, app->current, service);
-}
-
 /* A finished job that the version lacks stays until the end, so that going back does not run it again. */
 static int remove_units(Applying *run, bool is_end) {
         App *app = run->app;
@@ -248,7 +209,7 @@ static int settle_volumes(Applying *run, const Step *step) {
         if (!json_flag(entry_of(run, step), "needsDecision"))
                 return 0;
         run->has_acted = true;
-        return fleet_wait_volumes(run->app->group, step->unit.text, &(FleetWaiting){.yes = run->change->yes});
+        return fleet_wait_volumes(app_group(run->app), step->unit.text, &(FleetWaiting){.yes = run->change->yes});
 }
 
 /* Large folders go to their machine before their service starts, so that machine must be chosen first. */
@@ -299,7 +260,7 @@ static int begin_trial(Applying *run, Step *step) {
         step->was_running = instance_judge(entry_of(run, step), step->kind).state == INSTANCE_RUNNING;
         body = json_pack("{s:O, s:i, s:I}", "options", options, "steadyMsec", TRIAL_STEADY_MSEC, "timeoutMsec",
                          timeout);
-        return body ? app_request(run->app->group, "PUT", body, &answer, "/faering/v1/trials/%s", step->unit.text)
+        return body ? app_request(run->app, "PUT", body, &answer, "/faering/v1/trials/%s", step->unit.text)
                     : app_out_of_memory(run->app);
 }
 
@@ -312,7 +273,7 @@ static int begin_restart(Applying *run, Step *step) {
         if (code != 0)
                 return code;
         return str_equals(step->kind, "job")
-                       ? app_request(run->app->group, "DELETE", NULL, &answer, "/faering/v1/done/%s", step->unit.text)
+                       ? app_request(run->app, "DELETE", NULL, &answer, "/faering/v1/done/%s", step->unit.text)
                        : 0;
 }
 
@@ -372,11 +333,12 @@ static void fail(Applying *run, Step *step, const char *why, const char *machine
         why += str_starts_with(why, "it failed: ") ? strlen("it failed: ") : 0;
         step->phase = PHASE_BAD;
         run->has_failed |= step->is_touched;
-        fleet_complain(run->app->group, "%s of %s %s: %s", label_of(run, step).text, run->app->name,
-                       step->is_touched ? "has failed" : "has not changed, and does not work",
-                       *why ? why : "it does not run");
+        ui_complain(run->app->ui, "%s of %s %s: %s", label_of(run, step).text, run->app->name,
+                    step->is_touched ? "has failed" : "has not changed, and does not work",
+                    *why ? why : "it does not run");
         if (*machine)
-                fleet_print_log_tail(run->app->group, step->unit.text, machine, 2 * FLEET_TAIL_LINES, "    ", stderr);
+                fleet_print_log_tail(app_group(run->app), step->unit.text, machine, 2 * FLEET_TAIL_LINES, "    ",
+                                     stderr);
 }
 
 static void succeed(Applying *run, Step *step) {
@@ -634,7 +596,7 @@ static void preview_step(const Applying *run, const Step *step, const json_t *ro
 int app_preview(App *app, AppChange *change) {
         _cleanup_(applying_deinit) Applying run = {.app = app, .change = change};
         json_auto_t *rows = NULL, *told = json_object();
-        DryRun dry = {.group = app->group};
+        DryRun dry = {.group = app_group(app)};
         const json_t *entry;
         const char *unit;
         int code = list_steps(&run) ?: app_forecast_rows(app, change->version, change->only, &rows);

@@ -69,16 +69,16 @@ static int gather(FilesGathered *gathered, json_t *work, Error *error) {
         return text ? files_gather_text(gathered, slice_from(text), "container.json", 0600, 0, 0, error) : -ENOMEM;
 }
 
-int project_gather(FleetGroup *group, Project *project, const char *service, json_t **ret_files) {
+int project_gather(const Ui *ui, Project *project, const char *service, json_t **ret_files) {
         FilesGathered gathered = {0};
         Error error = {.text = "out of memory"};
         const int r = gather(&gathered, json_object_get(project->draft.work, service), &error);
 
         if (r < 0) {
-                cli_complain(group->program, "the files of %s: %s%s", service, error.text,
-                             r == -EACCES ? ". Change its modes, or deploy with \"sudo -E\"" : "");
+                ui_complain(ui, "the files of %s: %s%s", service, error.text,
+                            r == -EACCES ? ". Change its modes, or deploy with \"sudo -E\"" : "");
                 json_decref(gathered.files);
-                return CLI_FAILED;
+                return UI_FAILED;
         }
         *ret_files = gathered.files;
         return 0;

@@ -8,7 +8,6 @@
 #include "base/json.h"
 #include "cli/app/engine.h"
 #include "cli/app/neighbours.h"
-#include "cli/fleet/volumes.h"
 
 static bool is_named_after(const char *name, const char *app) {
         return str_starts_with(name, app) && name[strlen(app)] == '_';
@@ -47,12 +46,11 @@ static int check_networks(App *app, const json_t *version, const char *other_nam
                 if (!json_object_get(json_object_get(other, "networks"), name) ||
                     (!is_accident && !app_network_changes(version, other, name)))
                         continue;
-                fleet_complain(
-                        app->group,
+                return ui_fail(
+                        app->ui,
                         "the application %s has a network %s, too%s. Give yours another name, or join that one with "
                         "\"external: true\"",
                         other_name, name, is_accident ? "" : ", with other settings");
-                return CLI_FAILED;
         }
         return 0;
 }
@@ -91,7 +89,7 @@ static int number_networks(App *app, const json_t *version, const json_t *others
 static int check_external(App *app, const char *name) {
         _cleanup_string_list_ StringList machines = {0};
         json_auto_t *all = NULL;
-        int code = fleet_get_volumes(app->group, &all);
+        int code = app_get_volumes(app, &all);
 
         if (code != 0 || fleet_find_volume(all, name))
                 return code;
@@ -105,19 +103,19 @@ static int check_external(App *app, const char *name) {
                         return 0;
         }
         if (code == 0)
-                fleet_complain(
-                        app->group,
+                ui_complain(
+                        app->ui,
                         "no machine that is on has the external volume %s. Run \"docker volume create %s\" on the one "
                         "that is to hold it",
                         name, name);
-        return CLI_FAILED;
+        return UI_FAILED;
 }
 
 int app_settle_claims(App *app, Project *project) {
         json_auto_t *heads = NULL, *shared = json_object();
         const char *name;
         json_t *value;
-        int code = app_read_heads(app->group, &heads);
+        int code = app_read_heads(app, &heads);
 
         (void)json_object_del(heads, app->name);
         json_object_foreach (heads, name, value) {
@@ -129,7 +127,7 @@ int app_settle_claims(App *app, Project *project) {
         code = neighbours_read(app, heads) ?: neighbours_add_project(app, &project->compose);
         if (code != 0)
                 return code;
-        code = project_redraft(app->group, project,
+        code = project_redraft(app->ui, project,
                                &(AppKnown){.renamed = json_object_get(app->head, "renamed"),
                                            .shared = shared,
                                            .on_bridge = app->on_bridge,

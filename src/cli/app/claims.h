@@ -5,7 +5,7 @@
 
 /*
  * A volume whose name another application has gets another one. An external network takes the settings of the application
- * that defines it, and an external volume must exist. The project is drafted again if any of this changes it. 0 or the exit code.
+ * that defines it, and an external volume must exist. The project is drafted again if any of this changes it. 0 or UI_FAILED.
  */
 int app_settle_claims(App *app, Project *project);
 

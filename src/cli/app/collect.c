@@ -3,7 +3,10 @@
 #include "cli/app/engine.h"
 #include "cli/app/images.h"
 
-enum { VERSIONS_KEPT = 10 };
+enum {
+        VERSIONS_KEPT = 10,
+        LEFT_SEC = 120, /* a one-off unit that is younger may belong to a command that has just begun */
+};
 
 /* Sets the tags of the version's images and the names of its bundles and uploads as keys of `needed`. */
 static int note_needs(App *app, const json_t *version, json_t *needed) {
@@ -42,7 +45,7 @@ static int remove_version(App *app, long long number, const json_t *needed) {
         const json_t *record;
         const char *name;
         int code = app_check_lock(app)
-                           ?: app_request(app->group, "GET", NULL, &found, "/faering/v1/application-versions/%s@%lld",
+                           ?: app_request(app, "GET", NULL, &found, "/faering/v1/application-versions/%s@%lld",
                                           app->name, number);
 
         version = json_loads(json_text(json_array_get(json_object_get(found.json, "records"), 0), "value"), 0, NULL);
@@ -52,14 +55,13 @@ static int remove_version(App *app, long long number, const json_t *needed) {
                 json_answer_deinit(&answer);
                 if (code == 0 && target &&
                     !json_object_get(needed, json_text(record, "bundle"))) /* 409: some unit still has it */
-                        code = fleet_send(app->group,
-                                          &(FleetRequest){.method = "DELETE", .target = target, .takes_refusals = true},
-                                          &answer);
+                        code = app_send(app,
+                                        &(FleetRequest){.method = "DELETE", .target = target, .takes_refusals = true},
+                                        &answer);
         }
         if (code != 0)
                 return code;
-        return app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%lld", app->name,
-                           number);
+        return app_request(app, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%lld", app->name, number);
 }
 
 /* The head gives a version up before its parts go, and forgets it only afterwards. */
@@ -172,6 +174,58 @@ static void collect_images(const App *app, DockerClient *engine, const json_t *n
                 if (removed > 0 && removed == json_array_size(tags)) /* its digest may still hold it */
                         remove_quietly(engine, "images", json_text(image, "Id"), "");
         }
+}
+
+/* ---- the units of "app run" ---- */
+
+/* The container goes with the unit. Its unnamed volumes go, too, as they do with "docker compose run --rm". */
+int app_remove_one_off(App *app, DockerClient *engine, const char *unit) {
+        unsigned number;
+        const AppName service = app_service_of(app, unit, &number);
+        const json_t *volumes = json_object_get(
+                app_service(app->current, service.text) ?: app_service(app->pending, service.text), "volumes");
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        if (engine)
+                (void)docker_ask_about(engine, "DELETE", "containers",
+                                       app_container_name(app->name, service.text, number).text, "?force=1", NULL,
+                                       &answer);
+        for (size_t i = 0; engine && i < json_array_size(volumes); i++) {
+                _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+                app_put_instance(json_item(volumes, i), number, &name);
+                if (strstr(json_item(volumes, i), APP_INSTANCE) && buffer_string(&name))
+                        (void)docker_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL, &answer);
+        }
+        return app_request(app, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
+}
+
+int app_sweep_one_offs(App *app) {
+        const json_t *entry;
+        const char *unit;
+
+        json_object_foreach (app->units, unit, entry) {
+                _cleanup_docker_ DockerClient *engine = NULL;
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                unsigned number;
+                const AppName service = app_service_of(app, unit, &number);
+                int code;
+
+                if (app_is_instance(app, unit) ||
+                    (json_int_t)(clock_wall() / USEC_PER_SEC) - json_int(entry, "since") < LEFT_SEC)
+                        continue;
+                engine = app_engine_try(app, *json_text(entry, "machine") ? json_text(entry, "machine") : NULL);
+                if (!engine ||
+                    docker_ask_about(engine, "GET", "containers",
+                                     app_container_name(app->name, service.text, number).text, "/json", NULL,
+                                     &answer) != 0 ||
+                    json_flag(json_object_get(answer.json, "State"), "Running"))
+                        continue;
+                code = app_remove_one_off(app, engine, unit);
+                if (code != 0)
+                        return code;
+        }
+        return 0;
 }
 
 int app_collect(App *app) {

@@ -1,6 +1,6 @@
 #pragma once
 /* The command line that "app exec" and "app run" share: APP SERVICE, options, and a command for the container. */
-#include "cli/app/app.h"
+#include "cli/app/rollout.h"
 
 typedef struct AppCommand {
         StringList arguments; /* the application, the service, and then the command */

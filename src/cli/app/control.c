@@ -1,7 +1,7 @@
 /* "faering app stop", "start", "restart" and "scale". They work on the version that runs, and need no Compose file. */
 #include "base/json.h"
-#include "cli/app/app.h"
 #include "cli/app/event.h"
+#include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/fleet/dry-run.h"
 
@@ -25,7 +25,7 @@ static int control_open(Control *control, FleetGroup *group, const char *verb, i
         const json_t *order;
         const Option options[] = {DRY_RUN_OPTION(true, control->dry), {0}};
         int code = app_parse(group, verb, options, argc, argv, scales ? 2 : 1, SIZE_MAX, &control->arguments)
-                           ?: app_open(app, group, arguments->items[0], !control->dry);
+                           ?: app_open_in(app, group, arguments->items[0], !control->dry);
 
         if (code != 0)
                 return code;
@@ -151,7 +151,7 @@ int app_verb_scale(void *group, int argc, char **argv) {
 }
 
 static int preview_stop(const App *app, const StringList *units) {
-        DryRun dry = {.group = app->group};
+        DryRun dry = {.group = app_group(app)};
 
         for (size_t i = 0; i < units->length; i++) {
                 const json_t *entry = json_object_get(app->units, units->items[i]);

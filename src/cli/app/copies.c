@@ -3,7 +3,7 @@
 #include "app/placement.h"
 #include "base/encode.h"
 #include "base/json.h"
-#include "cli/app/app.h"
+#include "cli/app/rollout.h"
 #include "cli/fleet/transfers.h"
 #include "cli/fleet/volumes.h"
 #include "fleet/unit/application-keys.h"
@@ -52,8 +52,8 @@ static void warn_of_unknown_holders(const App *app, const char *to) {
                 for (size_t i = 0; i < known->length && !exists; i++)
                         exists = machine_names_admit(&name, known->items[i]);
                 if (!exists)
-                        fleet_complain(app->group, "warning: the copies are to go to %s, but no machine has that name",
-                                       name.items[0]);
+                        ui_complain(app->ui, "warning: the copies are to go to %s, but no machine has that name",
+                                    name.items[0]);
         }
 }
 
@@ -148,11 +148,11 @@ static int copy_group(App *app, const char *name) {
         if (!order || shell_quote_if_needed(name, &word) < 0 || !buffer_string(&word))
                 return app_out_of_memory(app);
         cli_flush();
-        if (fleet_transfer_run(app->group, order, &transfer) != 0) {
-                fleet_complain(app->group,
-                               "the data of %s could not be copied, so nothing was changed. --no-copy goes on without "
-                               "a copy",
-                               app->name);
+        if (fleet_transfer_run(app_group(app), order, &transfer) != 0) {
+                ui_complain(app->ui,
+                            "the data of %s could not be copied, so nothing was changed. --no-copy goes on without "
+                            "a copy",
+                            app->name);
                 return CLI_FAILED;
         }
         copies_join(json_object_get(transfer, "volumes"), &volumes);
@@ -160,7 +160,7 @@ static int copy_group(App *app, const char *name) {
                buffer_string(&volumes) ?: name, fleet_machine_label(json_text(transfer, "to")).text,
                buffer_string(&word), json_text(transfer, "copy"));
         if (*json_text(transfer, "problem"))
-                fleet_complain(app->group, "warning: %s", json_text(transfer, "problem"));
+                ui_complain(app->ui, "warning: %s", json_text(transfer, "problem"));
         return 0;
 }
 
@@ -180,7 +180,8 @@ static int list_endangered(App *app, const json_t *from, const json_t *to, json_
 
                 if (!is_endangered(from, to, service))
                         continue;
-                code = (*all ? 0 : fleet_get_volumes(app->group, all)) ?: add_volumes(app, from, service, *all, own);
+                code = (*all ? 0 : fleet_get_volumes(app_group(app), all))
+                               ?: add_volumes(app, from, service, *all, own);
                 if (code != 0)
                         return code;
                 json_array_foreach (own, i, volume)
@@ -239,8 +240,8 @@ static bool tell_first_copy(const App *app, const json_t *volume, Usec began) {
         if (!json_is_object(copy) ||
             (!str_equals(state, "fresh") && !str_equals(state, "local") && age > clock_monotonic() - began)) {
                 if (*problem)
-                        fleet_complain(app->group, "warning: there is no copy of %s yet: %s",
-                                       buffer_string(&names) ?: "", problem);
+                        ui_complain(app->ui, "warning: there is no copy of %s yet: %s", buffer_string(&names) ?: "",
+                                    problem);
                 return *problem;
         }
         printf("The first copy of %s is on %s%s.\n", buffer_string(&names) ?: "", holder.text,
@@ -248,7 +249,7 @@ static bool tell_first_copy(const App *app, const json_t *volume, Usec began) {
                        ? ", beside the data. It undoes mistakes, but is lost with that machine"
                        : "");
         if (*problem)
-                fleet_complain(app->group, "warning: %s", problem);
+                ui_complain(app->ui, "warning: %s", problem);
         return true;
 }
 
@@ -260,7 +261,7 @@ static bool tell_first_copies(const App *app, Usec began, json_t *told) {
         bool is_left = false;
         size_t i;
 
-        if (fleet_get_volumes(app->group, &all) != 0)
+        if (fleet_get_volumes(app_group(app), &all) != 0)
                 return false;
         json_object_foreach (json_object_get(app->current, "services"), service, value)
                 if (group_has(app, app->current, service, APP_COPY_EVERY) &&

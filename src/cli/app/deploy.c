@@ -9,9 +9,11 @@
 #include "cli/app/fitness.h"
 #include "cli/app/images.h"
 #include "cli/app/project.h"
+#include "cli/app/rollout.h"
 #include "cli/app/takeover.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
+#include "cli/containers/containers.h"
 
 enum { VOTERS_SEC = 5 }; /* for them to learn of a new key */
 
@@ -67,7 +69,8 @@ static int count_trusted(App *app, const StringList *ids, size_t *ret) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const json_t *machine;
         size_t i;
-        const int code = fleet_request_own(app->group, "GET", "/faering/v1/machines", NULL, "machines", &answer);
+        const int code = app_send(
+                app, &(FleetRequest){.method = "GET", .target = "/faering/v1/machines", .key = "machines"}, &answer);
 
         *ret = 0;
         json_array_foreach (json_object_get(answer.json, "machines"), i, machine)
@@ -86,8 +89,8 @@ static int begin_sealing(App *app) {
 
         if (code != 0 || count > 0)
                 return code;
-        code = app_request(app->group, "POST", body, &made, "/faering/v1/files/%s.", app->name)
-                       ?: app_request(app->group, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name, json_text(made.json, "version"))
+        code = app_request(app, "POST", body, &made, "/faering/v1/files/%s.", app->name)
+                       ?: app_request(app, "DELETE", NULL, &answer, "/faering/v1/files/%s.@%s", app->name, json_text(made.json, "version"))
                        ?: app_list_image_servers(app, &voters);
         while (code == 0 && (code = app_look(app) ?: count_trusted(app, &voters, &count)) == 0 &&
                count < voters.length && clock_monotonic() < end)
@@ -100,7 +103,7 @@ static int seal(Deploy *deploy, const char *service, json_t *files, bool look) {
         App *app = &deploy->app;
         json_auto_t *body = json_pack("{s:i, s:O}", "format", 1, "files", files);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = body ? app_request(app->group, "POST", body, &answer, "/faering/v1/files/%s%s",
+        int code = body ? app_request(app, "POST", body, &answer, "/faering/v1/files/%s%s",
                                       app_container_name(app->name, service, 0).text, look ? "?look=true" : "")
                         : app_out_of_memory(app);
 
@@ -109,7 +112,7 @@ static int seal(Deploy *deploy, const char *service, json_t *files, bool look) {
         if (answer.status != 404)
                 return finish_service(deploy, service, json_text(answer.json, "version"));
         if (!look)
-                return fleet_complain_answer(app->group, &answer);
+                return app_fail_refused(app, &answer);
         return json_object_set(deploy->bundles, service, files) < 0 ? app_out_of_memory(app)
                                                                     : finish_service(deploy, service, "new");
 }
@@ -122,7 +125,7 @@ static int gather_all(Deploy *deploy) {
         for (size_t i = 0; i < json_array_size(order); i++) {
                 const json_t *own = json_object_get(json_object_get(draft->work, json_item(order, i)), "uploads");
                 json_auto_t *files = NULL;
-                int code = project_gather(deploy->app.group, &deploy->project, json_item(order, i), &files);
+                int code = project_gather(deploy->app.ui, &deploy->project, json_item(order, i), &files);
 
                 if (code != 0)
                         return code;
@@ -193,22 +196,27 @@ static json_t *choose_version(App *app, json_t *drafted) {
                        : drafted;
 }
 
+static int build(const Ui *ui, DockerClient *engine, const StringList *words) {
+        return containers_verb_build(&(ContainersGroup){.program = ui->program, .docker = engine}, (int)words->length,
+                                     words->items);
+}
+
 static int prepare(Deploy *deploy) {
         App *app = &deploy->app;
         int code = app_lock(app) ?: app_read(app, false) ?: begin_sealing(app);
 
-        code = code ?: project_remember_published(app->group, &deploy->project, deploy->names, app->head);
+        code = code ?: project_remember_published(app->ui, &deploy->project, deploy->names, app->head);
         code = code ?: takeover_rename(&deploy->takeover) ?: app_settle_claims(app, &deploy->project);
-        project_print_warnings(app->group, &deploy->project);
+        project_print_warnings(app->ui, &deploy->project);
         for (size_t i = 0; code == 0 && i < deploy->scale.length; i++)
                 code = app_set_scale(app, deploy->project.draft.version, deploy->scale.items[i]);
         if (code != 0)
                 return code;
         code = app_check_published(app, deploy->project.draft.version)
-                       ?: app_resolve_images(app, &deploy->project.draft, deploy->pull);
+                       ?: app_resolve_images(app, &deploy->project.draft, deploy->pull, build);
         if (code != 0)
                 return code;
-        code = project_settle_copies(app->group, &deploy->project, deploy->copies, app->head);
+        code = project_settle_copies(app->ui, &deploy->project, deploy->copies, app->head);
         if (code != 0)
                 return code;
         code = takeover_plan(&deploy->takeover);
@@ -326,14 +334,14 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
                        ?: read_names(group, &deploy.unpublish, true, deploy.names);
         if (code != 0)
                 return code;
-        code = read_copy_options(group, &deploy) ?: project_read(group, &deploy.request, &deploy.project);
+        code = read_copy_options(group, &deploy) ?: project_read(&group->ui, &deploy.request, &deploy.project);
         if (code != 0)
                 return code;
-        if (project_is_empty(group, &deploy.project) && !deploy.print)
+        if (project_is_empty(&group->ui, &deploy.project) && !deploy.print)
                 return CLI_FAILED;
         if (deploy.print)
-                return project_print(group, &deploy.project, &deploy.scale, deploy.copies, deploy.names);
-        deploy.app = (App){.group = group, .name = deploy.project.compose.name};
+                return project_print(&group->ui, &deploy.project, &deploy.scale, deploy.copies, deploy.names);
+        deploy.app = app_of_group(group, deploy.project.compose.name);
         deploy.takeover.app = &deploy.app;
         deploy.takeover.project = &deploy.project;
         return run(&deploy);

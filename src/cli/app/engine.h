@@ -2,6 +2,7 @@
 /* The container engines that a deploy works with. Functions return 0, or UI_FAILED after they have said why. */
 #include "cli/app/app.h"
 #include "dockerclient/tunnel.h"
+#include "fleetclient/volumes.h"
 
 /* `machine` is an ID; NULL means the machine of fleet's daemon. */
 int app_engine_open(const App *app, const char *machine, DockerClient **ret);
@@ -14,3 +15,6 @@ int app_list_machines(const App *app, StringList *ids);
 
 /* Appends the IDs of the machines that are on and serve images, which are the voters. The daemon's own is always first. */
 int app_list_image_servers(const App *app, StringList *ids);
+
+/* fleet_client_get_volumes(). */
+int app_get_volumes(const App *app, json_t **ret);

@@ -5,6 +5,7 @@
 #include "base/json.h"
 #include "cli/app/command.h"
 #include "cli/app/engine.h"
+#include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"
 
@@ -70,7 +71,7 @@ int app_command_read(AppCommand *command, FleetGroup *group, const char *verb, c
                                row->example);
                 return CLI_USAGE;
         }
-        code = code ?: app_open(&command->app, group, command->arguments.items[0], is_run);
+        code = code ?: app_open_in(&command->app, group, command->arguments.items[0], is_run);
         if (code != 0 || app_service(command->app.current, command->arguments.items[1]))
                 return code;
         return app_check_service(&command->app, app_latest(&command->app), command->arguments.items[1]);
@@ -107,12 +108,12 @@ static const json_t *find_instance(App *app, const char *service, uint64_t *numb
         if (entry)
                 return entry;
         if (!json_object_get(app->units, app_unit_name(app->name, service, first, "service").text))
-                fleet_complain(app->group, "%s has no instance %u; \"faering app ps %s\" lists all", service, first,
-                               app->name);
+                ui_complain(app->ui, "%s has no instance %u; \"faering app ps %s\" lists all", service, first,
+                            app->name);
         else
-                fleet_complain(app->group,
-                               "%s does not run: it is %s%s%s. \"faering app run\" starts a container for one command",
-                               service, instance_state_name(instance.state), *instance.why ? ", " : "", instance.why);
+                ui_complain(app->ui,
+                            "%s does not run: it is %s%s%s. \"faering app run\" starts a container for one command",
+                            service, instance_state_name(instance.state), *instance.why ? ", " : "", instance.why);
         return NULL;
 }
 
@@ -158,6 +159,6 @@ int app_verb_exec(void *group, int argc, char **argv) {
         code = app_engine_open(&command.app, json_text(entry, "machine"), &engine);
         if (code != 0)
                 return code;
-        return containers_verb_exec(&(ContainersGroup){.program = command.app.group->program, .docker = engine},
+        return containers_verb_exec(&(ContainersGroup){.program = command.app.ui->program, .docker = engine},
                                     (int)words.length, words.items);
 }

@@ -16,7 +16,7 @@ static json_t *ask_machines(App *app) {
         (void)app_list_machines(app, &ids); /* it has said why */
         for (size_t i = 0; i < ids.length; i++)
                 (void)json_array_append_new(machines, json_pack("{s:s, s:b}", "id", ids.items[i], "present", true));
-        return fleet_ask_machines(&app->group->client, "usage?units=false", machines);
+        return fleet_ask_machines(app->fleet, "usage?units=false", machines);
 }
 
 static bool is_planned_on(App *app, const char *service, const char *machine) {
@@ -44,9 +44,8 @@ static void check_memory(App *app, const char *service, json_t *machines) {
                 if (json_is_false(json_object_get(machine, "memoryLimits")) && is_planned_on(app, service, id))
                         add_name(&names, id);
         if (buffer_length(&names) > 0)
-                fleet_complain(app->group,
-                               "warning: the memory limit of %s is not enforced on %s: " MEMORY_LIMITS_REASON, service,
-                               buffer_string(&names) ?: "");
+                ui_complain(app->ui, "warning: the memory limit of %s is not enforced on %s: " MEMORY_LIMITS_REASON,
+                            service, buffer_string(&names) ?: "");
 }
 
 /* Only pairs that certainly do not fit. `machine` is as uname has it, and an earlier release leaves it empty. */
@@ -85,10 +84,10 @@ static void check_architecture(App *app, const char *service, const json_t *work
                     (is_free || is_planned_on(app, service, id)))
                         add_name(&names, id);
         if (buffer_length(&names) > 0)
-                fleet_complain(app->group,
-                               "warning: the image of %s is for %s, and cannot run on %s without an emulator. Name "
-                               "machines that fit under \"x-faering: machines:\"",
-                               service, architecture, buffer_string(&names) ?: "");
+                ui_complain(app->ui,
+                            "warning: the image of %s is for %s, and cannot run on %s without an emulator. Name "
+                            "machines that fit under \"x-faering: machines:\"",
+                            service, architecture, buffer_string(&names) ?: "");
 }
 
 void app_warn_of_unfit_machines(App *app, const AppDraft *draft) {

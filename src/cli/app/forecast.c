@@ -43,13 +43,11 @@ static int add_units(Forecast *forecast, const char *service, bool is_timer) {
                 const json_t *entry = json_object_get(app->units, unit.text);
                 const bool is_same = str_equals(json_text(entry, "hash"), hash);
 
-                if (json_object_get(app->foreign, unit.text)) {
-                        fleet_complain(app->group,
+                if (json_object_get(app->foreign, unit.text))
+                        return ui_fail(app->ui,
                                        "the cluster has a unit %s that does not belong to %s. Nothing was changed: "
                                        "destroy that unit, or choose another name with --name",
                                        unit.text, app->name);
-                        return CLI_FAILED;
-                }
                 forecast->differs |= !is_same || !str_equals(json_text(entry, "desired"), desired);
                 if ((entry && leaves && !is_same && !json_flag(entry, "done") &&
                      app_list_add(forecast->destroy, unit.text) < 0) ||
@@ -111,7 +109,7 @@ static int ask(const Forecast *forecast, const char *last, JsonAnswer *ret) {
                      json_object_set_new(own, "desiredState", json_string("inactive")) < 0))
                         return app_out_of_memory(forecast->app);
         }
-        return app_request(forecast->app->group, "POST", body, ret, "/faering/v1/plan");
+        return app_request(forecast->app, "POST", body, ret, "/faering/v1/plan");
 }
 
 static int note_homes(Forecast *forecast, const char *service, const json_t *rows) {
@@ -166,20 +164,19 @@ static int refuse_homeless(const Forecast *forecast, const json_t *row) {
         const json_t *record = app_service(forecast->version, service.text), *ports = json_object_get(record, "ports");
         const unsigned replicas = app_replicas(app, forecast->version, service.text);
 
-        fleet_complain(app->group, "%s of %s could not run: %s. Nothing was changed", service.text, app->name,
-                       json_text(row, "why"));
+        ui_complain(app->ui, "%s of %s could not run: %s. Nothing was changed", service.text, app->name,
+                    json_text(row, "why"));
         if (app_port_of_entrance(record) && json_array_size(app->routes) > 0)
-                fleet_complain(app->group,
-                               "%s wants the port %s, and the entrance has 80 and 443 on its machines. --publish "
-                               "%s:PORT=HOST serves it through the entrance instead; or give it another port",
-                               service.text, app_port_of_entrance(record), service.text);
+                ui_complain(app->ui,
+                            "%s wants the port %s, and the entrance has 80 and 443 on its machines. --publish "
+                            "%s:PORT=HOST serves it through the entrance instead; or give it another port",
+                            service.text, app_port_of_entrance(record), service.text);
         else if (replicas > 1 && json_array_size(ports) > 0)
-                fleet_complain(
-                        app->group,
-                        "each of the %u instances of %s needs a machine of its own, because it publishes the port "
-                        "%s. Run fewer, or use --publish instead of the port",
-                        replicas, service.text, json_item(ports, 0));
-        return CLI_FAILED;
+                ui_complain(app->ui,
+                            "each of the %u instances of %s needs a machine of its own, because it publishes the port "
+                            "%s. Run fewer, or use --publish instead of the port",
+                            replicas, service.text, json_item(ports, 0));
+        return UI_FAILED;
 }
 
 /* Also says which units of other applications would move, because they share a bridge with this one. */
@@ -198,8 +195,8 @@ static int read_rows(const Forecast *forecast, const json_t *rows) {
                     json_object_set(app->planned, unit, json_object_get(row, "to")) < 0)
                         return app_out_of_memory(app);
                 if (!is_own && *json_text(row, "from") && *json_text(row, "to"))
-                        fleet_complain(app->group, "warning: %s would move to %s", unit,
-                                       fleet_machine_label(json_text(row, "to")).text);
+                        ui_complain(app->ui, "warning: %s would move to %s", unit,
+                                    fleet_machine_label(json_text(row, "to")).text);
         }
         return 0;
 }

@@ -63,20 +63,18 @@ static int read_lists(App *app, DockerClient *engine, json_t *site) {
 int former_open(App *app, const json_t *site, DockerClient **ret) {
         Error error = {.text = "out of memory"};
 
-        if (!*json_text(site, "machine") && !*json_text(site, "host")) {
-                fleet_complain(app->group,
+        if (!*json_text(site, "machine") && !*json_text(site, "host"))
+                return ui_fail(app->ui,
                                "Docker has data of the Compose project %s in " DOCKER_FILES
                                ", but does not run. Nothing "
                                "was changed: start Docker, or add --takeover none to start without that data",
                                json_text(site, "project"));
-                return CLI_FAILED;
-        }
         if (!*json_text(site, "host"))
                 return app_engine_open(app, json_text(site, "machine"), ret);
-        *ret = docker_open_host(&app->group->ui, json_text(site, "host"), &error);
+        *ret = docker_open_host(app->ui, json_text(site, "host"), &error);
         if (!*ret)
-                fleet_complain(app->group, "%s", error.text);
-        return *ret ? 0 : CLI_FAILED;
+                ui_complain(app->ui, "%s", error.text);
+        return *ret ? 0 : UI_FAILED;
 }
 
 /* ---- Docker's files ---- */
@@ -135,8 +133,8 @@ static int find_docker_files(App *app, const char *directory, const char *here, 
         if (access(DOCKER_FILES "/volumes", R_OK | X_OK) == 0)
                 return read_files(app, site) ?: add_site(app, directory, site, sites);
         if (errno == EACCES)
-                fleet_complain(app->group, "warning: Docker does not answer, and only root may read " DOCKER_FILES
-                                           ". Volumes that docker compose has left there are not taken over");
+                ui_complain(app->ui, "warning: Docker does not answer, and only root may read " DOCKER_FILES
+                                     ". Volumes that docker compose has left there are not taken over");
         return 0;
 }
 
@@ -164,15 +162,15 @@ static char *docker_host(void) {
 static int find_docker(App *app, const char *directory, const char *here, const json_t *known, json_t *sites) {
         _cleanup_free_ char *host = docker_host();
         Error error = {.text = "out of memory"};
-        _cleanup_docker_ DockerClient *engine = host ? docker_open_host(&app->group->ui, host, &error) : NULL;
+        _cleanup_docker_ DockerClient *engine = host ? docker_open_host(app->ui, host, &error) : NULL;
         _cleanup_json_answer_ JsonAnswer info = {0};
         const bool is_here = engine && engine->endpoint.scheme == URL_UNIX;
         json_auto_t *site = NULL;
         int code = engine ? docker_request(engine, "GET", "/info", NULL, &info) : 0;
 
         if (host && !engine)
-                fleet_complain(app->group, "warning: Docker at %s cannot be asked for volumes of docker compose: %s",
-                               host, error.text);
+                ui_complain(app->ui, "warning: Docker at %s cannot be asked for volumes of docker compose: %s", host,
+                            error.text);
         if (code != 0 || !engine || json_has_text(known, json_text(info.json, "ID")))
                 return code ?: find_docker_files(app, directory, here, sites);
         site = json_pack("{s:s, s:s, s:s, s:b}", "name", FORMER_DOCKER, "machine", is_here ? here : "", "host", host,
@@ -188,9 +186,9 @@ static int find_on(App *app, const char *directory, const char *machine, bool is
         int code;
 
         if (!engine) {
-                fleet_complain(app->group,
-                               "warning: the container engine of %s cannot be asked for volumes of docker compose",
-                               json_text(site, "name"));
+                ui_complain(app->ui,
+                            "warning: the container engine of %s cannot be asked for volumes of docker compose",
+                            json_text(site, "name"));
                 return 0;
         }
         code = docker_request(engine, "GET", "/info", NULL, &info) ?: read_lists(app, engine, site);
@@ -203,7 +201,7 @@ int former_find(App *app, const char *directory, json_t *sites) {
         _cleanup_string_list_ StringList machines = {0}, servers = {0};
         json_auto_t *known = json_array();
         int code = app_list_machines(app, &machines) ?: app_list_image_servers(app, &servers);
-        const char *here = code == 0 && app->group->client.endpoint.scheme == URL_UNIX && !app->group->tunnel_folder
+        const char *here = code == 0 && app->fleet->endpoint.scheme == URL_UNIX && !app->fleet->is_tunnelled
                                    ? servers.items[0]
                                    : "";
 

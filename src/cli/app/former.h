@@ -10,7 +10,7 @@
  *   "project"     Compose's name for the project there
  *   "containers"  and "volumes": all that it has, as the engine lists them
  *
- * Functions return 0 or the exit code.
+ * Functions return 0 or UI_FAILED.
  */
 #include "cli/app/app.h"
 #include "dockerclient/client.h"

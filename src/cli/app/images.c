@@ -10,7 +10,6 @@
 
 #include "base/json.h"
 #include "cli/app/engine.h"
-#include "cli/containers/containers.h"
 #include "fleetclient/names.h"
 #include "os/file.h"
 
@@ -19,6 +18,7 @@ enum { TAG_DIGITS = 16 };
 typedef struct Resolver {
         App *app;
         bool pull;
+        AppBuilder *build;
         json_t *known;      /* name and platform → image */
         StringList servers; /* the machines that serve images to others, the preferred first */
         const char *first;
@@ -38,7 +38,7 @@ static int inspect(DockerClient *engine, const char *name, JsonAnswer *ret) {
 static int tag(DockerClient *engine, const char *name, const char *as) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *action = str_printf("/tag?repo=%s", as);
-        int code = action ? docker_ask_about(engine, "POST", "images", name, action, NULL, &answer) : CLI_FAILED;
+        int code = action ? docker_ask_about(engine, "POST", "images", name, action, NULL, &answer) : UI_FAILED;
 
         if (code != 0)
                 return code;
@@ -125,14 +125,13 @@ static int copy_to_second(Resolver *resolver, const char *holder, const json_t *
                         return 0;
         }
         if (servers->length < 2) {
-                fleet_complain(resolver->app->group,
-                               "warning: the image %s exists only on %s, since no other machine serves images",
-                               json_text(image, "name"), holder);
+                ui_complain(resolver->app->ui,
+                            "warning: the image %s exists only on %s, since no other machine serves images",
+                            json_text(image, "name"), holder);
                 return 0;
         }
-        fleet_complain(resolver->app->group, "no second machine has taken the image %s. Nothing was changed",
+        return ui_fail(resolver->app->ui, "no second machine has taken the image %s. Nothing was changed",
                        json_text(image, "name"));
-        return CLI_FAILED;
 }
 
 /* `found` is the engine's description of the image. */
@@ -203,27 +202,25 @@ static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, js
 
         if (code != 0 || *ret)
                 return code;
-        if (!may_pull) {
-                fleet_complain(resolver->app->group, "no machine has the image %s, and its pull_policy is never", name);
-                return CLI_FAILED;
-        }
-        printf("Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
-        cli_flush();
+        if (!may_pull)
+                return ui_fail(resolver->app->ui, "no machine has the image %s, and its pull_policy is never", name);
+        ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
+        resolver->app->ui->flush();
         if (pull_image(resolver->engine, name, json_text(wanted, "platform"), false) == 0) {
                 code = inspect(resolver->engine, name, &answer);
                 return code ?: fix(resolver, resolver->engine, resolver->first, wanted, answer.json, ret);
         }
         code = upgrades ? fix_present(resolver, wanted, true, ret) : 0;
         if (code == 0 && *ret)
-                fleet_complain(resolver->app->group, "%s was loaded and not pulled, so the loaded image is used", name);
+                ui_complain(resolver->app->ui, "%s was loaded and not pulled, so the loaded image is used", name);
         else if (code == 0)
-                fleet_complain(resolver->app->group,
-                               "the image %s cannot be had, and nothing was changed. For a private registry, run "
-                               "\"faering registry login\"",
-                               name);
+                ui_complain(resolver->app->ui,
+                            "the image %s cannot be had, and nothing was changed. For a private registry, run "
+                            "\"faering registry login\"",
+                            name);
         if (code != 0)
                 return code;
-        return *ret ? 0 : CLI_FAILED;
+        return *ret ? 0 : UI_FAILED;
 }
 
 /* ---- building ---- */
@@ -259,11 +256,8 @@ static int run_build(Resolver *resolver, const json_t *wanted, const char *name)
                 (void)setenv(variable, json_as_text(value), true);
         r = r ?: list_arguments(resolver, wanted, name, text ? dockerfile : NULL, &words);
         if (r < 0)
-                fleet_complain(resolver->app->group, "cannot prepare the build: %s", strerror(-r));
-        code = r < 0 ? CLI_FAILED
-                     : containers_verb_build(
-                               &(ContainersGroup){.program = resolver->app->group->program, .docker = resolver->engine},
-                               (int)words.length, words.items);
+                ui_complain(resolver->app->ui, "cannot prepare the build: %s", strerror(-r));
+        code = r < 0 ? UI_FAILED : resolver->build(resolver->app->ui, resolver->engine, &words);
         if (fd >= 0)
                 (void)unlink(dockerfile);
         return code;
@@ -277,12 +271,10 @@ static int build(Resolver *resolver, const char *service, const json_t *wanted, 
 
         if (code != 0)
                 return code;
-        printf("Building %s on %s\n", service, fleet_machine_label(resolver->first).text);
-        cli_flush();
-        if (run_build(resolver, wanted, name) != 0) {
-                fleet_complain(app->group, "the build of %s has failed, and nothing was changed", service);
-                return CLI_FAILED;
-        }
+        ui_say(app->ui, "Building %s on %s\n", service, fleet_machine_label(resolver->first).text);
+        app->ui->flush();
+        if (run_build(resolver, wanted, name) != 0)
+                return ui_fail(app->ui, "the build of %s has failed, and nothing was changed", service);
         if (json_object_set_new(app->head, "builder", json_string(resolver->first)) < 0)
                 return app_out_of_memory(app);
         code = inspect(resolver->engine, name, &found);
@@ -334,13 +326,13 @@ static int resolve(Resolver *resolver, AppDraft *draft, const char *service, con
         }
         if (app_draft_set_image(draft, service, image, &error) == 0)
                 return 0;
-        fleet_complain(resolver->app->group, "%s", error.text);
-        return CLI_FAILED;
+        return ui_fail(resolver->app->ui, "%s", error.text);
 }
 
 /* Builds come first, because a service may name the image that another one builds. */
-int app_resolve_images(App *app, AppDraft *draft, bool pull) {
-        _cleanup_(resolver_deinit) Resolver resolver = {.app = app, .pull = pull, .known = json_object()};
+int app_resolve_images(App *app, AppDraft *draft, bool pull, AppBuilder *builder) {
+        _cleanup_(resolver_deinit)
+                Resolver resolver = {.app = app, .pull = pull, .build = builder, .known = json_object()};
         const json_t *order = json_object_get(draft->version, "order");
         const size_t count = json_array_size(order);
 

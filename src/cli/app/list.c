@@ -4,7 +4,7 @@
 #include "app/publish.h"
 #include "base/human.h"
 #include "base/json.h"
-#include "cli/app/app.h"
+#include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "fleetclient/names.h"
 
@@ -108,10 +108,10 @@ static void note_unasked(const App *app, const json_t *rows, const json_t *runni
                         (void)app_list_add(machines, json_text(row, "machineID"));
         app_name_machines(machines, &names);
         if (json_array_size(machines) > 0)
-                fleet_complain(app->group,
-                               "only fixed ports are shown for %s, where the container engine cannot be asked: it "
-                               "does not answer, or you lack full access on a voter",
-                               buffer_string(&names) ?: "");
+                ui_complain(app->ui,
+                            "only fixed ports are shown for %s, where the container engine cannot be asked: it "
+                            "does not answer, or you lack full access on a voter",
+                            buffer_string(&names) ?: "");
 }
 
 int app_verb_ps(void *group, int argc, char **argv) {
@@ -198,7 +198,8 @@ static json_t *describe_app(const App *app) {
                          app->pending ? "a deploy is under way, or has not ended well" : named ?: "");
 }
 
-int app_verb_list(void *group, int argc, char **argv) {
+int app_verb_list(void *userdata, int argc, char **argv) {
+        FleetGroup *group = userdata;
         static const char *const columns[] = {"NAME",  "name",  "VERSION", "version", "STATE", "state",
                                               "READY", "ready", "MACHINE", "machine", "AGE",   "since",
                                               "PORTS", "ports", "NOTE",    "why",     NULL};
@@ -208,7 +209,8 @@ int app_verb_list(void *group, int argc, char **argv) {
         json_auto_t *heads = NULL, *rows = json_array();
         const json_t *head;
         const char *name;
-        int code = app_parse(group, "list", options, argc, argv, 0, 0, &arguments) ?: app_read_heads(group, &heads);
+        int code = app_parse(group, "list", options, argc, argv, 0, 0, &arguments)
+                           ?: fleet_check(group, app_load_heads(&group->client, &heads, &group->error));
 
         if (code != 0)
                 return max_of(code, 0);
@@ -217,7 +219,7 @@ int app_verb_list(void *group, int argc, char **argv) {
 
                 if (json_flag(head, "removed"))
                         continue;
-                if (app_open(&app, group, name, false) != 0)
+                if (app_open_in(&app, group, name, false) != 0)
                         code = CLI_FAILED;
                 else if (json_array_append_new(rows, describe_app(&app)) < 0)
                         return app_out_of_memory(&app);

@@ -38,9 +38,9 @@ static char *own_target(const App *app) {
         return buffer_steal_string(&target, NULL);
 }
 
-static void keep(const App *app, int pipe) {
+static void renew(const App *app, int pipe) {
         static const int ignored[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT};
-        HttpCallSpec spec = {.url = &app->group->client.endpoint,
+        HttpCallSpec spec = {.url = &app->fleet->endpoint,
                              .target = own_target(app),
                              .body = slice_from(app->lock.holder),
                              .head_timeout = ANSWER_SEC * USEC_PER_SEC};
@@ -52,9 +52,8 @@ static void keep(const App *app, int pipe) {
                 (void)signal(ignored[i], SIG_IGN);
         for (int fd = 0; fd <= STDERR_FILENO; fd++) /* whoever reads the command's output must see its end */
                 (void)dup2(open("/dev/null", O_RDWR | O_CLOEXEC), fd);
-        http = spec.target && uv_loop_init(&loop) == 0
-                       ? http_client_new(&loop, http_client_config(app->group->client.http))
-                       : NULL;
+        http = spec.target && uv_loop_init(&loop) == 0 ? http_client_new(&loop, http_client_config(app->fleet->http))
+                                                       : NULL;
         while (http && !ends) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error;
@@ -66,31 +65,31 @@ static void keep(const App *app, int pipe) {
         _exit(0);
 }
 
-static int start_keeper(App *app) {
+static int start_renewer(App *app) {
         int ends[2];
 
         if (pipe2(ends, O_CLOEXEC) < 0)
                 return -errno;
-        app->lock.keeper = fork();
-        if (app->lock.keeper == 0) {
+        app->lock.renewer = fork();
+        if (app->lock.renewer == 0) {
                 (void)close(ends[1]);
-                keep(app, ends[0]);
+                renew(app, ends[0]);
         }
         (void)close(ends[0]);
         app->lock.pipe = ends[1];
-        return app->lock.keeper < 0 ? -errno : 0;
+        return app->lock.renewer < 0 ? -errno : 0;
 }
 
 static int tell_holder(App *app) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = app_request(app->group, "GET", NULL, &answer, LOCKS "%s", app->name);
+        int code = app_request(app, "GET", NULL, &answer, LOCKS "%s", app->name);
         const char *holder = json_text(json_array_get(json_object_get(answer.json, "records"), 0), "value");
 
         if (code == 0 && *holder)
-                fleet_complain(app->group,
-                               "%.*s is changing %s; waiting until that ends. If that command has died, this takes 30 "
-                               "s at most",
-                               (int)strcspn(holder, " "), holder, app->name);
+                ui_complain(app->ui,
+                            "%.*s is changing %s; waiting until that ends. If that command has died, this takes 30 "
+                            "s at most",
+                            (int)strcspn(holder, " "), holder, app->name);
         return code;
 }
 
@@ -105,32 +104,27 @@ int app_lock(App *app) {
                 return app_out_of_memory(app);
         for (bool is_first = true;; is_first = false) {
                 _cleanup_json_answer_ JsonAnswer answer = {0};
-                int code = fleet_send(
-                        app->group,
-                        &(FleetRequest){.method = "PUT", .target = target, .body = holder, .takes_refusals = true},
+                int code = app_send(
+                        app, &(FleetRequest){.method = "PUT", .target = target, .body = holder, .takes_refusals = true},
                         &answer);
 
                 if (code != 0)
                         return code;
                 if (answer.status == 200)
                         break;
-                if (answer.status == 404) {
-                        fleet_complain(app->group,
+                if (answer.status == 404)
+                        return ui_fail(app->ui,
                                        "this machine's faering-fleet knows no applications; it needs a later release");
-                        return CLI_FAILED;
-                }
-                code = answer.status != 409 ? fleet_complain_answer(app->group, &answer)
-                       : is_first           ? tell_holder(app)
-                                            : 0;
+                code = answer.status != 409 ? app_fail_refused(app, &answer) : is_first ? tell_holder(app) : 0;
                 if (code != 0)
                         return code;
                 (void)poll(NULL, 0, LOOK_MSEC);
         }
         app->lock = (AppLock){.holder = take_ptr(holder), .pipe = -1};
-        r = start_keeper(app);
+        r = start_renewer(app);
         if (r < 0)
-                fleet_complain(app->group, "cannot start the process that renews the lock: %s", strerror(-r));
-        return r < 0 ? CLI_FAILED : 0;
+                ui_complain(app->ui, "cannot start the process that renews the lock: %s", strerror(-r));
+        return r < 0 ? UI_FAILED : 0;
 }
 
 void app_unlock(App *app) {
@@ -138,8 +132,8 @@ void app_unlock(App *app) {
                 return;
         if (app->lock.pipe >= 0)
                 (void)close(app->lock.pipe);
-        if (app->lock.keeper > 0)
-                (void)waitpid(app->lock.keeper, NULL, 0);
+        if (app->lock.renewer > 0)
+                (void)waitpid(app->lock.renewer, NULL, 0);
         free(app->lock.holder);
         app->lock = (AppLock){0};
 }
@@ -157,21 +151,20 @@ int app_check_lock(App *app) {
         if (app->lock.checked > 0 && now - app->lock.checked < RENEW_MSEC * USEC_PER_MSEC)
                 return 0;
         target = own_target(app);
-        code = target ? fleet_send(app->group,
-                                   &(FleetRequest){.method = "PUT",
-                                                   .target = target,
-                                                   .body = app->lock.holder,
-                                                   .takes_refusals = true},
-                                   &answer)
+        code = target ? app_send(app,
+                                 &(FleetRequest){.method = "PUT",
+                                                 .target = target,
+                                                 .body = app->lock.holder,
+                                                 .takes_refusals = true},
+                                 &answer)
                       : app_out_of_memory(app);
         if (code == 0 && answer.status == 200)
                 app->lock.checked = now;
         else if (code == 0 && answer.status == 409)
-                fleet_complain(
-                        app->group,
-                        "the lock of %s ran out while this command was asleep or cut off. Run it again to continue",
-                        app->name);
+                ui_complain(app->ui,
+                            "the lock of %s ran out while this command was asleep or cut off. Run it again to continue",
+                            app->name);
         else if (code == 0)
-                (void)fleet_complain_answer(app->group, &answer);
-        return code == 0 && answer.status == 200 ? 0 : CLI_FAILED;
+                (void)app_fail_refused(app, &answer);
+        return code == 0 && answer.status == 200 ? 0 : UI_FAILED;
 }

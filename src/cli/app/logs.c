@@ -1,6 +1,6 @@
 /* "faering app logs": the journal of an application's units, from whichever machines have run them. */
 #include "base/json.h"
-#include "cli/app/app.h"
+#include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/fleet/journal.h"
 

@@ -30,7 +30,7 @@ static int note_service(App *app, const json_t *record, const char *kind, const 
 }
 
 static int note_version(App *app, const char *name, json_int_t number) {
-        App other = {.group = app->group, .name = name};
+        App other = {.fleet = app->fleet, .ui = app->ui, .name = name};
         json_auto_t *version = NULL;
         const json_t *record;
         const char *service;
@@ -106,13 +106,15 @@ static void describe_network(const App *app, const json_t *record, const char *n
         if (json_has_text(told, network) || app_list_add(told, network) < 0)
                 return;
         if ((!has_bridge && *on) || (!has_cluster && *off))
-                fleet_complain(app->group,
-                               "warning: this version does not reach %s in the network %s. Deploy either of them again",
-                               has_bridge ? off : on, network);
+                ui_complain(app->ui,
+                            "warning: this version does not reach %s in the network %s. Deploy either of them again",
+                            has_bridge ? off : on, network);
         else if (app_is_spread(record) && *on)
-                printf("The services in the network %s run on one machine, and share a bridge with %s.\n", network, on);
+                ui_say(app->ui, "The services in the network %s run on one machine, and share a bridge with %s.\n",
+                       network, on);
         else if (*off)
-                printf("In the network %s, %s is reached by its names. It joins the bridge at its next deploy.\n",
+                ui_say(app->ui,
+                       "In the network %s, %s is reached by its names. It joins the bridge at its next deploy.\n",
                        network, off);
 }
 
@@ -122,7 +124,7 @@ void neighbours_describe(const App *app, const json_t *version) {
         const char *service, *network;
 
         if (*json_text(version, "bound"))
-                printf("All services run on one machine, in bridge networks, because %s.\n",
+                ui_say(app->ui, "All services run on one machine, in bridge networks, because %s.\n",
                        json_text(version, "bound"));
         json_object_foreach (json_object_get(version, "services"), service, record) {
                 for (size_t i = 0; i < json_array_size(json_object_get(record, "networks")); i++)

@@ -4,6 +4,7 @@
 #include "app/placement.h"
 #include "base/json.h"
 #include "cli/app/neighbours.h"
+#include "cli/app/rollout.h"
 
 enum { PHRASES_MAX = 4, COLUMNS = 5 };
 
@@ -19,10 +20,10 @@ int app_compare(App *app, const json_t *from, const json_t *to, const json_t *fi
         if (is_same || (old && new))
                 return 0;
         if (!app->lacks_bundles)
-                fleet_complain(app->group,
-                               "the variables, settings and files that differ are not named, because the sealed files "
-                               "of %s cannot be read. That needs full access on a voter",
-                               app->name);
+                ui_complain(app->ui,
+                            "the variables, settings and files that differ are not named, because the sealed files "
+                            "of %s cannot be read. That needs full access on a voter",
+                            app->name);
         app->lacks_bundles = true;
         if (!json_has_text(phrases, "settings or files") && app_list_add(phrases, "perhaps settings or files") < 0)
                 return app_out_of_memory(app);
@@ -96,9 +97,8 @@ static void warn_of_other_data(const App *app, const char *service, const json_t
                 const char *new = json_text(json_object_get(to, "data"), target);
 
                 if (!str_equals(json_as_text(old), new))
-                        fleet_complain(app->group,
-                                       "warning: %s no longer gets the data of %s at %s%s%s. That data is kept",
-                                       service, json_string_value(old), target, *new ? ", but " : "", new);
+                        ui_complain(app->ui, "warning: %s no longer gets the data of %s at %s%s%s. That data is kept",
+                                    service, json_string_value(old), target, *new ? ", but " : "", new);
         }
 }
 
@@ -254,16 +254,16 @@ static int check_needs(App *app, const json_t *version) {
         json_object_foreach (json_object_get(version, "services"), service, record)
                 json_object_foreach (json_object_get(record, "needs"), other, condition) {
                         if (app_replicas(app, version, other) == 0 && app_replicas(app, version, service) > 0)
-                                fleet_complain(app->group,
-                                               "%s would wait for %s, which would have no instance. Nothing was "
-                                               "changed: scale both to 0, or take it out of depends_on",
-                                               service, other);
+                                ui_complain(app->ui,
+                                            "%s would wait for %s, which would have no instance. Nothing was "
+                                            "changed: scale both to 0, or take it out of depends_on",
+                                            service, other);
                         else if (str_equals(json_as_text(condition), "healthy") &&
                                  json_int(app_service(version, other), "healthMsec") == 0)
-                                fleet_complain(app->group,
-                                               "%s waits for %s to be healthy, but that has no health check. Nothing "
-                                               "was changed: give it a healthcheck, or wait for service_started",
-                                               service, other);
+                                ui_complain(app->ui,
+                                            "%s waits for %s to be healthy, but that has no health check. Nothing "
+                                            "was changed: give it a healthcheck, or wait for service_started",
+                                            service, other);
                         else
                                 continue;
                         return CLI_FAILED;
@@ -299,7 +299,7 @@ static void print_remarks(App *app, const json_t *version) {
 static int read_neighbours(App *app) {
         json_auto_t *heads = NULL;
 
-        return app->on_bridge ? 0 : app_read_heads(app->group, &heads) ?: neighbours_read(app, heads);
+        return app->on_bridge ? 0 : app_read_heads(app, &heads) ?: neighbours_read(app, heads);
 }
 
 int app_check_plan(App *app, const json_t *version, bool *ret_differs) {

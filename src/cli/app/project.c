@@ -68,12 +68,7 @@ void project_deinit(Project *project) {
         compose_project_deinit(&project->compose);
 }
 
-static int complain(const FleetGroup *group, int r, const Error *error) {
-        cli_complain(group->program, "%s", error->text[0] ? error->text : strerror(-r));
-        return CLI_FAILED;
-}
-
-int project_redraft(FleetGroup *group, Project *project, const AppKnown *known) {
+int project_redraft(const Ui *ui, Project *project, const AppKnown *known) {
         const AppInput input = {
                 .project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME"), .known = *known};
         Error error = ERROR_NONE;
@@ -81,60 +76,59 @@ int project_redraft(FleetGroup *group, Project *project, const AppKnown *known) 
 
         app_draft_deinit(&project->draft);
         r = app_draft(&input, &project->draft, &error);
-        return r < 0 ? complain(group, r, &error) : 0;
+        return r < 0 ? ui_check(ui, r, &error) : 0;
 }
 
-int project_read(FleetGroup *group, ComposeRequest *request, Project *project) {
+int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
         _cleanup_free_ char *directory = get_current_dir_name();
         Error error = ERROR_NONE;
         int r;
 
         if (!directory)
-                return complain(group, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
+                return ui_check(ui, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
         request->directory = directory;
         request->environment = environ;
         r = compose_load(request, &disk, &project->compose, &error);
         request->directory = NULL;
-        return r < 0 ? complain(group, r, &error) : project_redraft(group, project, &(AppKnown){0});
+        return r < 0 ? ui_check(ui, r, &error) : project_redraft(ui, project, &(AppKnown){0});
 }
 
-int project_remember_published(FleetGroup *group, Project *project, const json_t *given, json_t *head) {
+int project_remember_published(const Ui *ui, Project *project, const json_t *given, json_t *head) {
         Error error = ERROR_NONE;
         const int r = app_publish_remember(&project->compose, given, head, &error);
 
-        return r < 0 ? complain(group, r, &error) : 0;
+        return r < 0 ? ui_check(ui, r, &error) : 0;
 }
 
-bool project_is_empty(const FleetGroup *group, const Project *project) {
+bool project_is_empty(const Ui *ui, const Project *project) {
         if (json_object_size(project->draft.work) > 0)
                 return false;
-        cli_complain(group->program, "%s",
-                     project->compose.disabled.length > 0 ? "every service has a profile; select one with --profile"
-                                                          : "the Compose file has no services");
+        ui_complain(ui, "%s",
+                    project->compose.disabled.length > 0 ? "every service has a profile; select one with --profile"
+                                                         : "the Compose file has no services");
         return true;
 }
 
-static void print_warnings_from(const FleetGroup *group, const Project *project, size_t first) {
+static void print_warnings_from(const Ui *ui, const Project *project, size_t first) {
         for (size_t i = first; i < project->compose.warnings.length; i++)
-                cli_complain(group->program, "warning: %s", project->compose.warnings.items[i]);
+                ui_complain(ui, "warning: %s", project->compose.warnings.items[i]);
 }
 
-void project_print_warnings(const FleetGroup *group, const Project *project) {
-        print_warnings_from(group, project, 0);
+void project_print_warnings(const Ui *ui, const Project *project) {
+        print_warnings_from(ui, project, 0);
 }
 
-int project_settle_copies(FleetGroup *group, Project *project, const json_t *options, json_t *head) {
+int project_settle_copies(const Ui *ui, Project *project, const json_t *options, json_t *head) {
         const size_t printed = project->compose.warnings.length;
         Error error = ERROR_NONE;
         const int r = app_copying_settle(&project->compose, &project->draft, &error)
                               ?: app_copying_remember(head, project->draft.version, options);
 
         if (r < 0)
-                return complain(group, r, &error);
-        print_warnings_from(group, project, printed);
+                return ui_check(ui, r, &error);
+        print_warnings_from(ui, project, printed);
         if (json_object_size(options) > 0 && !app_is_tied(project->draft.version))
-                cli_complain(group->program, "warning: %s has no data, so there is nothing to copy",
-                             project->compose.name);
+                ui_complain(ui, "warning: %s has no data, so there is nothing to copy", project->compose.name);
         return 0;
 }
 
@@ -159,28 +153,28 @@ static int print_service(const App *app, Project *project, const char *service) 
         if (code != 0)
                 return code;
         for (unsigned number = 1; number <= app_replicas(app, version, service); number++) {
-                printf("# %s, with the image %.*s@DIGEST\n%s\n",
+                ui_say(app->ui, "# %s, with the image %.*s@DIGEST\n%s\n",
                        app_unit_name(app->name, service, number, "service").text, (int)strcspn(name, "@\r\n"), name,
                        unit);
                 if (json_object_get(app_service(version, service), "timer"))
-                        printf("# %s\n%s\n", app_unit_name(app->name, service, number, "timer").text, timer);
+                        ui_say(app->ui, "# %s\n%s\n", app_unit_name(app->name, service, number, "timer").text, timer);
         }
         return 0;
 }
 
-int project_print(FleetGroup *group, Project *project, const StringList *scale, const json_t *copies,
+int project_print(const Ui *ui, Project *project, const StringList *scale, const json_t *copies,
                   const json_t *publish) {
-        _cleanup_app_ App app = {.group = group, .name = project->compose.name, .head = json_pack("{s:{}}", "scale")};
+        _cleanup_app_ App app = {.ui = ui, .name = project->compose.name, .head = json_pack("{s:{}}", "scale")};
         const json_t *version, *order;
         Error error = ERROR_NONE;
-        int code = project_remember_published(group, project, publish, app.head);
+        int code = project_remember_published(ui, project, publish, app.head);
 
         if (code != 0)
                 return code;
-        code = project_redraft(group, project, &(AppKnown){.publish = json_object_get(app.head, "publish")});
+        code = project_redraft(ui, project, &(AppKnown){.publish = json_object_get(app.head, "publish")});
         if (code != 0)
                 return code;
-        project_print_warnings(group, project);
+        project_print_warnings(ui, project);
         version = project->draft.version;
         order = json_object_get(version, "order");
         for (size_t i = 0; i < scale->length; i++) {
@@ -192,9 +186,9 @@ int project_print(FleetGroup *group, Project *project, const StringList *scale, 
                 const int r = set_placeholder_image(project, json_item(order, i), &error);
 
                 if (r < 0)
-                        return complain(group, r, &error);
+                        return ui_check(ui, r, &error);
         }
-        code = project_settle_copies(group, project, copies, app.head);
+        code = project_settle_copies(ui, project, copies, app.head);
         for (size_t i = 0; code == 0 && i < json_array_size(order); i++)
                 code = print_service(&app, project, json_item(order, i));
         return code;

@@ -1,7 +1,7 @@
 /* What the commands check and say about an application's published names. */
 #include "app/publish.h"
 #include "base/json.h"
-#include "cli/app/app.h"
+#include "cli/app/rollout.h"
 #include "cli/entrance/entrance.h"
 
 /* "shop.example.org" or "shop.example.org/api", as a version has it. The caller frees it. */
@@ -22,15 +22,15 @@ static bool uses_network(const json_t *version) {
 
 static int read_routes(App *app, const json_t *version) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        const int code = app->routes ? 0 : app_request(app->group, "GET", NULL, &answer, "/faering/v1/routes");
+        const int code = app->routes ? 0 : app_request(app, "GET", NULL, &answer, "/faering/v1/routes");
 
         if (code != 0 || app->routes)
                 return code;
         app->routes = json_incref(json_object_get(answer.json, "routes"));
         if (app->routes || !uses_network(version))
                 return 0;
-        fleet_complain(
-                app->group,
+        ui_complain(
+                app->ui,
                 "this cluster runs a release without the cluster network. Nothing was changed: upgrade its machines");
         return CLI_FAILED;
 }
@@ -50,8 +50,8 @@ int app_check_published(App *app, const json_t *version) {
                         return app_out_of_memory(app);
                 if (!json_object_get(names, name) || str_equals(json_text(route, "owner"), app->name))
                         continue;
-                fleet_complain(
-                        app->group,
+                ui_complain(
+                        app->ui,
                         "%s is published by %s. Nothing was changed: choose another name or a path below it, or take "
                         "it back there",
                         name, json_text(route, "owner"));
@@ -80,11 +80,11 @@ void app_describe_published(const App *app, const json_t *version) {
                                buffer_string(&ports) ?: "", service);
                 if (json_object_size(names) > 0 && app_port_of_entrance(record) &&
                     app_replicas(app, version, service) > 0)
-                        fleet_complain(app->group,
-                                       "warning: %s wants the port %s, so it cannot share a machine with the entrance. "
-                                       "Publish "
-                                       "it, too, or give it another port",
-                                       service, app_port_of_entrance(record));
+                        ui_complain(app->ui,
+                                    "warning: %s wants the port %s, so it cannot share a machine with the entrance. "
+                                    "Publish "
+                                    "it, too, or give it another port",
+                                    service, app_port_of_entrance(record));
         }
         json_object_foreach (before, name, value)
                 if (!json_object_get(names, name))
@@ -119,7 +119,7 @@ int app_ask_terms(App *app, const json_t *version, bool yes) {
         json_object_foreach (names, name, service)
                 if (!json_object_get(before, name) && string_list_add(&hosts, name) < 0)
                         return app_out_of_memory(app);
-        return hosts.length > 0 ? entrance_ask_terms(app->group, &hosts, yes) : 0;
+        return hosts.length > 0 ? entrance_ask_terms(app_group(app), &hosts, yes) : 0;
 }
 
 json_t *app_list_published(const App *app, const json_t *version) {
@@ -128,7 +128,7 @@ json_t *app_list_published(const App *app, const json_t *version) {
         const char *name;
 
         (void)app_publish_list(version, names);
-        entrance = json_object_size(names) > 0 ? entrance_read(&app->group->client) : NULL;
+        entrance = json_object_size(names) > 0 ? entrance_read(app->fleet) : NULL;
         json_object_foreach (names, name, service) {
                 _cleanup_free_ char *host = slice_dup((Slice){name, strcspn(name, "/")});
                 const json_t *certificate = host ? entrance_certificate(entrance, host) : NULL;

@@ -1,6 +1,7 @@
 /* Reads and writes an application's head and versions through fleet's API, and records its events. */
 #include <errno.h>
 
+#include "base/json-write.h"
 #include "base/json.h"
 #include "base/suggest.h"
 #include "cli/app/app.h"
@@ -24,59 +25,34 @@ void app_deinit(App *app) {
 }
 
 int app_out_of_memory(const App *app) {
-        fleet_complain(app->group, "out of memory");
-        return CLI_FAILED;
+        return ui_fail(app->ui, "out of memory");
 }
 
-int app_request(FleetGroup *group, const char *method, const json_t *body, JsonAnswer *ret, const char *format, ...) {
-        _cleanup_free_ char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+int app_request(const App *app, const char *method, const json_t *body, JsonAnswer *ret, const char *format, ...) {
+        Error error = ERROR_NONE;
         va_list args;
+        int r;
 
         va_start(args, format);
-        (void)buffer_vprintf(&target, format, args);
+        r = fleet_client_vcall(app->fleet, method, body, ret, &error, format, args);
         va_end(args);
-        json_answer_deinit(ret);
-        if (buffer_string(&target) && (text || !body))
-                return fleet_request(group, method, buffer_string(&target), text, ret);
-        fleet_complain(group, "out of memory");
-        return CLI_FAILED;
+        return ui_check(app->ui, r, &error);
+}
+
+int app_send(const App *app, const FleetRequest *request, JsonAnswer *ret) {
+        Error error = ERROR_NONE;
+
+        return ui_check(app->ui, fleet_client_send(app->fleet, request, ret, &error), &error);
+}
+
+int app_fail_refused(const App *app, const JsonAnswer *answer) {
+        Error error = ERROR_NONE;
+
+        return ui_check(app->ui, fleet_error_refused(app->fleet, NULL, answer, &error), &error);
 }
 
 /* *ret has each record by its name. Its member "index" is the store's. */
-static int read_records(FleetGroup *group, const char *resource, const char *name, json_t **ret) {
-        _cleanup_free_ char *target = str_printf("/faering/v1/%s%s%s", resource, *name ? "/" : "", name);
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        json_auto_t *all = json_object();
-        json_t *record;
-        size_t i;
-        int code = target ? fleet_request_own(group, "GET", target, NULL, "records", &answer) : CLI_FAILED;
-
-        if (code != 0)
-                return code;
-        json_array_foreach (json_object_get(answer.json, "records"), i, record) {
-                json_t *value = json_loads(json_text(record, "value"), 0, NULL);
-
-                if (json_object_set(value, "index", json_object_get(record, "index")) < 0 ||
-                    json_object_set_new(all, json_text(record, "name"), value) < 0) {
-                        fleet_complain(group, "the store's record of %s cannot be read", json_text(record, "name"));
-                        return CLI_FAILED;
-                }
-                if (*name && json_int(value, "format") != APP_FORMAT) {
-                        fleet_complain(
-                                group,
-                                "the record of %s has format %lld, and this release knows only format %d. Nothing was "
-                                "changed: use the release that wrote it, or a later one",
-                                name, (long long)json_int(value, "format"), APP_FORMAT);
-                        return CLI_FAILED;
-                }
-        }
-        *ret = take_ptr(all);
-        return 0;
-}
-
-/* *ret has each record by its name. Its member "index" is the store's. */
-static int load_records(FleetClient *fleet, const char *resource, const char *name, json_t **ret, Error *error) {
+static int read_records(FleetClient *fleet, const char *resource, const char *name, json_t **ret, Error *error) {
         _cleanup_free_ char *target = str_printf("/faering/v1/%s%s%s", resource, *name ? "/" : "", name);
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *all = json_object();
@@ -106,13 +82,19 @@ static int load_records(FleetClient *fleet, const char *resource, const char *na
 }
 
 int app_load_heads(FleetClient *fleet, json_t **ret, Error *error) {
-        return load_records(fleet, "applications", "", ret, error);
+        return read_records(fleet, "applications", "", ret, error);
+}
+
+int app_read_heads(const App *app, json_t **ret) {
+        Error error = ERROR_NONE;
+
+        return ui_check(app->ui, app_load_heads(app->fleet, ret, &error), &error);
 }
 
 int app_load_version(FleetClient *fleet, const char *name, json_int_t number, json_t **ret, Error *error) {
         _cleanup_free_ char *key = str_printf("%s@%lld", name, (long long)number);
         json_auto_t *found = NULL;
-        const int r = key ? load_records(fleet, "application-versions", key, &found, error) : -ENOMEM;
+        const int r = key ? read_records(fleet, "application-versions", key, &found, error) : -ENOMEM;
 
         if (r < 0)
                 return r;
@@ -125,30 +107,17 @@ int app_load_version(FleetClient *fleet, const char *name, json_int_t number, js
         return 0;
 }
 
-int app_read_heads(FleetGroup *group, json_t **ret) {
-        return read_records(group, "applications", "", ret);
-}
-
 int app_find_version(App *app, json_int_t number, json_t **ret) {
-        _cleanup_free_ char *name = str_printf("%s@%lld", app->name, (long long)number);
-        json_auto_t *found = NULL;
-        int code = name ? read_records(app->group, "application-versions", name, &found) : app_out_of_memory(app);
+        Error error = ERROR_NONE;
+        const int r = app_load_version(app->fleet, app->name, number, ret, &error);
 
-        if (code != 0)
-                return code;
-        *ret = json_incref(json_object_get(found, name));
-        (void)json_object_del(*ret, "index");
-        return 0;
+        return r == -ENOENT ? 0 : ui_check(app->ui, r, &error);
 }
 
 int app_read_version(App *app, json_int_t number, json_t **ret) {
-        const int code = app_find_version(app, number, ret);
+        Error error = ERROR_NONE;
 
-        if (code != 0 || *ret)
-                return code;
-        fleet_complain(app->group, "%s has no version %lld; \"faering app versions %s\" lists those that are kept",
-                       app->name, (long long)number, app->name);
-        return CLI_FAILED;
+        return ui_check(app->ui, app_load_version(app->fleet, app->name, number, ret, &error), &error);
 }
 
 static int complain_unknown(App *app) {
@@ -157,21 +126,22 @@ static int complain_unknown(App *app) {
         const char *name, *near;
         json_t *head;
 
-        (void)app_read_heads(app->group, &heads);
+        (void)app_read_heads(app, &heads);
         json_object_foreach (heads, name, head)
                 if (!json_flag(head, "removed"))
                         (void)string_list_add(&names, name);
         near = suggest_nearest(app->name, (const char *const *)names.items, names.length);
-        fleet_complain(app->group, "there is no application \"%s\"; %s%s%s", app->name,
+        return ui_fail(app->ui, "there is no application \"%s\"; %s%s%s", app->name,
                        near ? "did you mean " : "\"faering app list\" shows all", near ?: "", near ? "?" : "");
-        return CLI_FAILED;
 }
 
 int app_read(App *app, bool must_exist) {
         json_auto_t *found = NULL;
-        int code =
-                app_name_check(app->name, NULL) < 0 ? 0 : read_records(app->group, "applications", app->name, &found);
+        Error error = ERROR_NONE;
+        int code = 0;
 
+        if (app_name_check(app->name, NULL) == 0)
+                code = ui_check(app->ui, read_records(app->fleet, "applications", app->name, &found, &error), &error);
         if (code != 0)
                 return code;
         app->head = json_incref(json_object_get(found, app->name));
@@ -195,9 +165,10 @@ int app_read(App *app, bool must_exist) {
         return code ?: app_look(app);
 }
 
-int app_open(App *app, FleetGroup *group, const char *name, bool changes) {
-        *app = (App){.group = group, .name = name};
-        return (changes && app_name_check(name, NULL) == 0 ? app_lock(app) : 0) ?: app_read(app, true);
+int app_open(App *app, bool changes) {
+        const int code = changes && app_name_check(app->name, NULL) == 0 ? app_lock(app) : 0;
+
+        return code != 0 ? code : app_read(app, true);
 }
 
 int app_write_version(App *app, const json_t *version) {
@@ -207,15 +178,15 @@ int app_write_version(App *app, const json_t *version) {
         code = app_check_lock(app);
         if (code != 0)
                 return code;
-        return app_request(app->group, "PUT", version, &answer, "/faering/v1/application-versions/%s@%lld", app->name,
+        return app_request(app, "PUT", version, &answer, "/faering/v1/application-versions/%s@%lld", app->name,
                            (long long)json_int(version, "number"));
 }
 
 int app_write_head(App *app) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         int code = app_check_lock(app)
-                           ?: app_request(app->group, "PUT", app->head, &answer,
-                                          "/faering/v1/applications/%s?index=%lld", app->name, (long long)app->index);
+                           ?: app_request(app, "PUT", app->head, &answer, "/faering/v1/applications/%s?index=%lld",
+                                          app->name, (long long)app->index);
 
         if (code == 0)
                 app->index = json_int(json_array_get(json_object_get(answer.json, "records"), 0), "index");
@@ -243,9 +214,7 @@ int app_check_service(const App *app, const json_t *version, const char *service
         if (app_service(version, service))
                 return 0;
         app_list_join(json_object_get(version, "order"), ", ", &names);
-        fleet_complain(app->group, "%s has no service \"%s\"; it has %s", app->name, service,
-                       buffer_string(&names) ?: "");
-        return CLI_FAILED;
+        return ui_fail(app->ui, "%s has no service \"%s\"; it has %s", app->name, service, buffer_string(&names) ?: "");
 }
 
 int app_set_scale(App *app, const json_t *version, const char *argument) {
@@ -256,16 +225,14 @@ int app_set_scale(App *app, const json_t *version, const char *argument) {
         int code;
 
         if (!equals || str_parse_u64(slice_from(equals + 1), UINT64_MAX, &replicas) < 0) {
-                fleet_complain(app->group, "\"%s\" is not SERVICE=N, such as web=3", argument);
-                return CLI_USAGE;
+                ui_complain(app->ui, "\"%s\" is not SERVICE=N, such as web=3", argument);
+                return UI_BAD_USAGE;
         }
         code = service ? app_check_service(app, version, service) : app_out_of_memory(app);
         if (code != 0)
                 return code;
-        if (app_check_replicas(service, app_service(version, service), replicas, &error) < 0) {
-                fleet_complain(app->group, "%s", error.text);
-                return CLI_FAILED;
-        }
+        if (app_check_replicas(service, app_service(version, service), replicas, &error) < 0)
+                return ui_fail(app->ui, "%s", error.text);
         return json_object_set_new(json_object_get(app->head, "scale"), service,
                                    json_pack("{s:I, s:I}", "replicas", (json_int_t)replicas, "instead",
                                              json_int(app_service(version, service), "replicas"))) < 0
@@ -276,10 +243,9 @@ int app_set_scale(App *app, const json_t *version, const char *argument) {
 int app_read_bundle(App *app, const char *bundle, json_t **ret) {
         _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", bundle);
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code =
-                target ? fleet_send(app->group,
-                                    &(FleetRequest){.method = "GET", .target = target, .takes_refusals = true}, &answer)
-                       : app_out_of_memory(app);
+        int code = target ? app_send(app, &(FleetRequest){.method = "GET", .target = target, .takes_refusals = true},
+                                     &answer)
+                          : app_out_of_memory(app);
 
         *ret = code == 0 && answer.status == 200 ? json_incref(json_object_get(answer.json, "files")) : NULL;
         return code;
@@ -304,8 +270,10 @@ void app_record_event(App *app, const char *action, const char *reason, const ch
                 json_field_string(&json, "reason", reason);
         json_end_object(&json);
         if (!buffer_string(&body) ||
-            fleet_request(app->group, "POST", "/faering/v1/events", buffer_string(&body), &answer) != 0)
-                fleet_complain(app->group, "warning: this change of %s is missing in \"faering events\"", app->name);
+            app_send(app,
+                     &(FleetRequest){.method = "POST", .target = "/faering/v1/events", .body = buffer_string(&body)},
+                     &answer) != 0)
+                ui_complain(app->ui, "warning: this change of %s is missing in \"faering events\"", app->name);
 }
 
 /* An instance whose trial has failed runs its earlier version again, and only the verdict knows why. */

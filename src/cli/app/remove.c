@@ -1,7 +1,7 @@
 /* "faering app remove": takes away the units, versions and images of an application, and names the data that stays. */
 #include "base/json.h"
-#include "cli/app/app.h"
 #include "cli/app/event.h"
+#include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/volumes.h"
@@ -22,7 +22,7 @@ static int describe_volumes(App *app, Buffer *to) {
         json_auto_t *all = NULL;
         const json_t *volume;
         size_t i;
-        int code = fleet_get_volumes(app->group, &all);
+        int code = fleet_get_volumes(app_group(app), &all);
 
         json_array_foreach (json_object_get(all, "volumes"), i, volume) {
                 const char *name = json_text(volume, "name");

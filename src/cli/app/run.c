@@ -11,12 +11,13 @@
 #include "base/random.h"
 #include "cli/app/command.h"
 #include "cli/app/engine.h"
+#include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"
 #include "cli/containers/spec.h"
 #include "cli/fleet/log-tail.h"
 
-enum { NUMBER_MAX = 1000000, LEFT_SEC = 120 };
+enum { NUMBER_MAX = 1000000 };
 
 typedef struct OneOff {
         AppCommand command;
@@ -63,56 +64,6 @@ static char *write_unit(const OneOff *run) {
         return buffer_steal_string(&text, NULL);
 }
 
-/* The container goes with the unit. Its unnamed volumes go, too, as they do with "docker compose run --rm". */
-static int remove_one_off(App *app, DockerClient *engine, const char *unit) {
-        unsigned number;
-        const AppName service = app_service_of(app, unit, &number);
-        const json_t *volumes = json_object_get(
-                app_service(app->current, service.text) ?: app_service(app->pending, service.text), "volumes");
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-
-        if (engine)
-                (void)docker_ask_about(engine, "DELETE", "containers",
-                                       app_container_name(app->name, service.text, number).text, "?force=1", NULL,
-                                       &answer);
-        for (size_t i = 0; engine && i < json_array_size(volumes); i++) {
-                _cleanup_buffer_ Buffer name = BUFFER_INIT;
-
-                app_put_instance(json_item(volumes, i), number, &name);
-                if (strstr(json_item(volumes, i), APP_INSTANCE) && buffer_string(&name))
-                        (void)docker_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL, &answer);
-        }
-        return app_request(app->group, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
-}
-
-int app_sweep_one_offs(App *app) {
-        const json_t *entry;
-        const char *unit;
-
-        json_object_foreach (app->units, unit, entry) {
-                _cleanup_docker_ DockerClient *engine = NULL;
-                _cleanup_json_answer_ JsonAnswer answer = {0};
-                unsigned number;
-                const AppName service = app_service_of(app, unit, &number);
-                int code;
-
-                if (app_is_instance(app, unit) ||
-                    (json_int_t)(clock_wall() / USEC_PER_SEC) - json_int(entry, "since") < LEFT_SEC)
-                        continue;
-                engine = app_engine_try(app, *json_text(entry, "machine") ? json_text(entry, "machine") : NULL);
-                if (!engine ||
-                    docker_ask_about(engine, "GET", "containers",
-                                     app_container_name(app->name, service.text, number).text, "/json", NULL,
-                                     &answer) != 0 ||
-                    json_flag(json_object_get(answer.json, "State"), "Running"))
-                        continue;
-                code = remove_one_off(app, engine, unit);
-                if (code != 0)
-                        return code;
-        }
-        return 0;
-}
-
 /* Standard output is the container's alone, so progress goes to standard error. */
 static int start_dependencies(OneOff *run) {
         _cleanup_string_list_ StringList services = {0};
@@ -152,9 +103,9 @@ static int await_container(OneOff *run, const char **ret_machine) {
                     !json_flag(entry, "unplaceable") && !json_flag(entry, "needsDecision") &&
                     (!**ret_machine || json_flag(entry, "present")))
                         continue;
-                fleet_complain(app->group, "the container cannot be made: %s", instance.why);
+                ui_complain(app->ui, "the container cannot be made: %s", instance.why);
                 if (instance.state == INSTANCE_FAILED)
-                        fleet_print_log_tail(app->group, run->unit.text, NULL, FLEET_TAIL_LINES, "    ", stderr);
+                        fleet_print_log_tail(app_group(app), run->unit.text, NULL, FLEET_TAIL_LINES, "    ", stderr);
                 return CLI_FAILED;
         }
         return code;
@@ -217,7 +168,7 @@ static int create_again(OneOff *run, DockerClient *engine) {
         if (code != 0 || found.status != 200)
                 return code ?: docker_complain(engine, &found);
         if (!target || change_body(run, found.json, body, &error) < 0) {
-                fleet_complain(run->command.app.group, "%s", error.text);
+                ui_complain(run->command.app.ui, "%s", error.text);
                 return CLI_FAILED;
         }
         code = docker_ask_about(engine, "DELETE", "containers", run->container.text, "", NULL, &answer);
@@ -240,9 +191,9 @@ static int run_one_off(OneOff *run) {
         code = await_container(run, &machine) ?: app_engine_open(app, machine, &engine) ?: create_again(run, engine);
         app_unlock(app);
         code = code
-                       ?: containers_follow(&(ContainersGroup){.program = app->group->program, .docker = engine},
+                       ?: containers_follow(&(ContainersGroup){.program = app->ui->program, .docker = engine},
                                             run->container.text, true, true, NULL);
-        return remove_one_off(app, engine, run->unit.text) ?: code;
+        return app_remove_one_off(app, engine, run->unit.text) ?: code;
 }
 
 int app_verb_run(void *group, int argc, char **argv) {

@@ -1,9 +1,9 @@
 /* Moves an application from its current version to another. The head says at each moment which two versions may have units. */
 #include "app/publish.h"
 #include "base/json.h"
-#include "cli/app/app.h"
 #include "cli/app/engine.h"
 #include "cli/app/event.h"
+#include "cli/app/rollout.h"
 
 enum { LINKS_MAX = 3 };
 
@@ -108,9 +108,8 @@ static void name_conflicts(App *app, const json_t *version, const json_t *before
                 while (slice_split(&rest, '\n', &path) && path.length > 0) {
                         const size_t skip = strncmp(path.data, "project/", 8) == 0 ? 8 : 0;
 
-                        fleet_complain(app->group,
-                                       "warning: %.*s has changed both here and on %s, where it stays as it is",
-                                       (int)(path.length - skip), path.data + skip, machine);
+                        ui_complain(app->ui, "warning: %.*s has changed both here and on %s, where it stays as it is",
+                                    (int)(path.length - skip), path.data + skip, machine);
                 }
         }
 }
@@ -160,16 +159,16 @@ static int go_back(App *app, json_t *scale) {
                 return app_out_of_memory(app);
         code = app_apply(app, &undo);
         if (!undo.is_applied) {
-                fleet_complain(app->group,
-                               "version %lld of %s has not come back. \"faering app ps %s\" shows its state, and "
-                               "\"faering app rollback %s\" tries again",
-                               number, app->name, app->name, app->name);
+                ui_complain(app->ui,
+                            "version %lld of %s has not come back. \"faering app ps %s\" shows its state, and "
+                            "\"faering app rollback %s\" tries again",
+                            number, app->name, app->name, app->name);
                 return CLI_FAILED;
         }
         app_record_event(app, "rolled-back", "the change has failed", "was rolled back to version %lld", number);
         if (make_current(app, app->current) == 0 && app_collect(app) == 0)
-                fleet_complain(app->group, "the change has failed, and %s %s version %lld again", app->name,
-                               code == 0 ? "runs" : "has", number);
+                ui_complain(app->ui, "the change has failed, and %s %s version %lld again", app->name,
+                            code == 0 ? "runs" : "has", number);
         return CLI_FAILED;
 }
 
@@ -223,16 +222,16 @@ int app_switch(App *app, json_t *version, AppChange *change) {
         if (change->has_failed && before && (version != before || has_options))
                 return go_back(app, scale);
         if (change->has_failed && !before)
-                fleet_complain(
-                        app->group,
+                ui_complain(
+                        app->ui,
                         "%s is not complete. What has started stays for you to look at: correct the cause and deploy "
                         "again, or run \"faering app remove %s\"",
                         app->name, app->name);
         if (!change->is_applied && !change->has_failed && change->touched > 0)
-                fleet_complain(app->group,
-                               "the change of %s is not complete. The cluster finishes or undoes the step under way; "
-                               "run the same command again to continue",
-                               app->name);
+                ui_complain(app->ui,
+                            "the change of %s is not complete. The cluster finishes or undoes the step under way; "
+                            "run the same command again to continue",
+                            app->name);
         if (!change->is_applied)
                 return CLI_FAILED;
         if (app->pending && make_current(app, version) != 0)

@@ -12,8 +12,6 @@
 #include "cli/app/claims.h"
 #include "cli/app/engine.h"
 #include "cli/app/transfer.h"
-#include "cli/confirm.h"
-#include "cli/fleet/volumes.h"
 #include "fleet/unit/volume-name.h"
 #include "fleetclient/names.h"
 
@@ -77,7 +75,7 @@ static int survey(Takeover *takeover, json_t *names) {
 
         if (code != 0 || json_object_size(names) == 0 || takeover->sites)
                 return code;
-        code = takeover->volumes ? 0 : fleet_get_volumes(app->group, &takeover->volumes);
+        code = takeover->volumes ? 0 : app_get_volumes(app, &takeover->volumes);
         json_object_foreach (names, name, value)
                 is_needed |= is_lacking(takeover, *json_text(json_object_get(app->head, "renamed"), name)
                                                           ? json_text(json_object_get(app->head, "renamed"), name)
@@ -85,8 +83,8 @@ static int survey(Takeover *takeover, json_t *names) {
         if (code != 0 || !is_needed)
                 return code;
         json_array_foreach (json_object_get(takeover->volumes, "away"), i, value)
-                fleet_complain(app->group, "warning: %s is away, and cannot be asked for volumes of docker compose",
-                               fleet_machine_label(json_text(value, "id")).text);
+                ui_complain(app->ui, "warning: %s is away, and cannot be asked for volumes of docker compose",
+                            fleet_machine_label(json_text(value, "id")).text);
         takeover->sites = json_array();
         return former_find(app, takeover->project->compose.directory, takeover->sites);
 }
@@ -240,8 +238,8 @@ static int add_mounted(const Takeover *takeover, const json_t *site, const json_
                 return app_out_of_memory(takeover->app);
         if (number <= app_replicas(takeover->app, takeover->project->draft.version, service))
                 return add_copy(takeover, buffer_string(&name), what, mount_volume(site, volume), copies);
-        fleet_complain(takeover->app->group, "warning: %s on %s is not taken over, since there is no such instance now",
-                       what, place_of(site));
+        ui_complain(takeover->app->ui, "warning: %s on %s is not taken over, since there is no such instance now", what,
+                    place_of(site));
         return 0;
 }
 
@@ -277,7 +275,8 @@ static void leave_removed(const Takeover *takeover, const json_t *site, json_t *
         json_object_foreach_safe(copies, next, name, copy) {
                 if (!json_has_text(json_object_get(takeover->volumes, "removed"), name))
                         continue;
-                printf("Volume %s was removed, so it starts empty. With --takeover %s, it is a copy of %s.\n", name,
+                ui_say(takeover->app->ui,
+                       "Volume %s was removed, so it starts empty. With --takeover %s, it is a copy of %s.\n", name,
                        json_text(site, "name"), json_text(copy, "what"));
                 (void)json_object_del(copies, name);
         }
@@ -298,14 +297,12 @@ static int choose_site(Takeover *takeover, const json_t *names) {
                         leave_removed(takeover, site, copies);
                 if (json_object_size(copies) == 0)
                         continue;
-                if (takeover->site) {
-                        fleet_complain(takeover->app->group,
+                if (takeover->site)
+                        return ui_fail(takeover->app->ui,
                                        "docker compose has left data of this project on both %s and %s. Nothing was "
                                        "changed: choose with --takeover %s or --takeover %s, or add --takeover none",
                                        place_of(takeover->site), place_of(site), json_text(takeover->site, "name"),
                                        json_text(site, "name"));
-                        return CLI_FAILED;
-                }
                 takeover->site = site;
                 takeover->copies = take_ptr(copies);
         }
@@ -376,19 +373,17 @@ static int refuse_running(const Takeover *takeover, const json_t *site, const js
                 else
                         has_others |= former_owns(site, container);
         }
-        if (buffer_length(&running) > 0) {
-                fleet_complain(takeover->app->group,
+        if (buffer_length(&running) > 0)
+                return ui_fail(takeover->app->ui,
                                "these containers still run on %s, and use the data of the Compose project %s: %s. %s"
                                "them with \"docker compose -p %s stop\", and deploy again",
                                place_of(site), json_text(site, "project"), buffer_string(&running) ?: "",
                                json_flag(site, "isGone") ? "Start Docker, stop " : "Stop ", json_text(site, "project"));
-                return CLI_FAILED;
-        }
         if (has_others)
-                fleet_complain(takeover->app->group,
-                               "warning: the Compose project %s still runs on %s. What it writes does not reach the "
-                               "application",
-                               json_text(site, "project"), place_of(site));
+                ui_complain(takeover->app->ui,
+                            "warning: the Compose project %s still runs on %s. What it writes does not reach the "
+                            "application",
+                            json_text(site, "project"), place_of(site));
         return 0;
 }
 
@@ -410,9 +405,8 @@ static int find_homes(Takeover *takeover, const json_t *names) {
                 if (*machine && json_object_set_new(homes, name, json_string(machine)) < 0)
                         return app_out_of_memory(takeover->app);
                 if (!*machine && volume_is_path(name) && is_lacking(takeover, name))
-                        fleet_complain(takeover->app->group,
-                                       "warning: %s is an absolute path, so its files are not copied from Docker",
-                                       name);
+                        ui_complain(takeover->app->ui,
+                                    "warning: %s is an absolute path, so its files are not copied from Docker", name);
         }
         return 0;
 }
@@ -426,23 +420,20 @@ static int check_targets(const Takeover *takeover, const json_t *names) {
         json_object_foreach ((json_t *)names, name, value) {
                 const bool is_wanted = json_object_get(takeover->copies, name);
 
-                if (is_filling(takeover, name) && !is_wanted) {
-                        fleet_complain(
-                                takeover->app->group,
+                if (is_filling(takeover, name) && !is_wanted)
+                        return ui_fail(
+                                takeover->app->ui,
                                 "volume %s has only a part of a copy. Repeat the deploy that was interrupted, or "
                                 "run \"faering volume remove %s\" to start empty",
                                 name, name);
-                        return CLI_FAILED;
-                }
                 json_array_foreach (takeover->sites, i, site) {
                         if (!is_wanted || is_filling(takeover, name) || !former_volume(site, name) ||
                             str_equals(json_text(site, "name"), FORMER_DOCKER))
                                 continue;
-                        fleet_complain(takeover->app->group,
+                        return ui_fail(takeover->app->ui,
                                        "%s has files of a volume %s already. Nothing was changed: remove those with "
                                        "\"docker volume rm\", or add --takeover none to use them",
                                        place_of(site), name);
-                        return CLI_FAILED;
                 }
         }
         return 0;
@@ -461,11 +452,10 @@ static int check_choice(const Takeover *takeover, const json_t *names) {
         json_object_foreach ((json_t *)names, name, value)
                 if (!is_lacking(takeover, name))
                         return 0;
-        fleet_complain(takeover->app->group,
+        return ui_fail(takeover->app->ui,
                        "--takeover %s: docker compose has left no data of this project there. Give the name of a "
                        "machine, \"" FORMER_DOCKER "\" or \"none\"",
                        takeover->from);
-        return CLI_FAILED;
 }
 
 /* A folder that the user may not read has data, so a new application must not start without it unasked. */
@@ -485,15 +475,14 @@ static int check_closed(const Takeover *takeover, const json_t *work) {
                                                       json_string_value(value));
                 if (is_covered)
                         continue;
-                fleet_complain(
-                        takeover->app->group,
-                        is_new ? "you may not read all of %s. Nothing was changed: deploy with \"sudo -E\", or run "
-                                 "\"docker compose create\" so that Docker reads it, or add --takeover none to "
-                                 "start without its files"
-                               : "warning: you may not read all of %s, so none of its files are sent",
-                        path);
+                ui_complain(takeover->app->ui,
+                            is_new ? "you may not read all of %s. Nothing was changed: deploy with \"sudo -E\", or run "
+                                     "\"docker compose create\" so that Docker reads it, or add --takeover none to "
+                                     "start without its files"
+                                   : "warning: you may not read all of %s, so none of its files are sent",
+                            path);
                 if (is_new)
-                        return CLI_FAILED;
+                        return UI_FAILED;
         }
         return 0;
 }
@@ -513,7 +502,8 @@ int takeover_plan(Takeover *takeover) {
 }
 
 /* The engine measures only volumes, so binds are shown by their paths. */
-static void print_copy(const char *name, const char *machine, const json_t *copy, const json_t *measured) {
+static void describe_copy(const Ui *ui, const char *name, const char *machine, const json_t *copy,
+                          const json_t *measured) {
         const json_t *mounts = json_object_get(copy, "mounts"), *mount;
         const json_t *usage =
                 json_object_get(former_volume(measured, json_text(json_array_get(mounts, 0), "Source")), "UsageData");
@@ -527,7 +517,7 @@ static void print_copy(const char *name, const char *machine, const json_t *copy
                         continue;
                 (void)buffer_printf(&note, "%s%s", i > 0 ? ", " : "", json_text(mount, "Source"));
         }
-        printf("  %s (%s) becomes %s on %s\n", json_text(copy, "what"),
+        ui_say(ui, "  %s (%s) becomes %s on %s\n", json_text(copy, "what"),
                buffer_length(&note) > 0 ? buffer_string(&note) : "size unknown", name,
                fleet_machine_label(machine).text);
 }
@@ -542,13 +532,14 @@ static int print_offer(const Takeover *takeover) {
 
         if (code != 0)
                 return code;
-        printf("The Compose project %s has data on %s. It is copied, and the original stays as it is:\n",
+        ui_say(takeover->app->ui,
+               "The Compose project %s has data on %s. It is copied, and the original stays as it is:\n",
                json_text(takeover->site, "project"), place_of(takeover->site));
-        cli_flush();
+        takeover->app->ui->flush();
         (void)docker_request(engine, "GET", "/system/df?type=volume", NULL, &usage); /* the offer holds without sizes */
         measured = json_pack("{s:O?}", "volumes", json_object_get(usage.json, "Volumes"));
         json_object_foreach (takeover->copies, name, copy)
-                print_copy(name, home_of(takeover, name), copy, measured);
+                describe_copy(takeover->app->ui, name, home_of(takeover, name), copy, measured);
         return 0;
 }
 
@@ -557,27 +548,30 @@ int takeover_confirm(Takeover *takeover, bool changes, bool yes) {
         const char *question = "Deploy?";
         Error error = ERROR_NONE;
 
-        if (takeover->site && json_object_size(takeover->app->planned) == 0) {
-                fleet_complain(takeover->app->group, "no machine is chosen for the data of docker compose, since no "
-                                                     "service would run. Nothing was changed");
-                return CLI_FAILED;
-        }
+        if (takeover->site && json_object_size(takeover->app->planned) == 0)
+                return ui_fail(takeover->app->ui, "no machine is chosen for the data of docker compose, since no "
+                                                  "service would run. Nothing was changed");
         if (takeover->site) {
                 if (print_offer(takeover) != 0)
-                        return CLI_FAILED;
-                if (cli_ask("Copy the data and deploy?", yes, &error) == 0)
+                        return UI_FAILED;
+                if (takeover->app->ui->ask("Copy the data and deploy?", yes, &error) == 0)
                         return 0;
                 takeover->site = NULL;
                 json_decref(take_ptr(takeover->copies));
                 if (isatty(STDIN_FILENO) && (list_volumes(takeover, names) ?: check_targets(takeover, names)) != 0)
-                        return CLI_FAILED;
+                        return UI_FAILED;
                 question = "Deploy without that data, on empty volumes?";
                 changes = true;
         }
-        if (!changes || cli_ask(question, yes, &error) == 0)
+        if (!changes || takeover->app->ui->ask(question, yes, &error) == 0)
                 return 0;
-        fleet_complain(takeover->app->group, "%s", error.text);
-        return CLI_FAILED;
+        return ui_fail(takeover->app->ui, "%s", error.text);
+}
+
+static int order_volume(const App *app, const char *order, const json_t *volume, const char *machine) {
+        Error error = ERROR_NONE;
+
+        return ui_check(app->ui, fleet_client_order_volume(app->fleet, order, volume, machine, &error), &error);
 }
 
 /* ---- copying ---- */
@@ -591,7 +585,7 @@ static int order_all(const Takeover *takeover, const char *order) {
         json_object_foreach (takeover->copies, name, copy) {
                 json_auto_t *volume = json_pack("{s:s}", "name", name);
 
-                code = code ?: fleet_order_volume(app->group, order, volume, home_of(takeover, name));
+                code = code ?: order_volume(app, order, volume, home_of(takeover, name));
         }
         return code;
 }
@@ -613,7 +607,7 @@ int takeover_copy(Takeover *takeover) {
         json_object_foreach (takeover->copies, name, copy) {
                 if (code != 0)
                         break;
-                printf("Copying %s to %s\n", json_text(copy, "what"),
+                ui_say(app->ui, "Copying %s to %s\n", json_text(copy, "what"),
                        fleet_machine_label(home_of(takeover, name)).text);
                 code = app_check_lock(app) ?: transfer_volume(app, takeover->site, copy, home_of(takeover, name));
         }
@@ -621,8 +615,7 @@ int takeover_copy(Takeover *takeover) {
         /* The second "fill" makes the machine look again, since "adopt" goes by what it has reported. */
         code = code ?: order_all(takeover, "fill") ?: order_all(takeover, "adopt");
         if (code != 0)
-                fleet_complain(app->group,
-                               "the data is not taken over, and the original is as it was. The same command "
-                               "copies it again");
+                ui_complain(app->ui, "the data is not taken over, and the original is as it was. The same command "
+                                     "copies it again");
         return code;
 }

@@ -1,7 +1,7 @@
 #pragma once
 /*
  * Gives an application copies of the volumes that "docker compose" has made for its project. A deploy calls the functions
- * in this order. They return 0 or the exit code.
+ * in this order. They return 0 or UI_FAILED.
  */
 #include "cli/app/app.h"
 #include "cli/app/project.h"

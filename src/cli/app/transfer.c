@@ -66,6 +66,7 @@ static int holder_make(App *app, DockerClient *engine, const Holder *holder, con
 
 /* The child counts what it passes on, in memory that both processes share. */
 typedef struct Flow {
+        const Ui *ui;
         const json_t *copy;
         int pipe;
         uint64_t bytes;
@@ -81,11 +82,11 @@ static void tell(Flow *flow) {
                 return;
         flow->told = clock_monotonic();
         human_size(flow->bytes, &size);
-        printf("  %s: %s %s\n", json_text(flow->copy, "what"), buffer_string(&size) ?: "",
+        ui_say(flow->ui, "  %s: %s %s\n", json_text(flow->copy, "what"), buffer_string(&size) ?: "",
                flow->has_ended   ? "sent; writing the files"
                : flow->bytes > 0 ? "sent"
                                  : "sent; reading the files");
-        cli_flush();
+        flow->ui->flush();
 }
 
 static void on_tick(uv_timer_t *timer) {
@@ -98,7 +99,7 @@ static void on_piece(HttpCall *call, Slice bytes) {
         if (http_call_status(call) != 200)
                 (void)error_set(&flow->error, -EIO, "%.*s", (int)bytes.length, bytes.data);
         else if (file_write_all(flow->pipe, bytes) < 0)
-                _exit(CLI_FAILED);
+                _exit(UI_FAILED);
         flow->bytes += bytes.length;
 }
 
@@ -121,12 +122,12 @@ static int download(App *app, const json_t *site, const Holder *holder, Flow *fl
         if (former_open(app, site, &engine) != 0 ||
             http_client_call(engine->http, &(HttpCallSpec){.url = &engine->endpoint, .target = holder->archive}, &ops,
                              flow, NULL) < 0)
-                return CLI_FAILED;
+                return UI_FAILED;
         while (!flow->has_ended)
                 (void)uv_run(&engine->loop, UV_RUN_ONCE);
         if (flow->error.text[0])
-                fleet_complain(app->group, "cannot read %s: %s", json_text(flow->copy, "what"), flow->error.text);
-        return flow->error.text[0] ? CLI_FAILED : 0;
+                ui_complain(app->ui, "cannot read %s: %s", json_text(flow->copy, "what"), flow->error.text);
+        return flow->error.text[0] ? UI_FAILED : 0;
 }
 
 /* The engine may pack for long before it sends, so the connection is made only when there is something to upload. */
@@ -138,7 +139,7 @@ static int upload(App *app, const char *machine, const Holder *holder, int archi
 
         while (poll(&first, 1, TICK_MSEC) == 0)
                 tell(flow);
-        code = first.revents & POLLIN ? app_engine_open(app, machine, &engine) : CLI_FAILED;
+        code = first.revents & POLLIN ? app_engine_open(app, machine, &engine) : UI_FAILED;
         if (code != 0)
                 return code;
         (void)uv_timer_init(&engine->loop, &timer);
@@ -153,18 +154,18 @@ static int upload(App *app, const char *machine, const Holder *holder, int archi
 /* An archive that is cut between two files looks whole, so only the child's exit code proves that it is. */
 static int pump(App *app, const json_t *site, const json_t *copy, const char *machine, const Holder holders[static 2]) {
         Flow *flow = mmap(NULL, sizeof(*flow), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-        int ends[2] = {-1, -1}, status = 1, code = CLI_FAILED;
+        int ends[2] = {-1, -1}, status = 1, code = UI_FAILED;
         pid_t child = -1;
 
         if (flow == MAP_FAILED)
                 return app_out_of_memory(app);
-        cli_flush();
+        app->ui->flush();
         if (pipe2(ends, O_CLOEXEC) == 0) {
-                *flow = (Flow){.copy = copy, .pipe = ends[1], .told = clock_monotonic()};
+                *flow = (Flow){.ui = app->ui, .copy = copy, .pipe = ends[1], .told = clock_monotonic()};
                 child = fork();
         }
         if (child < 0)
-                fleet_complain(app->group, "cannot start the copy: %s", strerror(errno));
+                ui_complain(app->ui, "cannot start the copy: %s", strerror(errno));
         (void)close(ends[child == 0 ? 0 : 1]);
         if (child == 0)
                 _exit(download(app, site, &holders[0], flow));
@@ -176,7 +177,7 @@ static int pump(App *app, const json_t *site, const json_t *copy, const char *ma
         }
         (void)close(ends[0]);
         (void)munmap(flow, sizeof(*flow));
-        return code ?: status == 0 ? 0 : CLI_FAILED;
+        return code ?: status == 0 ? 0 : UI_FAILED;
 }
 
 /* ---- around the copy ---- */

@@ -7,6 +7,6 @@
 
 /*
  * `copy` has the "mounts" on the site, "what" for the progress, and the "body" that creates the volume on the
- * machine. An earlier volume of that name is deleted. 0 once all is on the machine's disk, or the exit code.
+ * machine. An earlier volume of that name is deleted. 0 once all is on the machine's disk, or UI_FAILED.
  */
 int transfer_volume(App *app, const json_t *site, const json_t *copy, const char *machine);

@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include "app/copying.h"
+#include "app/diff.h"
 #include "app/placement.h"
 #include "base/json.h"
 #include "cli/app/app.h"
@@ -18,8 +19,8 @@ static int read_units(App *app, bool with_texts, bool *ret_has_new) {
         json_auto_t *units = json_object();
         json_t *entry;
         size_t i;
-        int code =
-                target ? fleet_request_own(app->group, "GET", target, NULL, "units", &answer) : app_out_of_memory(app);
+        int code = target ? app_send(app, &(FleetRequest){.method = "GET", .target = target, .key = "units"}, &answer)
+                          : app_out_of_memory(app);
 
         if (code != 0)
                 return code;
@@ -41,7 +42,7 @@ static int read_units(App *app, bool with_texts, bool *ret_has_new) {
         }
         json_decref(app->units);
         app->units = take_ptr(units);
-        app->changes = json_int(answer.json, "changes");
+        app->changes = json_amount(answer.json, "changes");
         return 0;
 }
 
@@ -59,19 +60,17 @@ int app_look(App *app) {
 int app_wait(App *app, Usec until) {
         const Usec now = clock_monotonic();
         const Usec left = until == 0 ? WAIT_SEC * USEC_PER_SEC : until > now ? until - now : 0;
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code;
+        Error error = ERROR_NONE;
+        int r;
 
-        cli_flush();
+        app->ui->flush();
         if (left < USEC_PER_SEC) {
                 (void)poll(NULL, 0, (int)min_of((left + USEC_PER_MSEC - 1) / USEC_PER_MSEC, (Usec)SHORT_WAIT_MSEC));
                 return app_look(app);
         }
-        code = app_request(app->group, "GET", NULL, &answer, "/faering/v1/changes?since=%lld&wait=%u",
-                           (long long)app->changes, (unsigned)min_of(left / USEC_PER_SEC, (Usec)WAIT_SEC));
-        if (code != 0)
-                return code;
-        return app_look(app);
+        r = fleet_client_await_change(app->fleet, &app->changes, (unsigned)min_of(left / USEC_PER_SEC, (Usec)WAIT_SEC),
+                                      &error);
+        return r < 0 ? ui_check(app->ui, r, &error) : app_look(app);
 }
 
 AppName app_service_of(const App *app, const char *unit, unsigned *ret_number) {
@@ -98,8 +97,8 @@ void app_warn_if_away(const App *app) {
 
         json_object_foreach (app->units, name, entry)
                 if (*json_text(entry, "machine") && !json_flag(entry, "present")) {
-                        fleet_complain(
-                                app->group,
+                        ui_complain(
+                                app->ui,
                                 "warning: %s is away. If it is only cut off, the services run there until it is back",
                                 json_text(entry, "machine"));
                         return;
@@ -124,10 +123,8 @@ int app_check_present(const App *app, const json_t *version, const StringList *o
                 const AppName service = app_service_of(app, name, NULL);
 
                 if (*json_text(entry, "machine") && !json_flag(entry, "present") && *json_text(entry, "waiting") &&
-                    (!only || string_list_contains(only, service.text)) && app_stays_with_data(version, service.text)) {
-                        fleet_complain(app->group, "nothing was changed: %s", json_text(entry, "waiting"));
-                        return CLI_FAILED;
-                }
+                    (!only || string_list_contains(only, service.text)) && app_stays_with_data(version, service.text))
+                        return ui_fail(app->ui, "nothing was changed: %s", json_text(entry, "waiting"));
         }
         return 0;
 }
@@ -163,6 +160,45 @@ void app_name_machines(const json_t *ids, Buffer *to) {
                 (void)buffer_printf(to, "%s%s", i > 0 ? "," : "", names.items[i]);
 }
 
+static bool wants_port(const App *app, const json_t *version, const char *but, const char *port) {
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(version, "services"), service, record)
+                if (!str_equals(service, but) && json_has_text(json_object_get(record, "ports"), port) &&
+                    app_replicas(app, version, service) > 0)
+                        return true;
+        return false;
+}
+
+/*
+ * As it was, the service may hold a port that another one wants, or be in a bridge whose settings change. It may change
+ * between bridges and the cluster network, where it would not reach the others. Or it gets its first upload, which must go
+ * to a machine that only the new unit can choose.
+ */
+static bool blocks(const App *app, const json_t *version, const json_t *earlier, const char *service) {
+        const json_t *old = app_service(earlier, service), *new = app_service(version, service);
+        const json_t *ports = json_object_get(old, "ports"), *networks = json_object_get(old, "networks");
+        const AppName folder = app_folder_volume(app->name);
+
+        for (size_t i = 0; i < json_array_size(ports); i++)
+                if (wants_port(app, version, service, json_item(ports, i)))
+                        return true;
+        for (size_t i = 0; i < json_array_size(networks); i++)
+                if (app_network_changes(earlier, version, json_item(networks, i)))
+                        return true;
+        if (!old || !new)
+                return false;
+        return app_is_spread(old) != app_is_spread(new) ||
+               (app_is_spread(new) && json_array_size(json_object_get(version, "uploads")) > 0 &&
+                json_has_text(json_object_get(new, "volumes"), folder.text) &&
+                !json_has_text(json_object_get(old, "volumes"), folder.text));
+}
+
+bool app_is_in_the_way(const App *app, const json_t *version, const json_t *earlier, const char *service) {
+        return blocks(app, version, earlier, service) || blocks(app, version, app->current, service);
+}
+
 int app_text_of(const App *app, const json_t *version, const char *service, bool is_timer, char **ret) {
         *ret = app_unit_text(json_object_get(app->head, "copies"), version, service, is_timer);
         return *ret ? 0 : app_out_of_memory(app);
@@ -170,42 +206,26 @@ int app_text_of(const App *app, const json_t *version, const char *service, bool
 
 int app_parse_unit(const App *app, const char *text, json_t **ret_options, char *ret_hash) {
         _cleanup_unitfile_ UnitFile file = {0};
-        json_auto_t *options = json_array();
         Error error = {.text = "out of memory"};
         UnitHash hash;
 
-        if (unitfile_parse(&file, slice_from(text), NULL, &error) < 0 || unit_hash(&file, &hash) < 0) {
-                fleet_complain(app->group, "a unit of %s cannot be read: %s", app->name, error.text);
-                return CLI_FAILED;
-        }
-        for (size_t i = 0; ret_options && i < file.n_options; i++) {
-                const UnitOption *option = &file.options[i];
-
-                if (json_array_append_new(options,
-                                          json_pack("{s:s, s:s, s:s}", "section", unitfile_section_name(&file, option),
-                                                    "name", option->name, "value", option->value)) < 0)
-                        return app_out_of_memory(app);
-        }
+        if (unitfile_parse(&file, slice_from(text), NULL, &error) < 0 || unit_hash(&file, &hash) < 0)
+                return ui_fail(app->ui, "a unit of %s cannot be read: %s", app->name, error.text);
         if (ret_hash)
                 unit_hash_to_hex(&hash, ret_hash);
-        if (ret_options)
-                *ret_options = take_ptr(options);
-        return 0;
+        if (!ret_options)
+                return 0;
+        *ret_options = fleet_make_options(&file);
+        return *ret_options ? 0 : app_out_of_memory(app);
 }
 
 int app_put_unit(App *app, const char *unit, const char *text, const char *desired) {
-        _cleanup_json_answer_ JsonAnswer answer = {0};
-        json_auto_t *options = NULL, *body = NULL;
-        int code = app_check_lock(app);
+        const int code = app_check_lock(app);
+        Error error = ERROR_NONE;
 
         if (code != 0)
                 return code;
-        code = text ? app_parse_unit(app, text, &options, NULL) : 0;
-        if (code != 0)
-                return code;
-        body = json_pack("{s:s, s:O*}", "desiredState", desired, "options", options);
-        return body ? app_request(app->group, "PUT", body, &answer, "/fleet/v1/units/%s", unit)
-                    : app_out_of_memory(app);
+        return ui_check(app->ui, fleet_client_put_unit(app->fleet, unit, text, desired, &error), &error);
 }
 
 /* Adds the services that those of the units depend on. */
@@ -267,7 +287,7 @@ int app_stop_units(App *app, const StringList *units, bool destroy) {
                             !instance_has_stopped(json_object_get(app->units, unit)))
                                 continue;
                         if (destroy)
-                                code = app_request(app->group, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
+                                code = app_request(app, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
                         (void)json_object_del(left, unit);
                 }
                 if (code != 0)

@@ -85,20 +85,20 @@ static int send_packed(DockerClient *engine, const char *target, const char *sou
         int ends[2], status = 1, code;
         pid_t child;
 
-        cli_flush();
+        engine->ui->flush();
         if (pipe2(ends, O_CLOEXEC) < 0)
-                return CLI_FAILED;
+                return UI_FAILED;
         child = fork();
         if (child == 0) {
                 (void)close(ends[0]);
                 _exit(docker_pack(engine, source, name, true, ends[1]));
         }
         (void)close(ends[1]);
-        code = child < 0 ? CLI_FAILED : docker_upload(engine, "PUT", target, ends[0]);
+        code = child < 0 ? UI_FAILED : docker_upload(engine, "PUT", target, ends[0]);
         (void)close(ends[0]);
         if (child > 0)
                 (void)waitpid(child, &status, 0);
-        return code ?: status == 0 ? 0 : CLI_FAILED;
+        return code ?: status == 0 ? 0 : UI_FAILED;
 }
 
 int app_copy_to_volume(App *app, DockerClient *engine, const json_t *image, const char *volume, const char *source,
@@ -146,7 +146,7 @@ int app_upload(App *app, const char *machine, const json_t *record, const json_t
                 code = engine ? 0 : app_engine_open(app, machine, &engine);
                 if (code != 0)
                         return code;
-                printf("  sending %s to %s\n", json_text(upload, "source"), fleet_machine_label(machine).text);
+                ui_say(app->ui, "  sending %s to %s\n", json_text(upload, "source"), fleet_machine_label(machine).text);
                 code = send_one(app, engine, json_object_get(record, "image"), upload);
                 if (code != 0 || app_list_add(sent, json_text(upload, "incoming")) < 0)
                         return code ?: app_out_of_memory(app);

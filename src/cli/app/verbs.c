@@ -1,7 +1,7 @@
 /* The tables of verbs. */
 #include "cli/app/verbs.h"
 
-#include "cli/app/app.h"
+#include "cli/app/rollout.h"
 
 const Verb app_verbs[] = {
         {"list", "", "list the applications", app_verb_list, "list"},
@@ -69,5 +69,5 @@ int app_open_named(App *app, FleetGroup *group, const char *verb, const Option *
         const bool only_reads = slice_find_word(slice_from("diff logs ps versions"), ' ', slice_from(verb)) >= 0;
         const int code = app_parse(group, verb, options, argc, argv, 1, most, arguments);
 
-        return code ?: app_open(app, group, arguments->items[0], !only_reads);
+        return code ?: app_open_in(app, group, arguments->items[0], !only_reads);
 }

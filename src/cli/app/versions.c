@@ -1,6 +1,6 @@
 /* "faering app versions", "diff" and "rollback". */
 #include "base/json.h"
-#include "cli/app/app.h"
+#include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
 #include "cli/fleet/dry-run.h"
@@ -81,8 +81,8 @@ static int read_named(App *app, const char *text, json_t **ret) {
 
         if (str_parse_u64(slice_from(text + (text[0] == 'v')), INT32_MAX, &number) == 0)
                 return app_read_version(app, (json_int_t)number, ret);
-        fleet_complain(app->group, "\"%s\" is not the number of a version; \"faering app versions %s\" lists them",
-                       text, app->name);
+        ui_complain(app->ui, "\"%s\" is not the number of a version; \"faering app versions %s\" lists them", text,
+                    app->name);
         return CLI_USAGE;
 }
 
@@ -139,9 +139,8 @@ static int choose_target(App *app, const char *named, json_t **ret) {
         }
         if (*ret && app_keeps_version(app, json_int(*ret, "number")))
                 return 0;
-        fleet_complain(app->group,
-                       "%s has no %s version that has run; \"faering app versions %s\" lists those that are kept",
-                       app->name, named ? "such" : "earlier", app->name);
+        ui_complain(app->ui, "%s has no %s version that has run; \"faering app versions %s\" lists those that are kept",
+                    app->name, named ? "such" : "earlier", app->name);
         return CLI_FAILED;
 }
 
@@ -159,7 +158,7 @@ int app_verb_rollback(void *group, int argc, char **argv) {
         Error error = {.text = "out of memory"};
         bool changes = false;
         int code = app_parse(group, "rollback", options, argc, argv, 1, 2, &arguments)
-                           ?: app_open(&app, group, arguments.items[0], !dry);
+                           ?: app_open_in(&app, group, arguments.items[0], !dry);
 
         if (code != 0)
                 return max_of(code, 0);
