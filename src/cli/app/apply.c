@@ -5,12 +5,12 @@
  */
 #include <errno.h>
 
+#include "app/deploy/upload.h"
 #include "app/diff.h"
 #include "app/placement.h"
 #include "base/array.h"
 #include "base/json.h"
 #include "cli/app/rollout.h"
-#include "cli/app/upload.h"
 #include "cli/fleet/dry-run.h"
 #include "cli/fleet/log-tail.h"
 #include "cli/fleet/volumes.h"

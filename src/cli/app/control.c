@@ -1,6 +1,6 @@
 /* "faering app stop", "start", "restart" and "scale". They work on the version that runs, and need no Compose file. */
+#include "app/deploy/event.h"
 #include "base/json.h"
-#include "cli/app/event.h"
 #include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/fleet/dry-run.h"

@@ -2,9 +2,9 @@
 #include <assert.h>
 #include <unistd.h>
 
+#include "app/deploy/engine.h"
 #include "base/json.h"
 #include "cli/app/command.h"
-#include "cli/app/engine.h"
 #include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/containers/containers.h"

@@ -1,9 +1,9 @@
 /* Shows what a deploy or a rollback would do: one row for each service, with the machines that fleet would choose. */
 #include "app/copying.h"
+#include "app/deploy/neighbours.h"
 #include "app/diff.h"
 #include "app/placement.h"
 #include "base/json.h"
-#include "cli/app/neighbours.h"
 #include "cli/app/rollout.h"
 
 enum { PHRASES_MAX = 4, COLUMNS = 5 };

@@ -1,6 +1,6 @@
 /* "faering app remove": takes away the units, versions and images of an application, and names the data that stays. */
+#include "app/deploy/event.h"
 #include "base/json.h"
-#include "cli/app/event.h"
 #include "cli/app/rollout.h"
 #include "cli/app/verbs.h"
 #include "cli/confirm.h"
@@ -52,7 +52,7 @@ static int forget_versions(App *app) {
         (void)json_object_del(app->head, "publish");
         json_decref(take_ptr(app->current));
         json_decref(take_ptr(app->pending));
-        return app_write_head(app) ?: app_collect(app);
+        return app_write_head(app) ?: app_prune(app);
 }
 
 int app_verb_remove(void *group, int argc, char **argv) {

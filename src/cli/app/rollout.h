@@ -3,7 +3,7 @@
  * What "faering deploy" and the verbs of "faering app" share on top of app/deploy: the plan that they print, and the
  * rollout that they watch. Functions return 0, or the exit code after they have said why.
  */
-#include "cli/app/app.h"
+#include "app/deploy/app.h"
 #include "cli/fleet/fleet.h"
 
 static inline App app_of_group(FleetGroup *group, const char *name) {

@@ -1,8 +1,8 @@
 /* Moves an application from its current version to another. The head says at each moment which two versions may have units. */
+#include "app/deploy/engine.h"
+#include "app/deploy/event.h"
 #include "app/publish.h"
 #include "base/json.h"
-#include "cli/app/engine.h"
-#include "cli/app/event.h"
 #include "cli/app/rollout.h"
 
 enum { LINKS_MAX = 3 };
@@ -18,7 +18,7 @@ bool app_keeps_version(const App *app, json_int_t number) {
         return has_number(json_object_get(app->head, "versions"), number);
 }
 
-/* A pending version that never became current is abandoned, and app_collect() removes it. */
+/* A pending version that never became current is abandoned, and app_prune() removes it. */
 static int set_pending(App *app, json_t *version) {
         const json_int_t old = json_int(app->head, "pending"), new = json_int(version, "number");
 
@@ -166,7 +166,7 @@ static int go_back(App *app, json_t *scale) {
                 return CLI_FAILED;
         }
         app_record_event(app, "rolled-back", "the change has failed", "was rolled back to version %lld", number);
-        if (make_current(app, app->current) == 0 && app_collect(app) == 0)
+        if (make_current(app, app->current) == 0 && app_prune(app) == 0)
                 ui_complain(app->ui, "the change has failed, and %s %s version %lld again", app->name,
                             code == 0 ? "runs" : "has", number);
         return CLI_FAILED;
@@ -238,7 +238,7 @@ int app_switch(App *app, json_t *version, AppChange *change) {
                 return CLI_FAILED;
         record_success(app, change, before, has_options);
         name_conflicts(app, version, before);
-        if ((before ? change->touched > 0 : json_int(version, "number") > 1) && app_collect(app) != 0)
+        if ((before ? change->touched > 0 : json_int(version, "number") > 1) && app_prune(app) != 0)
                 return CLI_FAILED;
         if (code == 0)
                 print_running(app, version);

@@ -3,9 +3,9 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "app/runner/container.h"
 #include "base/json.h"
 #include "base/unit-clients.h"
-#include "cli/containers/instance.h"
 #include "cli/containers/spec.h"
 #include "cli/containers/stream.h"
 #include "cli/containers/without-engine.h"

@@ -1,8 +1,8 @@
 /* Adds units and applications to the report of "faering status", and keeps old facts from contradicting new ones. */
 #include "cli/dashboard/view.h"
 
+#include "app/deploy/app.h"
 #include "base/json.h"
-#include "cli/app/app.h"
 #include "cli/status/report.h"
 
 static json_t *member_of(const json_t *facts, const char *fact, const char *key) {

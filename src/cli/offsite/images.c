@@ -2,7 +2,7 @@
  * Images that were built or loaded are in no registry, so a restored application could not start without them. Those of the
  * applications' current versions are saved as one archive, whenever their set has changed.
  */
-#include "cli/app/images.h"
+#include "app/deploy/images.h"
 
 #include <errno.h>
 

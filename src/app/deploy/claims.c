@@ -1,0 +1,141 @@
+/* Compose joins the names of a project and its volume with an underscore, so "a_b" with "c" meets "a" with "b_c". */
+#include "app/deploy/claims.h"
+
+#include <errno.h>
+
+#include "app/deploy/engine.h"
+#include "app/deploy/neighbours.h"
+#include "app/diff.h"
+#include "base/app-labels.h"
+#include "base/json.h"
+
+static bool is_named_after(const char *name, const char *app) {
+        return str_starts_with(name, app) && name[strlen(app)] == '_';
+}
+
+int app_rename_volume(App *app, const char *name) {
+        const char *key = is_named_after(name, app->name) ? name + strlen(app->name) + 1 : name;
+
+        return json_object_set_new(json_object_get(app->head, "renamed"), name,
+                                   json_sprintf("%s.volume.%s", app->name, key)) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
+static int yield_volumes(App *app, const json_t *version, const json_t *other) {
+        const json_t *record;
+        const char *service;
+
+        json_object_foreach (json_object_get(version, "services"), service, record)
+                for (size_t i = 0; i < json_array_size(json_object_get(record, "ownVolumes")); i++) {
+                        const char *name = json_item(json_object_get(record, "ownVolumes"), i);
+
+                        if (json_has_text(json_object_get(other, "volumes"), name) && app_rename_volume(app, name) < 0)
+                                return app_out_of_memory(app);
+                }
+        return 0;
+}
+
+static int check_networks(App *app, const json_t *version, const char *other_name, const json_t *other) {
+        const json_t *body;
+        const char *name;
+
+        json_object_foreach (json_object_get(version, "networks"), name, body) {
+                const bool is_accident = is_named_after(name, app->name) && is_named_after(name, other_name);
+
+                if (!json_object_get(json_object_get(other, "networks"), name) ||
+                    (!is_accident && !app_network_changes(version, other, name)))
+                        continue;
+                return ui_fail(
+                        app->ui,
+                        "the application %s has a network %s, too%s. Give yours another name, or join that one with "
+                        "\"external: true\"",
+                        other_name, name, is_accident ? "" : ", with other settings");
+        }
+        return 0;
+}
+
+static const char *range_of(const json_t *network) {
+        return docker_label(network, APPLICATION_RANGE_LABEL);
+}
+
+/* A network keeps the number of its range, and a new one gets the lowest that is free. The containers' plans share the bodies. */
+static int number_networks(App *app, const json_t *version, const json_t *others) {
+        const json_t *own = json_object_get(app->head, "networks"), *all[] = {own, others};
+        json_auto_t *taken = json_object();
+        unsigned next = 0;
+        const char *name;
+        json_t *body;
+
+        for (size_t i = 0; i < ARRAY_SIZE(all); i++)
+                json_object_foreach ((json_t *)all[i], name, body)
+                        if (json_object_set_new(taken, range_of(body), json_true()) < 0)
+                                return app_out_of_memory(app);
+        json_object_foreach (json_object_get(version, "networks"), name, body) {
+                char text[U64_DIGITS + 1];
+
+                (void)snprintf(text, sizeof(text), "%s",
+                               range_of(json_object_get(own, name) ?: json_object_get(others, name)));
+                for (bool is_taken = !*text; is_taken; is_taken = json_object_get(taken, text))
+                        (void)snprintf(text, sizeof(text), "%u", ++next);
+                if (json_object_set_new(json_object_get(body, "Labels"), APPLICATION_RANGE_LABEL, json_string(text)) <
+                    0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
+/* Without this check, fleet would make an empty one. */
+static int check_external(App *app, const char *name) {
+        _cleanup_string_list_ StringList machines = {0};
+        json_auto_t *all = NULL;
+        int code = app_get_volumes(app, &all);
+
+        if (code != 0 || fleet_find_volume(all, name))
+                return code;
+        code = app_list_machines(app, &machines);
+        for (size_t i = 0; code == 0 && i < machines.length; i++) {
+                _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+
+                if (engine && docker_ask_about(engine, "GET", "volumes", name, "", NULL, &answer) == 0 &&
+                    answer.status == 200)
+                        return 0;
+        }
+        if (code == 0)
+                ui_complain(
+                        app->ui,
+                        "no machine that is on has the external volume %s. Run \"docker volume create %s\" on the one "
+                        "that is to hold it",
+                        name, name);
+        return UI_FAILED;
+}
+
+int app_settle_claims(App *app, Project *project) {
+        json_auto_t *heads = NULL, *shared = json_object();
+        const char *name;
+        json_t *value;
+        int code = app_read_heads(app, &heads);
+
+        (void)json_object_del(heads, app->name);
+        json_object_foreach (heads, name, value) {
+                code = code ?: yield_volumes(app, project->draft.version, value) ?: check_networks(app, project->draft.version, name, value);
+                (void)json_object_update(shared, json_object_get(value, "networks"));
+        }
+        if (code != 0)
+                return code;
+        code = neighbours_read(app, heads) ?: neighbours_add_project(app, &project->compose);
+        if (code != 0)
+                return code;
+        code = project_redraft(app->ui, project,
+                               &(AppKnown){.renamed = json_object_get(app->head, "renamed"),
+                                           .shared = shared,
+                                           .on_bridge = app->on_bridge,
+                                           .off_bridge = app->off_bridge,
+                                           .publish = json_object_get(app->head, "publish")});
+        code = code ?: number_networks(app, project->draft.version, shared);
+        json_object_foreach (project->draft.work, name, value)
+                for (size_t i = 0; code == 0 && i < json_array_size(json_object_get(value, "external")); i++)
+                        code = check_external(app, json_item(json_object_get(value, "external"), i));
+        return code;
+}

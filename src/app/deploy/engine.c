@@ -1,0 +1,56 @@
+/* Lists the machines whose engines can be used, and connects to them. */
+#include "app/deploy/engine.h"
+
+int app_engine_open(const App *app, const char *machine, DockerClient **ret) {
+        Error error;
+
+        *ret = docker_open_machine(app->fleet, app->ui, machine, &error);
+        return *ret ? 0 : ui_fail(app->ui, "%s", error.text);
+}
+
+DockerClient *app_engine_try(const App *app, const char *machine) {
+        Error error;
+        DockerClient *engine = docker_open_machine(app->fleet, app->ui, machine, &error);
+
+        if (engine)
+                engine->asks_again = true;
+        return engine;
+}
+
+int app_list_machines(const App *app, StringList *ids) {
+        json_auto_t *machines = NULL;
+        Error error = ERROR_NONE;
+        int code = ui_check(app->ui, fleet_client_list(app->fleet, "machines", "machines", &machines, &error), &error);
+
+        for (size_t i = 0; code == 0 && i < json_array_size(machines); i++)
+                code = string_list_add(ids, json_text(json_array_get(machines, i), "id")) < 0 ? UI_FAILED : 0;
+        return code;
+}
+
+int app_list_image_servers(const App *app, StringList *ids) {
+        _cleanup_string_list_ StringList present = {0};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const json_t *record;
+        size_t i;
+        int code =
+                app_send(app, &(FleetRequest){.method = "GET", .target = "/faering/v1/image-servers", .key = "records"},
+                         &answer)
+                        ?: app_list_machines(app, &present);
+
+        if (code != 0 || string_list_add(ids, json_text(answer.json, "self")) < 0)
+                return UI_FAILED;
+        json_array_foreach (json_object_get(answer.json, "records"), i, record) {
+                const char *id = json_text(record, "name");
+
+                if (string_list_contains(&present, id) && !string_list_contains(ids, id) &&
+                    string_list_add(ids, id) < 0)
+                        return UI_FAILED;
+        }
+        return 0;
+}
+
+int app_get_volumes(const App *app, json_t **ret) {
+        Error error = ERROR_NONE;
+
+        return ui_check(app->ui, fleet_client_get_volumes(app->fleet, ret, &error), &error);
+}

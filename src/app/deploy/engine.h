@@ -1,0 +1,20 @@
+#pragma once
+/* The container engines that a deploy works with. Functions return 0, or UI_FAILED after they have said why. */
+#include "app/deploy/app.h"
+#include "dockerclient/tunnel.h"
+#include "fleetclient/volumes.h"
+
+/* `machine` is an ID; NULL means the machine of fleet's daemon. */
+int app_engine_open(const App *app, const char *machine, DockerClient **ret);
+
+/* The same, but it says nothing, and neither does the engine later if it cannot be reached. NULL: it cannot be used. */
+DockerClient *app_engine_try(const App *app, const char *machine);
+
+/* Appends the IDs of the machines that are on. */
+int app_list_machines(const App *app, StringList *ids);
+
+/* Appends the IDs of the machines that are on and serve images, which are the voters. The daemon's own is always first. */
+int app_list_image_servers(const App *app, StringList *ids);
+
+/* fleet_client_get_volumes(). */
+int app_get_volumes(const App *app, json_t **ret);

@@ -1,0 +1,110 @@
+/* An engine's own warnings reach only the unit's log, so a deploy asks the machines beforehand. */
+#include "app/deploy/fitness.h"
+
+#include "app/deploy/engine.h"
+#include "app/deploy/images.h"
+#include "base/json.h"
+#include "fleetclient/machines.h"
+#include "fleetclient/memory-limits.h"
+#include "fleetclient/names.h"
+
+/* The answers of /faering/v1/usage, by the machine's ID. */
+static json_t *ask_machines(App *app) {
+        _cleanup_string_list_ StringList ids = {0};
+        json_auto_t *machines = json_array();
+
+        (void)app_list_machines(app, &ids); /* it has said why */
+        for (size_t i = 0; i < ids.length; i++)
+                (void)json_array_append_new(machines, json_pack("{s:s, s:b}", "id", ids.items[i], "present", true));
+        return fleet_ask_machines(app->fleet, "usage?units=false", machines);
+}
+
+static bool is_planned_on(App *app, const char *service, const char *machine) {
+        const json_t *value;
+        const char *unit;
+        unsigned number;
+
+        json_object_foreach (app->planned, unit, value)
+                if (str_equals(json_string_value(value), machine) &&
+                    str_equals(app_service_of(app, unit, &number).text, service))
+                        return true;
+        return false;
+}
+
+static void add_name(Buffer *names, const char *machine) {
+        (void)buffer_printf(names, "%s%s", buffer_length(names) > 0 ? ", " : "", fleet_machine_label(machine).text);
+}
+
+static void check_memory(App *app, const char *service, json_t *machines) {
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        const json_t *machine;
+        const char *id;
+
+        json_object_foreach (machines, id, machine)
+                if (json_is_false(json_object_get(machine, "memoryLimits")) && is_planned_on(app, service, id))
+                        add_name(&names, id);
+        if (buffer_length(&names) > 0)
+                ui_complain(app->ui, "warning: the memory limit of %s is not enforced on %s: " MEMORY_LIMITS_REASON,
+                            service, buffer_string(&names) ?: "");
+}
+
+/* Only pairs that certainly do not fit. `machine` is as uname has it, and an earlier release leaves it empty. */
+static bool is_foreign(const char *image, const char *machine) {
+        if (str_equals(machine, "x86_64"))
+                return *image && !str_equals(image, "amd64") && !str_equals(image, "386");
+        return str_equals(machine, "aarch64") && *image && !str_starts_with(image, "arm");
+}
+
+/* Leaves `ret` without an architecture if no machine has the image. */
+static void inspect_image(App *app, const char *name, json_t *machines, JsonAnswer *ret) {
+        const json_t *machine;
+        const char *id;
+
+        json_object_foreach (machines, id, machine) {
+                _cleanup_docker_ DockerClient *engine = app_engine_try(app, id);
+
+                if (engine && docker_ask_about(engine, "GET", "images", name, "/json", NULL, ret) == 0 &&
+                    ret->status == 200)
+                        return;
+        }
+}
+
+/* A service that names no machines can move to any of them later. */
+static void check_architecture(App *app, const char *service, const json_t *work, const char *image, json_t *machines) {
+        const bool is_free = json_array_size(json_object_get(json_object_get(work, "unit"), "machines")) == 0;
+        _cleanup_buffer_ Buffer names = BUFFER_INIT;
+        _cleanup_json_answer_ JsonAnswer found = {0};
+        const char *id, *architecture;
+        const json_t *machine;
+
+        inspect_image(app, image, machines, &found);
+        architecture = json_text(found.json, "Architecture");
+        json_object_foreach (machines, id, machine)
+                if (is_foreign(architecture, json_text(machine, "architecture")) &&
+                    (is_free || is_planned_on(app, service, id)))
+                        add_name(&names, id);
+        if (buffer_length(&names) > 0)
+                ui_complain(app->ui,
+                            "warning: the image of %s is for %s, and cannot run on %s without an emulator. Name "
+                            "machines that fit under \"x-faering: machines:\"",
+                            service, architecture, buffer_string(&names) ?: "");
+}
+
+void app_warn_of_unfit_machines(App *app, const AppDraft *draft) {
+        json_auto_t *machines = NULL;
+        const char *service;
+        const json_t *work;
+
+        json_object_foreach (draft->work, service, work) {
+                const json_t *create = json_object_get(json_object_get(work, "container"), "create");
+                const bool has_limit = json_int(json_object_get(create, "HostConfig"), "Memory") > 0;
+                const bool is_own_image = str_starts_with(json_text(create, "Image"), APP_REPOSITORY ":");
+
+                if (!machines && (has_limit || is_own_image))
+                        machines = ask_machines(app);
+                if (has_limit)
+                        check_memory(app, service, machines);
+                if (is_own_image) /* a registry gives each machine the image that fits */
+                        check_architecture(app, service, work, json_text(create, "Image"), machines);
+        }
+}

@@ -1,0 +1,350 @@
+/*
+ * An image from a registry is fixed to the digest of its list of platforms, which every machine can pull. Any other exists
+ * only in the cluster: it gets a tag with its ID, under which machines fetch it from each other, and a second copy.
+ */
+#include "app/deploy/images.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <unistd.h>
+
+#include "app/deploy/engine.h"
+#include "base/json.h"
+#include "fleetclient/names.h"
+#include "os/file.h"
+
+enum { TAG_DIGITS = 16 };
+
+typedef struct Resolver {
+        App *app;
+        bool pull;
+        AppBuilder *build;
+        json_t *known;      /* name and platform → image */
+        StringList servers; /* the machines that serve images to others, the preferred first */
+        const char *first;
+        DockerClient *engine; /* of the first */
+} Resolver;
+
+static void resolver_deinit(Resolver *resolver) {
+        json_decref(resolver->known);
+        string_list_deinit(&resolver->servers);
+        (void)docker_close(resolver->engine);
+}
+
+static int inspect(DockerClient *engine, const char *name, JsonAnswer *ret) {
+        return docker_ask_about(engine, "GET", "images", name, "/json", NULL, ret);
+}
+
+static int tag(DockerClient *engine, const char *name, const char *as) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        _cleanup_free_ char *action = str_printf("/tag?repo=%s", as);
+        int code = action ? docker_ask_about(engine, "POST", "images", name, action, NULL, &answer) : UI_FAILED;
+
+        if (code != 0)
+                return code;
+        return answer.status >= 400 ? docker_complain(engine, &answer) : 0;
+}
+
+static int pull_image(DockerClient *engine, const char *name, const char *platform, bool quiet) {
+        return docker_pull(engine, name, *platform ? platform : NULL, false, quiet || !isatty(STDOUT_FILENO), stdout);
+}
+
+int app_provide_image(DockerClient *engine, const json_t *image) {
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        const char *use = json_text(image, "use");
+        int code;
+
+        code = inspect(engine, use, &answer);
+        if (code != 0)
+                return code;
+        return answer.status == 200 ? 0 : pull_image(engine, use, json_text(image, "platform"), true);
+}
+
+/* The machine that built last has the cache, and only a build from the cache gives the same image again. */
+static int connect_first(Resolver *resolver) {
+        _cleanup_string_list_ StringList serving = {0};
+        App *app = resolver->app;
+        json_auto_t *placed = json_array();
+        const char *preferred[2];
+        const int code = resolver->engine ? 0 : app_list_image_servers(app, &serving);
+
+        if (code != 0 || resolver->engine)
+                return code;
+        preferred[0] = json_text(app->head, "builder");
+        if (app_machines(app, placed) < 0)
+                return app_out_of_memory(app);
+        preferred[1] = json_item(placed, 0);
+        for (size_t i = 0; i < ARRAY_SIZE(preferred) + serving.length; i++) {
+                const char *id = i < ARRAY_SIZE(preferred) ? preferred[i] : serving.items[i - ARRAY_SIZE(preferred)];
+
+                if (string_list_contains(&serving, id) && !string_list_contains(&resolver->servers, id) &&
+                    string_list_add(&resolver->servers, id) < 0)
+                        return app_out_of_memory(app);
+        }
+        assert(resolver->servers.items);
+        resolver->first = resolver->servers.items[0];
+        return app_engine_open(app, resolver->first, &resolver->engine);
+}
+
+/* ---- fixing an image ---- */
+
+/* "nginx" of "docker.io/library/nginx:1.27", as the engine writes it. */
+static Slice repository_of(const char *name) {
+        const char *colon;
+        size_t length;
+
+        name += str_starts_with(name, "docker.io/") ? strlen("docker.io/") : 0;
+        name += str_starts_with(name, "library/") ? strlen("library/") : 0;
+        length = strcspn(name, "@");
+        colon = memrchr(name, ':', length);
+        if (colon && !memchr(colon, '/', length - (size_t)(colon - name))) /* otherwise it is that of a port */
+                length = (size_t)(colon - name);
+        return (Slice){name, length};
+}
+
+static const char *find_digest(const json_t *found, const char *name) {
+        const json_t *digests = json_object_get(found, "RepoDigests");
+
+        for (size_t i = json_array_size(digests); i-- > 0;)
+                if (slice_equals(repository_of(json_item(digests, i)), repository_of(name)) &&
+                    (!strchr(name, '@') || str_ends_with(json_item(digests, i), strchr(name, '@'))))
+                        return json_item(digests, i);
+        return NULL;
+}
+
+/* `holder` is the machine that has the image. Another one that is on must get it, if there is one. */
+static int copy_to_second(Resolver *resolver, const char *holder, const json_t *image) {
+        const StringList *servers = &resolver->servers;
+
+        for (size_t i = 0; i < servers->length; i++) {
+                _cleanup_docker_ DockerClient *engine = NULL;
+
+                if (!str_equals(servers->items[i], holder) &&
+                    app_engine_open(resolver->app, servers->items[i], &engine) == 0 &&
+                    app_provide_image(engine, image) == 0)
+                        return 0;
+        }
+        if (servers->length < 2) {
+                ui_complain(resolver->app->ui,
+                            "warning: the image %s exists only on %s, since no other machine serves images",
+                            json_text(image, "name"), holder);
+                return 0;
+        }
+        return ui_fail(resolver->app->ui, "no second machine has taken the image %s. Nothing was changed",
+                       json_text(image, "name"));
+}
+
+/* `found` is the engine's description of the image. */
+static int fix(Resolver *resolver, DockerClient *engine, const char *holder, const json_t *wanted, const json_t *found,
+               json_t **ret) {
+        const bool is_built = json_object_get(wanted, "arguments");
+        const char *name = json_text(wanted, "name"), *digest = is_built ? NULL : find_digest(found, name);
+        const char *id = json_text(found, "Id"), *digits = strrchr(digest ?: id, ':'), *path;
+        const json_t *config = json_object_get(found, "Config");
+        _cleanup_free_ char *own =
+                str_printf(APP_REPOSITORY ":%s.%.*s", resolver->app->name, TAG_DIGITS, digits ? digits + 1 : id);
+        _cleanup_string_list_ StringList paths = {0};
+        json_auto_t *image = own ? json_pack("{s:s, s:s, s:s, s:s, s:b, s:[]}", "name", is_built ? "built here" : name,
+                                             "use", digest ?: own, "tag", own, "platform",
+                                             json_text(wanted, "platform"), "built", is_built, "volumes")
+                                 : NULL;
+        const json_t *health = json_object_get(config, "Healthcheck");
+        json_t *value;
+        int code;
+
+        json_object_foreach (json_object_get(config, "Volumes"), path, value)
+                if (string_list_add(&paths, path) < 0)
+                        return app_out_of_memory(resolver->app);
+        string_list_sort(&paths);
+        for (size_t i = 0; i < paths.length; i++)
+                (void)app_list_add(json_object_get(image, "volumes"), paths.items[i]);
+        /* The command of the check is left out, since a build argument may have put a secret into it. */
+        if (json_is_object(health) && json_object_set_new(image, "health", json_copy((json_t *)health)) == 0)
+                (void)json_object_set_new(json_object_get(image, "health"), "Test",
+                                          json_pack("[s]", *json_item(json_object_get(health, "Test"), 0)
+                                                                   ? json_item(json_object_get(health, "Test"), 0)
+                                                                   : "NONE"));
+        if (!image || json_array_size(json_object_get(image, "volumes")) != paths.length)
+                return app_out_of_memory(resolver->app);
+        code = tag(engine, id, own) ?: digest ? 0 : copy_to_second(resolver, holder, image);
+        if (code == 0)
+                *ret = take_ptr(image);
+        return code;
+}
+
+/* *ret stays NULL if no machine has the image. An image that was loaded on a worker does not count, as no other can fetch it. */
+static int fix_present(Resolver *resolver, const json_t *wanted, bool only_loaded, json_t **ret) {
+        const char *name = json_text(wanted, "name"), *platform = json_text(wanted, "platform");
+
+        for (size_t i = 0; i < resolver->servers.length; i++) {
+                _cleanup_docker_ DockerClient *other =
+                        i > 0 ? app_engine_try(resolver->app, resolver->servers.items[i]) : NULL;
+                DockerClient *engine = i > 0 ? other : resolver->engine;
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                int code = engine ? inspect(engine, name, &answer) : 0;
+
+                if (code != 0 && i == 0)
+                        return code;
+                if (answer.status != 200 || (*platform && !strstr(platform, json_text(answer.json, "Architecture"))))
+                        continue;
+                return only_loaded && find_digest(answer.json, name)
+                               ? 0
+                               : fix(resolver, engine, resolver->servers.items[i], wanted, answer.json, ret);
+        }
+        return 0;
+}
+
+static int fix_named(Resolver *resolver, const json_t *wanted, bool upgrades, json_t **ret) {
+        const char *name = json_text(wanted, "name");
+        const bool may_pull = !str_equals(json_text(wanted, "pull"), "never");
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        int code = connect_first(resolver) ?: upgrades && may_pull ? 0 : fix_present(resolver, wanted, false, ret);
+
+        if (code != 0 || *ret)
+                return code;
+        if (!may_pull)
+                return ui_fail(resolver->app->ui, "no machine has the image %s, and its pull_policy is never", name);
+        ui_say(resolver->app->ui, "Pulling %s on %s\n", name, fleet_machine_label(resolver->first).text);
+        resolver->app->ui->flush();
+        if (pull_image(resolver->engine, name, json_text(wanted, "platform"), false) == 0) {
+                code = inspect(resolver->engine, name, &answer);
+                return code ?: fix(resolver, resolver->engine, resolver->first, wanted, answer.json, ret);
+        }
+        code = upgrades ? fix_present(resolver, wanted, true, ret) : 0;
+        if (code == 0 && *ret)
+                ui_complain(resolver->app->ui, "%s was loaded and not pulled, so the loaded image is used", name);
+        else if (code == 0)
+                ui_complain(resolver->app->ui,
+                            "the image %s cannot be had, and nothing was changed. For a private registry, run "
+                            "\"faering registry login\"",
+                            name);
+        if (code != 0)
+                return code;
+        return *ret ? 0 : UI_FAILED;
+}
+
+/* ---- building ---- */
+
+static int list_arguments(const Resolver *resolver, const json_t *wanted, const char *name, const char *dockerfile,
+                          StringList *words) {
+        const json_t *arguments = json_object_get(wanted, "arguments");
+        int r = string_list_add(words, "build") ?: string_list_take(words, str_printf("--tag=%s", name));
+
+        if (r == 0 && *json_text(wanted, "name")) /* another Dockerfile may begin with it */
+                r = string_list_take(words, str_printf("--tag=%s", json_text(wanted, "name")));
+        if (r == 0 && *json_text(wanted, "platform"))
+                r = string_list_take(words, str_printf("--platform=%s", json_text(wanted, "platform")));
+        if (r == 0 && dockerfile)
+                r = string_list_take(words, str_printf("--file=%s", dockerfile));
+        if (r == 0 && resolver->pull)
+                r = string_list_add(words, "--pull");
+        for (size_t i = 0; r == 0 && i < json_array_size(arguments); i++)
+                r = string_list_add(words, json_item(arguments, i));
+        return r;
+}
+
+static int run_build(Resolver *resolver, const json_t *wanted, const char *name) {
+        const char *text = json_string_value(json_object_get(wanted, "text")), *variable;
+        char dockerfile[] = "/tmp/faering-XXXXXX";
+        _cleanup_close_ int fd = text ? mkstemp(dockerfile) : -1;
+        _cleanup_string_list_ StringList words = {0};
+        json_t *value;
+        int r = text && fd < 0 ? -errno : text ? file_write_all(fd, slice_from(text)) : 0, code;
+
+        json_object_foreach (json_object_get(wanted, "variables"), variable,
+                             value) /* .env may have the value of a secret */
+                (void)setenv(variable, json_as_text(value), true);
+        r = r ?: list_arguments(resolver, wanted, name, text ? dockerfile : NULL, &words);
+        if (r < 0)
+                ui_complain(resolver->app->ui, "cannot prepare the build: %s", strerror(-r));
+        code = r < 0 ? UI_FAILED : resolver->build(resolver->app->ui, resolver->engine, &words);
+        if (fd >= 0)
+                (void)unlink(dockerfile);
+        return code;
+}
+
+static int build(Resolver *resolver, const char *service, const json_t *wanted, json_t **ret) {
+        App *app = resolver->app;
+        _cleanup_free_ char *name = str_printf(APP_REPOSITORY ":%s.building", app->name);
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
+        int code = name ? connect_first(resolver) : app_out_of_memory(app);
+
+        if (code != 0)
+                return code;
+        ui_say(app->ui, "Building %s on %s\n", service, fleet_machine_label(resolver->first).text);
+        app->ui->flush();
+        if (run_build(resolver, wanted, name) != 0)
+                return ui_fail(app->ui, "the build of %s has failed, and nothing was changed", service);
+        if (json_object_set_new(app->head, "builder", json_string(resolver->first)) < 0)
+                return app_out_of_memory(app);
+        code = inspect(resolver->engine, name, &found);
+        if (code != 0)
+                return code;
+        code = fix(resolver, resolver->engine, resolver->first, wanted, found.json, ret);
+        return code ?: docker_ask_about(resolver->engine, "DELETE", "images", name, "", NULL, &answer);
+}
+
+/* ---- all services ---- */
+
+static bool is_same_wish(const json_t *image, const json_t *wanted) {
+        return !json_flag(image, "built") && str_equals(json_text(image, "name"), json_text(wanted, "name")) &&
+               str_equals(json_text(image, "platform"), json_text(wanted, "platform"));
+}
+
+/* The service's own image counts first, because pull_policy can have upgraded another service alone. */
+static json_t *find_fixed(const App *app, const char *service, const json_t *wanted) {
+        const char *name;
+        json_t *record = app_service(app->current, service);
+
+        if (record && is_same_wish(json_object_get(record, "image"), wanted))
+                return json_object_get(record, "image");
+        json_object_foreach (json_object_get(app->current, "services"), name, record)
+                if (is_same_wish(json_object_get(record, "image"), wanted))
+                        return json_object_get(record, "image");
+        return NULL;
+}
+
+static int resolve(Resolver *resolver, AppDraft *draft, const char *service, const json_t *wanted) {
+        const bool upgrades = resolver->pull || str_equals(json_text(wanted, "pull"), "always");
+        _cleanup_free_ char *key = str_printf("%s %s", json_text(wanted, "name"), json_text(wanted, "platform"));
+        const bool is_built = json_object_get(wanted, "arguments");
+        json_auto_t *image = NULL;
+        Error error = {.text = "out of memory"};
+        int code = 0;
+
+        if (!key)
+                return app_out_of_memory(resolver->app);
+        if (!is_built)
+                image = json_incref(json_object_get(resolver->known, key)
+                                            ?: upgrades ? NULL
+                                                        : find_fixed(resolver->app, service, wanted));
+        if (!image) {
+                code = is_built ? build(resolver, service, wanted, &image)
+                                : fix_named(resolver, wanted, upgrades, &image);
+                if (code != 0 || json_object_set(resolver->known, key, image) < 0)
+                        return code ?: app_out_of_memory(resolver->app);
+        }
+        if (app_draft_set_image(draft, service, image, &error) == 0)
+                return 0;
+        return ui_fail(resolver->app->ui, "%s", error.text);
+}
+
+/* Builds come first, because a service may name the image that another one builds. */
+int app_resolve_images(App *app, AppDraft *draft, bool pull, AppBuilder *builder) {
+        _cleanup_(resolver_deinit)
+                Resolver resolver = {.app = app, .pull = pull, .build = builder, .known = json_object()};
+        const json_t *order = json_object_get(draft->version, "order");
+        const size_t count = json_array_size(order);
+
+        for (size_t i = 0; i < 2 * count; i++) {
+                const char *service = json_item(order, i % count);
+                const json_t *wanted = json_object_get(json_object_get(draft->work, service), "image");
+                const int code = (json_object_get(wanted, "arguments") != NULL) == (i < count)
+                                         ? resolve(&resolver, draft, service, wanted)
+                                         : 0;
+
+                if (code != 0)
+                        return code;
+        }
+        return 0;
+}

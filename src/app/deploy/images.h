@@ -1,0 +1,18 @@
+#pragma once
+/* Builds the images of a draft, and fixes what each tag means. Functions return 0 or UI_FAILED. */
+#include "app/deploy/app.h"
+#include "app/draft.h"
+#include "base/app-labels.h"
+#include "dockerclient/client.h"
+
+/* Each image of an application has the tag "APP.ID" in this repository. */
+#define APP_REPOSITORY APPLICATION_REGISTRY "/app"
+
+/* Runs "docker WORDS…", a build, with that engine. The command line has it, since Compose's settings become its options. */
+typedef int AppBuilder(const Ui *ui, DockerClient *engine, const StringList *words);
+
+/* Sets the image of each service. A name keeps the meaning that it has in the current version, unless `pull` is set. */
+int app_resolve_images(App *app, AppDraft *draft, bool pull, AppBuilder *builder);
+
+/* Makes sure that the engine has an image of a version. */
+int app_provide_image(DockerClient *engine, const json_t *image);

@@ -1,0 +1,22 @@
+app_deploy_sources = files(
+  'claims.c',
+  'engine.c',
+  'fitness.c',
+  'forecast.c',
+  'images.c',
+  'lock.c',
+  'neighbours.c',
+  'project-files.c',
+  'project.c',
+  'prune.c',
+  'records.c',
+  'running.c',
+  'takeover-files.c',
+  'takeover-sites.c',
+  'takeover.c',
+  'units.c',
+  'upload.c',
+)
+app_deploy_dependencies = [app_dep, dockerclient_dep]
+libapp_deploy = static_library('app-deploy', app_deploy_sources, include_directories: source_root, dependencies: app_deploy_dependencies)
+app_deploy_dep = declare_dependency(link_with: libapp_deploy, dependencies: app_deploy_dependencies)

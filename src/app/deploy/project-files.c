@@ -1,0 +1,85 @@
+/* Reads the files of a service into the entries of its bundle. Equal projects give equal bundles on every computer. */
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "app/deploy/project.h"
+#include "app/deploy/upload.h"
+#include "base/json.h"
+#include "fleetclient/gather.h"
+
+/*
+ * Owners and modes differ from one checkout to the next, and must not restart a service. What every user may read
+ * therefore belongs to root, unless the container writes to it. A secret's own settings count above all.
+ */
+static int settle_rights(json_t *entry, const json_t *file, bool is_top) {
+        static const char *const keys[] = {"mode", "uid", "gid"};
+        const json_int_t mode = json_int(entry, "mode");
+        const json_int_t open = json_flag(entry, "directory") || (mode & S_IXUSR) ? 0755 : 0644;
+
+        if (json_object_get(entry, "link"))
+                return 0;
+        if (!json_flag(file, "keepsOwner") && (mode & open) == open &&
+            json_object_update_new(entry, json_pack("{s:I, s:i, s:i}", "mode", open, "uid", 0, "gid", 0)) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; is_top && i < ARRAY_SIZE(keys); i++)
+                if (json_object_get(file, keys[i]) &&
+                    json_object_set(entry, keys[i], json_object_get(file, keys[i])) < 0)
+                        return -ENOMEM;
+        return 0;
+}
+
+static int gather_one(FilesGathered *gathered, const json_t *file, Error *error) {
+        const json_t *text = json_object_get(file, "text");
+        const size_t first = json_array_size(gathered->files);
+        int r = text ? files_gather_text(gathered, (Slice){json_string_value(text), json_string_length(text)},
+                                         json_text(file, "path"), 0, 0, 0, error)
+                     : files_gather(gathered, json_text(file, "source"), json_text(file, "path"), error);
+
+        for (size_t i = first; r == 0 && i < json_array_size(gathered->files); i++)
+                r = settle_rights(json_array_get(gathered->files, i), file, i == first);
+        return r;
+}
+
+static int gather(FilesGathered *gathered, json_t *work, Error *error) {
+        json_t *container = json_object_get(work, "container"), *item;
+        _cleanup_free_ char *text = NULL;
+        char digest[APP_DIGEST_TEXT];
+        size_t i;
+        int r;
+
+        json_array_foreach (json_object_get(work, "files"), i, item) {
+                r = gather_one(gathered, item, error);
+                if (r < 0)
+                        return r;
+        }
+        json_array_foreach (json_object_get(work, "uploads"), i, item) {
+                r = app_name_upload(json_text(container, "application"), item, error);
+                if (r < 0)
+                        return r;
+                if (json_array_append_new(json_object_get(container, "seeds"),
+                                          json_pack("{s:s, s:s, s:b}", "incoming", json_text(item, "incoming"), "to",
+                                                    json_text(item, "to"), "mirror", json_flag(item, "mirror"))) < 0)
+                        return -ENOMEM;
+        }
+        /* With this digest, a change of files alone gives a new container, too. */
+        if (gathered->files && (app_digest_json(gathered->files, digest) < 0 ||
+                                json_object_set_new(container, "files", json_string(digest)) < 0))
+                return -ENOMEM;
+        text = json_dumps(container, JSON_COMPACT | JSON_SORT_KEYS);
+        return text ? files_gather_text(gathered, slice_from(text), "container.json", 0600, 0, 0, error) : -ENOMEM;
+}
+
+int project_gather(const Ui *ui, Project *project, const char *service, json_t **ret_files) {
+        FilesGathered gathered = {0};
+        Error error = {.text = "out of memory"};
+        const int r = gather(&gathered, json_object_get(project->draft.work, service), &error);
+
+        if (r < 0) {
+                ui_complain(ui, "the files of %s: %s%s", service, error.text,
+                            r == -EACCES ? ". Change its modes, or deploy with \"sudo -E\"" : "");
+                json_decref(gathered.files);
+                return UI_FAILED;
+        }
+        *ret_files = gathered.files;
+        return 0;
+}

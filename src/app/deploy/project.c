@@ -1,0 +1,195 @@
+/* Gives the pure reader and the pure draft this computer's files. */
+#include "app/deploy/project.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fts.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "app/copying.h"
+#include "app/deploy/app.h"
+#include "app/publish.h"
+#include "base/json.h"
+
+/* The file may be a pipe, as with "-f -" or "--env-file <(…)", so this waits for its writer. */
+static int read_file(void *userdata, const char *path, Buffer *content) {
+        _cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+        char piece[1 << 16];
+        ssize_t length = -1;
+
+        (void)userdata;
+        while (fd >= 0 && (length = read(fd, piece, sizeof(piece))) > 0)
+                if (buffer_append(content, piece, (size_t)length) < 0)
+                        return buffer_failed(content);
+        return length < 0 ? -errno : 0;
+}
+
+static const ComposeDisk disk = {.read = read_file};
+
+static int measure_folder(const char *path, AppSource *source, Error *error) {
+        FTS *walk =
+                fts_open((char *[]){(char *)(uintptr_t)path, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+        const FTSENT *entry;
+        int r = walk ? 0 : error_set_errno(error, -errno, "cannot read %s", path);
+
+        while (r == 0 && source->bytes <= APP_BUNDLE_BYTES && source->entries <= APP_BUNDLE_ENTRIES &&
+               (entry = fts_read(walk))) {
+                if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS)
+                        r = error_set_errno(error, -entry->fts_errno, "cannot read %s", entry->fts_path);
+                else if (entry->fts_info == FTS_F && access(entry->fts_path, R_OK) < 0)
+                        r = error_set_errno(error, -errno, "cannot read %s", entry->fts_path);
+                source->entries += entry->fts_level > 0 && entry->fts_info != FTS_DP;
+                source->bytes += entry->fts_info == FTS_F ? (size_t)entry->fts_statp->st_size : 0;
+        }
+        if (walk)
+                (void)fts_close(walk);
+        if (r == -EACCES)
+                *source = (AppSource){.kind = APP_SOURCE_CLOSED};
+        return r == -EACCES ? 0 : r;
+}
+
+static int look(void *userdata, const char *path, AppSource *ret, Error *error) {
+        struct stat status;
+
+        (void)userdata;
+        *ret = (AppSource){.kind = APP_SOURCE_MISSING};
+        if (stat(path, &status) < 0)
+                return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot read %s", path);
+        ret->kind = S_ISDIR(status.st_mode)   ? APP_SOURCE_FOLDER
+                    : S_ISREG(status.st_mode) ? APP_SOURCE_FILE
+                                              : APP_SOURCE_SPECIAL;
+        ret->bytes = ret->kind == APP_SOURCE_FILE ? (size_t)status.st_size : 0;
+        return ret->kind == APP_SOURCE_FOLDER ? measure_folder(path, ret, error) : 0;
+}
+
+void project_deinit(Project *project) {
+        app_draft_deinit(&project->draft);
+        compose_project_deinit(&project->compose);
+}
+
+int project_redraft(const Ui *ui, Project *project, const AppKnown *known) {
+        const AppInput input = {
+                .project = &project->compose, .disk = &disk, .look = look, .home = getenv("HOME"), .known = *known};
+        Error error = ERROR_NONE;
+        int r;
+
+        app_draft_deinit(&project->draft);
+        r = app_draft(&input, &project->draft, &error);
+        return r < 0 ? ui_check(ui, r, &error) : 0;
+}
+
+int project_read(const Ui *ui, ComposeRequest *request, Project *project) {
+        _cleanup_free_ char *directory = get_current_dir_name();
+        Error error = ERROR_NONE;
+        int r;
+
+        if (!directory)
+                return ui_check(ui, error_set_errno(&error, -errno, "cannot find the current directory"), &error);
+        request->directory = directory;
+        request->environment = environ;
+        r = compose_load(request, &disk, &project->compose, &error);
+        request->directory = NULL;
+        return r < 0 ? ui_check(ui, r, &error) : project_redraft(ui, project, &(AppKnown){0});
+}
+
+int project_remember_published(const Ui *ui, Project *project, const json_t *given, json_t *head) {
+        Error error = ERROR_NONE;
+        const int r = app_publish_remember(&project->compose, given, head, &error);
+
+        return r < 0 ? ui_check(ui, r, &error) : 0;
+}
+
+bool project_is_empty(const Ui *ui, const Project *project) {
+        if (json_object_size(project->draft.work) > 0)
+                return false;
+        ui_complain(ui, "%s",
+                    project->compose.disabled.length > 0 ? "every service has a profile; select one with --profile"
+                                                         : "the Compose file has no services");
+        return true;
+}
+
+static void print_warnings_from(const Ui *ui, const Project *project, size_t first) {
+        for (size_t i = first; i < project->compose.warnings.length; i++)
+                ui_complain(ui, "warning: %s", project->compose.warnings.items[i]);
+}
+
+void project_print_warnings(const Ui *ui, const Project *project) {
+        print_warnings_from(ui, project, 0);
+}
+
+int project_settle_copies(const Ui *ui, Project *project, const json_t *options, json_t *head) {
+        const size_t printed = project->compose.warnings.length;
+        Error error = ERROR_NONE;
+        const int r = app_copying_settle(&project->compose, &project->draft, &error)
+                              ?: app_copying_remember(head, project->draft.version, options);
+
+        if (r < 0)
+                return ui_check(ui, r, &error);
+        print_warnings_from(ui, project, printed);
+        if (json_object_size(options) > 0 && !app_is_tied(project->draft.version))
+                ui_complain(ui, "warning: %s has no data, so there is nothing to copy", project->compose.name);
+        return 0;
+}
+
+static int set_placeholder_image(Project *project, const char *service, Error *error) {
+        const char *name = json_text(json_object_get(json_object_get(project->draft.work, service), "image"), "name");
+        json_auto_t *image = json_pack("{s:s, s:s}", "name", name, "use", "");
+
+        return image ? app_draft_set_image(&project->draft, service, image, error) : -ENOMEM;
+}
+
+static int print_service(const App *app, Project *project, const char *service) {
+        const json_t *version = project->draft.version;
+        const json_t *image = json_object_get(json_object_get(project->draft.work, service), "image");
+        const char *name = json_object_get(image, "arguments") ? "BUILT" : json_text(image, "name");
+        _cleanup_free_ char *bundle = str_printf("%s@VERSION", app_container_name(app->name, service, 0).text);
+        _cleanup_free_ char *unit = NULL, *timer = NULL;
+        int code;
+
+        if (!bundle || app_draft_finish(&project->draft, service, bundle, NULL, 1) < 0)
+                return app_out_of_memory(app);
+        code = app_text_of(app, version, service, false, &unit) ?: app_text_of(app, version, service, true, &timer);
+        if (code != 0)
+                return code;
+        for (unsigned number = 1; number <= app_replicas(app, version, service); number++) {
+                ui_say(app->ui, "# %s, with the image %.*s@DIGEST\n%s\n",
+                       app_unit_name(app->name, service, number, "service").text, (int)strcspn(name, "@\r\n"), name,
+                       unit);
+                if (json_object_get(app_service(version, service), "timer"))
+                        ui_say(app->ui, "# %s\n%s\n", app_unit_name(app->name, service, number, "timer").text, timer);
+        }
+        return 0;
+}
+
+int project_print(const Ui *ui, Project *project, const StringList *scale, const json_t *copies,
+                  const json_t *publish) {
+        _cleanup_app_ App app = {.ui = ui, .name = project->compose.name, .head = json_pack("{s:{}}", "scale")};
+        const json_t *version, *order;
+        Error error = ERROR_NONE;
+        int code = project_remember_published(ui, project, publish, app.head);
+
+        if (code != 0)
+                return code;
+        code = project_redraft(ui, project, &(AppKnown){.publish = json_object_get(app.head, "publish")});
+        if (code != 0)
+                return code;
+        project_print_warnings(ui, project);
+        version = project->draft.version;
+        order = json_object_get(version, "order");
+        for (size_t i = 0; i < scale->length; i++) {
+                code = app_set_scale(&app, version, scale->items[i]);
+                if (code != 0)
+                        return code;
+        }
+        for (size_t i = 0; i < json_array_size(order); i++) {
+                const int r = set_placeholder_image(project, json_item(order, i), &error);
+
+                if (r < 0)
+                        return ui_check(ui, r, &error);
+        }
+        code = project_settle_copies(ui, project, copies, app.head);
+        for (size_t i = 0; code == 0 && i < json_array_size(order); i++)
+                code = print_service(&app, project, json_item(order, i));
+        return code;
+}

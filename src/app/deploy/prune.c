@@ -1,0 +1,246 @@
+/* Removes what no kept version needs: records and bundles from the store, and containers, networks and images from the machines. */
+#include "app/deploy/engine.h"
+#include "app/deploy/images.h"
+#include "base/json.h"
+
+enum {
+        VERSIONS_KEPT = 10,
+        LEFT_SEC = 120, /* a one-off unit that is younger may belong to a command that has just begun */
+};
+
+/* Sets the tags of the version's images and the names of its bundles and uploads as keys of `needed`. */
+static int note_needs(App *app, const json_t *version, json_t *needed) {
+        const json_t *record;
+        const char *name;
+
+        json_object_foreach (json_object_get(version, "services"), name, record)
+                if (json_object_set_new(needed, json_text(record, "bundle"), json_true()) < 0 ||
+                    json_object_set_new(needed, json_text(json_object_get(record, "image"), "tag"), json_true()) < 0)
+                        return app_out_of_memory(app);
+        for (size_t i = 0; i < json_array_size(json_object_get(version, "uploads")); i++)
+                if (json_object_set_new(needed, json_item(json_object_get(version, "uploads"), i), json_true()) < 0)
+                        return app_out_of_memory(app);
+        return 0;
+}
+
+/* The oldest go first, but never the current version or the one before it. */
+static int abandon_oldest(App *app) {
+        json_t *versions = json_object_get(app->head, "versions");
+
+        for (size_t i = 0; json_array_size(versions) > VERSIONS_KEPT && i < json_array_size(versions);) {
+                const json_int_t number = json_integer_value(json_array_get(versions, i));
+
+                if (number == json_int(app->current, "number") || number == json_int(app->current, "previous"))
+                        i++;
+                else if (json_array_append(json_object_get(app->head, "abandoned"), json_array_get(versions, i)) < 0 ||
+                         json_array_remove(versions, i) < 0)
+                        return app_out_of_memory(app);
+        }
+        return 0;
+}
+
+static int remove_version(App *app, long long number, const json_t *needed) {
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
+        json_auto_t *version = NULL;
+        const json_t *record;
+        const char *name;
+        int code = app_check_lock(app)
+                           ?: app_request(app, "GET", NULL, &found, "/faering/v1/application-versions/%s@%lld",
+                                          app->name, number);
+
+        version = json_loads(json_text(json_array_get(json_object_get(found.json, "records"), 0), "value"), 0, NULL);
+        json_object_foreach (json_object_get(version, "services"), name, record) {
+                _cleanup_free_ char *target = str_printf("/faering/v1/files/%s", json_text(record, "bundle"));
+
+                json_answer_deinit(&answer);
+                if (code == 0 && target &&
+                    !json_object_get(needed, json_text(record, "bundle"))) /* 409: some unit still has it */
+                        code = app_send(app,
+                                        &(FleetRequest){.method = "DELETE", .target = target, .takes_refusals = true},
+                                        &answer);
+        }
+        if (code != 0)
+                return code;
+        return app_request(app, "DELETE", NULL, &answer, "/faering/v1/application-versions/%s@%lld", app->name, number);
+}
+
+/* The head gives a version up before its parts go, and forgets it only afterwards. */
+static int collect_store(App *app, json_t *needed) {
+        json_t *abandoned = json_object_get(app->head, "abandoned");
+        const json_t *versions = json_object_get(app->head, "versions");
+        int code = abandon_oldest(app) ?: note_needs(app, app->pending, needed);
+
+        for (size_t i = 0; code == 0 && i < json_array_size(versions); i++) {
+                json_auto_t *version = NULL;
+
+                code = app_read_version(app, json_integer_value(json_array_get(versions, i)), &version)
+                               ?: note_needs(app, version, needed);
+        }
+        if (code != 0 || json_array_size(abandoned) == 0)
+                return code;
+        code = app_write_head(app);
+        for (size_t i = 0; code == 0 && i < json_array_size(abandoned); i++)
+                code = remove_version(app, json_integer_value(json_array_get(abandoned, i)), needed);
+        if (code != 0)
+                return code;
+        code = json_array_clear(abandoned);
+        if (code != 0)
+                return code;
+        return app_write_head(app);
+}
+
+/* ---- one machine. What is in use answers 409 and stays; nothing here fails the command. ---- */
+
+static void remove_quietly(DockerClient *engine, const char *kind, const char *name, const char *query) {
+        _cleanup_free_ char *target = docker_target(kind, name, query);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        Error error;
+
+        if (target)
+                (void)docker_ask(engine, "DELETE", target, NULL, &answer, &error);
+}
+
+static void list_own(const App *app, DockerClient *engine, const char *path, JsonAnswer *ret) {
+        _cleanup_free_ char *filters = str_printf("{\"label\":[\"" APPLICATION_LABEL "=%s\"]}", app->name);
+        _cleanup_buffer_ Buffer target = BUFFER_INIT;
+
+        (void)buffer_printf(&target, "%s?all=1", path);
+        docker_add_query(&target, "filters", filters);
+        if (filters && buffer_string(&target))
+                (void)docker_request(engine, "GET", buffer_string(&target), NULL, ret);
+}
+
+static bool belongs_here(const App *app, const json_t *container, const char *machine) {
+        const char *name = json_item(json_object_get(container, "Names"), 0), *number = strrchr(name, '.');
+        const char *service = docker_label(container, "com.docker.compose.service");
+
+        return number && strlen(service) <= APP_SERVICE_MAX &&
+               str_equals(json_text(json_object_get(app->units,
+                                                    app_unit_name(app->name, service,
+                                                                  (unsigned)strtoul(number + 1, NULL, 10), "service")
+                                                            .text),
+                                    "machine"),
+                          machine);
+}
+
+/* A network without running containers can go at any time, but a service that is about to start would then fail. */
+static void collect_containers(const App *app, DockerClient *engine, const char *machine, const json_t *needed) {
+        _cleanup_json_answer_ JsonAnswer containers = {0}, networks = {0}, volumes = {0};
+        _cleanup_free_ char *incoming = str_printf("%s.incoming.", app->name);
+        json_auto_t *used = json_array();
+        const json_t *item;
+        const char *name;
+        size_t i;
+
+        list_own(app, engine, "/containers/json", &containers);
+        json_array_foreach (containers.json, i, item)
+                if (!belongs_here(app, item, machine))
+                        remove_quietly(engine, "containers", json_text(item, "Id"), "?v=1");
+        json_object_foreach (app->units, name, item)
+                if (str_equals(json_text(item, "machine"), machine))
+                        (void)json_array_extend(
+                                used, json_object_get(app_service(app->current, app_service_of(app, name, NULL).text),
+                                                      "networks"));
+        list_own(app, engine, "/networks", &networks);
+        json_array_foreach (networks.json, i, item)
+                if (!json_has_text(used, json_text(item, "Name")))
+                        remove_quietly(engine, "networks", json_text(item, "Id"), "");
+        list_own(app, engine, "/volumes", &volumes);
+        json_array_foreach (json_object_get(volumes.json, "Volumes"), i, item)
+                if (incoming && str_starts_with(json_text(item, "Name"), incoming) &&
+                    !json_object_get(needed, json_text(item, "Name")))
+                        remove_quietly(engine, "volumes", json_text(item, "Name"), "");
+}
+
+/* The image itself goes with its last tag. One that has another name, such as "postgres:16", stays. */
+static void collect_images(const App *app, DockerClient *engine, const json_t *needed) {
+        _cleanup_free_ char *prefix = str_printf(APP_REPOSITORY ":%s.", app->name);
+        _cleanup_json_answer_ JsonAnswer images = {0};
+        const json_t *image;
+        size_t i;
+
+        if (!prefix || docker_request(engine, "GET", "/images/json", NULL, &images) != 0)
+                return;
+        json_array_foreach (images.json, i, image) {
+                const json_t *tags = json_object_get(image, "RepoTags");
+                size_t removed = 0;
+
+                for (size_t k = 0; k < json_array_size(tags); k++)
+                        if (str_starts_with(json_item(tags, k), prefix) &&
+                            !json_object_get(needed, json_item(tags, k))) {
+                                remove_quietly(engine, "images", json_item(tags, k), "");
+                                removed++;
+                        }
+                if (removed > 0 && removed == json_array_size(tags)) /* its digest may still hold it */
+                        remove_quietly(engine, "images", json_text(image, "Id"), "");
+        }
+}
+
+/* ---- the units of "app run" ---- */
+
+/* The container goes with the unit. Its unnamed volumes go, too, as they do with "docker compose run --rm". */
+int app_remove_one_off(App *app, DockerClient *engine, const char *unit) {
+        unsigned number;
+        const AppName service = app_service_of(app, unit, &number);
+        const json_t *volumes = json_object_get(
+                app_service(app->current, service.text) ?: app_service(app->pending, service.text), "volumes");
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+
+        if (engine)
+                (void)docker_ask_about(engine, "DELETE", "containers",
+                                       app_container_name(app->name, service.text, number).text, "?force=1", NULL,
+                                       &answer);
+        for (size_t i = 0; engine && i < json_array_size(volumes); i++) {
+                _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+                app_put_instance(json_item(volumes, i), number, &name);
+                if (strstr(json_item(volumes, i), APP_INSTANCE) && buffer_string(&name))
+                        (void)docker_ask_about(engine, "DELETE", "volumes", buffer_string(&name), "", NULL, &answer);
+        }
+        return app_request(app, "DELETE", NULL, &answer, "/fleet/v1/units/%s", unit);
+}
+
+int app_sweep_one_offs(App *app) {
+        const json_t *entry;
+        const char *unit;
+
+        json_object_foreach (app->units, unit, entry) {
+                _cleanup_docker_ DockerClient *engine = NULL;
+                _cleanup_json_answer_ JsonAnswer answer = {0};
+                unsigned number;
+                const AppName service = app_service_of(app, unit, &number);
+                int code;
+
+                if (app_is_instance(app, unit) ||
+                    (json_int_t)(clock_wall() / USEC_PER_SEC) - json_int(entry, "since") < LEFT_SEC)
+                        continue;
+                engine = app_engine_try(app, *json_text(entry, "machine") ? json_text(entry, "machine") : NULL);
+                if (!engine ||
+                    docker_ask_about(engine, "GET", "containers",
+                                     app_container_name(app->name, service.text, number).text, "/json", NULL,
+                                     &answer) != 0 ||
+                    json_flag(json_object_get(answer.json, "State"), "Running"))
+                        continue;
+                code = app_remove_one_off(app, engine, unit);
+                if (code != 0)
+                        return code;
+        }
+        return 0;
+}
+
+int app_prune(App *app) {
+        _cleanup_string_list_ StringList machines = {0};
+        json_auto_t *needed = json_object();
+        int code = app_sweep_one_offs(app) ?: collect_store(app, needed) ?: app_list_machines(app, &machines);
+
+        for (size_t i = 0; code == 0 && i < machines.length; i++) {
+                _cleanup_docker_ DockerClient *engine = app_engine_try(app, machines.items[i]);
+
+                code = app_check_lock(app);
+                if (code != 0 || !engine)
+                        continue;
+                collect_containers(app, engine, machines.items[i], needed);
+                collect_images(app, engine, needed);
+        }
+        return code;
+}

@@ -1,0 +1,155 @@
+/* The engine takes an archive only for a container, so one is created around the volume. The archive is never stored. */
+#include "app/deploy/upload.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fts.h>
+#include <openssl/evp.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "app/deploy/engine.h"
+#include "app/deploy/images.h"
+#include "base/app-labels.h"
+#include "base/json.h"
+#include "fleetclient/names.h"
+
+/* So many bytes are told apart by their content. For the rest, size and time must do. */
+#define CONTENT_MAX ((uint64_t)256 << 20)
+
+static int by_name(const FTSENT **a, const FTSENT **b) {
+        return strcmp((*a)->fts_name, (*b)->fts_name);
+}
+
+static int hash_entry(EVP_MD_CTX *hash, const FTSENT *entry, size_t root, uint64_t *total) {
+        const struct stat *status = entry->fts_statp;
+        const uint64_t size = entry->fts_info == FTS_F ? (uint64_t)status->st_size : 0;
+        const bool by_time = size > 0 && (*total += size) > CONTENT_MAX;
+        const uint64_t facts[] = {status->st_mode & (S_IFMT | S_IXUSR), size, by_time ? (uint64_t)status->st_mtime : 0};
+        _cleanup_close_ int fd = size > 0 && !by_time ? open(entry->fts_path, O_RDONLY | O_CLOEXEC) : -1;
+        char piece[1 << 16];
+        ssize_t length = size > 0 && !by_time && fd < 0 ? -1 : 0;
+
+        (void)EVP_DigestUpdate(hash, entry->fts_path + root, entry->fts_pathlen - root + 1);
+        (void)EVP_DigestUpdate(hash, facts, sizeof(facts));
+        if (S_ISLNK(status->st_mode) && (length = readlink(entry->fts_path, piece, sizeof(piece))) > 0)
+                (void)EVP_DigestUpdate(hash, piece, (size_t)length);
+        while (fd >= 0 && (length = read(fd, piece, sizeof(piece))) > 0)
+                (void)EVP_DigestUpdate(hash, piece, (size_t)length);
+        return length < 0 ? -errno : 0;
+}
+
+static int hash_tree(EVP_MD_CTX *hash, const char *path, Error *error) {
+        FTS *walk = fts_open((char *[]){(char *)(uintptr_t)path, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR,
+                             by_name);
+        const FTSENT *entry;
+        uint64_t total = 0;
+        int r = walk ? 0 : -ENOMEM;
+
+        while (r == 0 && (entry = fts_read(walk))) {
+                if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS)
+                        r = -entry->fts_errno;
+                else if (entry->fts_info != FTS_DP)
+                        r = hash_entry(hash, entry, min_of(strlen(path), (size_t)entry->fts_pathlen), &total);
+                if (r < 0)
+                        (void)error_set_errno(error, r, "cannot read %s", entry->fts_path);
+        }
+        if (walk)
+                (void)fts_close(walk);
+        return r;
+}
+
+int app_name_upload(const char *app, json_t *upload, Error *error) {
+        EVP_MD_CTX *hash = EVP_MD_CTX_new();
+        const char *to = json_text(upload, "to");
+        unsigned char bytes[EVP_MAX_MD_SIZE] = {0};
+        char digest[APP_DIGEST_TEXT];
+        int r = hash && EVP_DigestInit(hash, EVP_sha256()) == 1 && EVP_DigestUpdate(hash, to, strlen(to) + 1) == 1
+                        ? hash_tree(hash, json_text(upload, "source"), error)
+                        : -ENOMEM;
+
+        if (r == 0)
+                (void)EVP_DigestFinal(hash, bytes, NULL);
+        EVP_MD_CTX_free(hash);
+        r = r ?: app_digest((Slice){(const char *)bytes, sizeof(bytes)}, digest);
+        return r
+                       ?: json_object_set_new(upload, "incoming", json_sprintf("%s.incoming.%s", app, digest)) < 0
+                          ? -ENOMEM
+                          : 0;
+}
+
+/* A child packs into a pipe while this process sends. */
+static int send_packed(DockerClient *engine, const char *target, const char *source, const char *name) {
+        int ends[2], status = 1, code;
+        pid_t child;
+
+        engine->ui->flush();
+        if (pipe2(ends, O_CLOEXEC) < 0)
+                return UI_FAILED;
+        child = fork();
+        if (child == 0) {
+                (void)close(ends[0]);
+                _exit(docker_pack(engine, source, name, true, ends[1]));
+        }
+        (void)close(ends[1]);
+        code = child < 0 ? UI_FAILED : docker_upload(engine, "PUT", target, ends[0]);
+        (void)close(ends[0]);
+        if (child > 0)
+                (void)waitpid(child, &status, 0);
+        return code ?: status == 0 ? 0 : UI_FAILED;
+}
+
+int app_copy_to_volume(App *app, DockerClient *engine, const json_t *image, const char *volume, const char *source,
+                       const char *name) {
+        json_auto_t *body =
+                json_pack("{s:s, s:[s], s:{s:s}, s:{s:s, s:[{s:s, s:s, s:s, s:{s:b, s:{s:s}}}]}}", "Image",
+                          json_text(image, "use"), "Cmd", "true", "Labels", APPLICATION_LABEL, app->name, "HostConfig",
+                          "NetworkMode", "none", "Mounts", "Type", "volume", "Source", volume, "Target", "/.upload",
+                          "VolumeOptions", "NoCopy", true, "Labels", APPLICATION_LABEL, app->name);
+        _cleanup_json_answer_ JsonAnswer created = {0}, answer = {0};
+        _cleanup_free_ char *target = NULL;
+        int code = body ? app_provide_image(engine, image) : app_out_of_memory(app);
+
+        code = code ?: docker_request(engine, "POST", "/containers/create", body, &created);
+        if (code != 0)
+                return code;
+        target = docker_target("containers", json_text(created.json, "Id"), "/archive?path=/.upload");
+        code = target ? send_packed(engine, target, source, name) : app_out_of_memory(app);
+        return docker_ask_about(engine, "DELETE", "containers", json_text(created.json, "Id"), "?v=1", NULL, &answer)
+                       ?: code;
+}
+
+/* The file "complete" comes last, so an upload that was interrupted is never used. */
+static int send_one(App *app, DockerClient *engine, const json_t *image, const json_t *upload) {
+        _cleanup_close_ int empty = memfd_create("complete", MFD_CLOEXEC);
+        _cleanup_free_ char *mark = str_printf("/proc/self/fd/%d", empty);
+        const char *volume = json_text(upload, "incoming");
+
+        if (empty < 0 || !mark)
+                return app_out_of_memory(app);
+        return app_copy_to_volume(app, engine, image, volume, json_text(upload, "source"), "files")
+                       ?: app_copy_to_volume(app, engine, image, volume, mark, "complete");
+}
+
+int app_upload(App *app, const char *machine, const json_t *record, const json_t *work, json_t *sent) {
+        _cleanup_docker_ DockerClient *engine = NULL;
+        json_t *upload;
+        size_t i;
+
+        json_array_foreach (json_object_get(work, "uploads"), i, upload) {
+                int code;
+
+                if (json_has_text(sent, json_text(upload, "incoming")))
+                        continue;
+                code = engine ? 0 : app_engine_open(app, machine, &engine);
+                if (code != 0)
+                        return code;
+                ui_say(app->ui, "  sending %s to %s\n", json_text(upload, "source"), fleet_machine_label(machine).text);
+                code = send_one(app, engine, json_object_get(record, "image"), upload);
+                if (code != 0 || app_list_add(sent, json_text(upload, "incoming")) < 0)
+                        return code ?: app_out_of_memory(app);
+        }
+        return 0;
+}

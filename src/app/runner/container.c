@@ -1,0 +1,373 @@
+/* Carries out container.json (docs/formats/applications.md) on this machine. It never removes what is not the application's. */
+#include "app/runner/container.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "app/names.h"
+#include "app/runner/seed.h"
+#include "base/app-labels.h"
+#include "base/json.h"
+
+typedef struct Making {
+        DockerClient *engine;
+        const char *name, *app;
+        unsigned number;
+        json_t *plan, *body; /* container.json, and the body in it */
+        char *bundle;        /* its directory */
+        char *folder;        /* of the folder volume; NULL: the service has none */
+        json_t *networks;    /* their IDs */
+        StringList conflicts;
+} Making;
+
+static void making_deinit(Making *making) {
+        json_decref(making->plan);
+        json_decref(making->networks);
+        free(making->bundle);
+        free(making->folder);
+        string_list_deinit(&making->conflicts);
+}
+
+static int out_of_memory(const Making *making) {
+        return ui_fail(making->engine->ui, "out of memory");
+}
+
+/* The tag keeps the image from being pruned, and lets a later deploy collect it. */
+static int provide_image(Making *making) {
+        const json_t *image = json_object_get(making->plan, "image");
+        const char *use = json_text(making->body, "Image"), *tag = json_text(image, "tag");
+        const char *platform = *json_text(image, "platform") ? json_text(image, "platform") : NULL;
+        _cleanup_free_ char *action = str_printf("/tag?repo=%s", tag);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        int code = action ? docker_ask_about(making->engine, "GET", "images", use, "/json", NULL, &answer)
+                          : out_of_memory(making);
+
+        if (code != 0 || json_has_text(json_object_get(answer.json, "RepoTags"), tag))
+                return code;
+        if (answer.status == 404) {
+                ui_remark(making->engine->ui, "Unable to find image '%s' locally\n", use);
+                code = docker_pull(making->engine, use, platform, false, false, stderr);
+        }
+        return code != 0 || str_equals(use, tag)
+                       ? code
+                       : docker_ask_about(making->engine, "POST", "images", use, action, NULL, &answer);
+}
+
+/* ---- volumes and files ---- */
+
+/* Replaces the placeholders in a text of the plan. Only the names of volumes and the sources of binds have any. */
+static int fill_in(const Making *making, json_t *value) {
+        const char *text = json_string_value(value);
+        _cleanup_buffer_ Buffer filled = BUFFER_INIT;
+        size_t length;
+
+        if (!text)
+                return 0;
+        length = strcspn(text, ":");
+        if (str_starts_with(text, APP_IN_BUNDLE)) {
+                (void)buffer_printf(&filled, "%s/%s", making->bundle, text + strlen(APP_IN_BUNDLE));
+        } else if (str_starts_with(text, APP_IN_FOLDER) && making->folder) {
+                (void)buffer_printf(&filled, "%s/%s", making->folder, text + strlen(APP_IN_FOLDER));
+        } else if (text[0] != '/' && memchr(text, '%', length)) {
+                _cleanup_free_ char *volume = slice_dup((Slice){text, length});
+
+                app_put_instance(volume ?: "", making->number, &filled);
+                (void)buffer_append_string(&filled, text + length);
+        } else {
+                return 0;
+        }
+        return buffer_failed(&filled) || json_string_set(value, buffer_string(&filled)) < 0 ? -ENOMEM : 0;
+}
+
+static bool has_options(const json_t *volume, const json_t *wanted) {
+        const json_t *options = json_object_get(volume, "Options");
+
+        return json_object_size(options) + json_object_size(wanted) == 0 || json_equal(options, wanted);
+}
+
+static int provide_volumes(Making *making) {
+        const char *folder = json_text(making->plan, "folder");
+        json_auto_t *own = json_pack("{s:s, s:{s:s}}", "Name", folder, "Labels", APPLICATION_LABEL, making->app);
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        json_t *volume;
+        size_t i;
+        int code;
+
+        json_array_foreach (json_object_get(making->plan, "volumes"), i, volume) {
+                code = fill_in(making, json_object_get(volume, "Name")) < 0
+                               ? out_of_memory(making)
+                               : docker_ask_about(making->engine, "POST", "volumes", "create", "", volume, &answer);
+                if (code != 0)
+                        return code;
+                if (answer.status < 400 && !has_options(answer.json, json_object_get(volume, "DriverOpts")))
+                        return ui_fail(making->engine->ui,
+                                       "the volume %s exists with other driver_opts, which cannot be changed. Give it "
+                                       "another name in the Compose file",
+                                       json_text(volume, "Name"));
+        }
+        if (!*folder)
+                return 0;
+        code = docker_ask_about(making->engine, "POST", "volumes", "create", "", own, &answer);
+        if (code != 0)
+                return code;
+        making->folder = strdup(json_text(answer.json, "Mountpoint"));
+        return making->folder && making->folder[0] == '/' ? 0 : docker_complain(making->engine, &answer);
+}
+
+/* An upload lies in a volume of its own, which ends with the file "complete". */
+static int merge_seed(Making *making, const json_t *entry) {
+        const char *incoming = json_text(entry, "incoming");
+        Seed seed = {.volume = making->folder, .to = json_text(entry, "to"), .mirror = json_flag(entry, "mirror")};
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        _cleanup_free_ char *from = NULL, *mark = NULL, *key = NULL;
+        Error error = {.text = "out of memory"};
+        int r = *incoming ? docker_ask_about(making->engine, "GET", "volumes", incoming, "", NULL, &answer) : 0;
+
+        if (r != 0)
+                return r;
+        from = *incoming ? str_printf("%s/files", json_text(answer.json, "Mountpoint"))
+                         : str_printf("%s/%s", making->bundle, json_text(entry, "from"));
+        mark = str_printf("%s/complete", json_text(answer.json, "Mountpoint"));
+        /* Each service merges a bundle once. Otherwise a restart of one with older files would bring those back. */
+        seed.key = key = str_printf("%s:%s", *incoming ? "" : json_text(making->plan, "service"), seed.to);
+        seed.version = *incoming ? incoming : json_text(making->plan, "files");
+        seed.is_upload = *incoming;
+        seed.from = !*incoming || (answer.status == 200 && mark && access(mark, F_OK) == 0) ? from : NULL;
+        r = from && key && making->folder ? seed_merge(&seed, &making->conflicts, &error) : -ENOMEM;
+        if (r < 0)
+                return ui_fail(making->engine->ui, "%s", error.text);
+        if (r == SEED_NOT_AT_HAND)
+                ui_complain(making->engine->ui,
+                            "%s keeps the files of a later version, as it is too large for a rollback", seed.to);
+        /* Files that nobody writes to stay for a rollback. The folder has links to them, so they take no more room. */
+        return *incoming && seed.from && !seed.mirror
+                       ? docker_ask_about(making->engine, "DELETE", "volumes", incoming, "", NULL, &answer)
+                       : 0;
+}
+
+static int provide_files(Making *making) {
+        json_t *seed;
+        size_t i;
+
+        json_array_foreach (json_object_get(making->plan, "seeds"), i, seed) {
+                const int code = merge_seed(making, seed);
+
+                if (code != 0)
+                        return code;
+        }
+        for (i = 0; i < making->conflicts.length; i++)
+                ui_complain(making->engine->ui,
+                            "%s has changed both at the source and in the volume, and stays as it is",
+                            making->conflicts.items[i]);
+        return 0;
+}
+
+/* ---- networks ---- */
+
+/* A network that somebody else has made is used as it is. So is an external one, whatever its settings are. */
+static int provide_network(Making *making, const json_t *entry) {
+        json_t *body = json_object_get(entry, "create");
+        const char *name = json_text(body, "Name"), *settings;
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
+        int code = docker_ask_about(making->engine, "GET", "networks", name, "", NULL, &found);
+        bool is_there = found.status == 200 && str_equals(json_text(found.json, "Name"), name);
+
+        settings = docker_label(found.json, APP_SETTINGS_LABEL);
+        if (code == 0 && is_there && *settings && !json_flag(entry, "external") &&
+            !str_equals(settings, docker_label(body, APP_SETTINGS_LABEL))) {
+                if (json_object_size(json_object_get(found.json, "Containers")) > 0)
+                        return ui_fail(
+                                making->engine->ui,
+                                "the network %s has other settings, and cannot be changed while containers use it. "
+                                "Stop the applications that are in it, and deploy again",
+                                name);
+                code = docker_ask_about(making->engine, "DELETE", "networks", json_text(found.json, "Id"), "", NULL,
+                                        &answer);
+                is_there = false;
+        }
+        if (code == 0 && !is_there) /* another service may be faster, which gives 409 */
+                code = docker_ask_about(making->engine, "POST", "networks", "create", "", body, &answer)
+                               ?: docker_ask_about(making->engine, "GET", "networks", name, "", NULL, &found);
+        if (code == 0 && found.status != 200)
+                return docker_complain(making->engine, answer.status >= 400 ? &answer : &found);
+        if (code != 0)
+                return code;
+        return app_list_add(making->networks, json_text(found.json, "Id")) < 0 ? out_of_memory(making) : 0;
+}
+
+/* ---- the container ---- */
+
+/* The name of the cluster network has the instance's number in it. */
+static int take_place(const Making *making, json_t *host, json_t *endpoints) {
+        const AppName unit = app_unit_pattern(making->app, json_text(making->plan, "service"));
+        _cleanup_free_ char *pattern = str_printf(APP_CLUSTER_NETWORK "%s", unit.text);
+        _cleanup_buffer_ Buffer name = BUFFER_INIT;
+
+        if (!pattern)
+                return -ENOMEM;
+        if (json_object_del(endpoints, pattern) < 0)
+                return 0;
+        app_put_instance(pattern, making->number, &name);
+        if (json_object_set_new(endpoints, buffer_string(&name), json_object()) < 0)
+                return -ENOMEM;
+        if (str_equals(json_text(host, "NetworkMode"), pattern))
+                return json_object_set_new(host, "NetworkMode", json_string(buffer_string(&name))) < 0 ? -ENOMEM : 0;
+        return 0;
+}
+
+/* Other containers may use the name that Compose would have given to this one. */
+static int complete_body(Making *making) {
+        json_t *host = json_object_get(making->body, "HostConfig"), *value;
+        json_t *endpoints = json_object_get(json_object_get(making->body, "NetworkingConfig"), "EndpointsConfig");
+        json_auto_t *alias = json_sprintf("%s-%s-%u", making->app, json_text(making->plan, "service"), making->number);
+        const char *key;
+        size_t i;
+
+        json_array_foreach (json_object_get(host, "Binds"), i, value)
+                if (fill_in(making, value) < 0)
+                        return -ENOMEM;
+        json_array_foreach (json_object_get(host, "Mounts"), i, value)
+                if (fill_in(making, json_object_get(value, "Source")) < 0)
+                        return -ENOMEM;
+        if (take_place(making, host, endpoints) < 0)
+                return -ENOMEM;
+        json_object_foreach (endpoints, key, value)
+                if (json_is_array(json_object_get(value, "Aliases")) &&
+                    json_array_insert(json_object_get(value, "Aliases"), 0, alias) < 0)
+                        return -ENOMEM;
+        return json_object_set_new(json_object_get(making->body, "Labels"), "com.docker.compose.container-number",
+                                   json_sprintf("%u", making->number));
+}
+
+/* A container that joins another would stay with that one's predecessor. */
+static bool joins_another(const json_t *body) {
+        static const char *const keys[] = {"NetworkMode", "IpcMode", "PidMode"};
+        const json_t *host = json_object_get(body, "HostConfig");
+
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++)
+                if (str_starts_with(json_text(host, keys[i]), "container:"))
+                        return true;
+        return json_array_size(json_object_get(host, "VolumesFrom")) > 0;
+}
+
+static void pass_on_warnings(const Making *making, const JsonAnswer *answer) {
+        const json_t *warnings = json_object_get(answer->json, "Warnings");
+
+        for (size_t i = 0; i < json_array_size(warnings); i++)
+                ui_remark(making->engine->ui, "WARNING: %s\n", json_item(warnings, i));
+}
+
+/* An engine drops memory limits that its kernel cannot apply. After a reboot it may take them; otherwise it warns again. */
+static int restore_memory_limits(Making *making, const json_t *container) {
+        const json_t *wanted = json_object_get(making->body, "HostConfig"),
+                     *kept = json_object_get(container, "HostConfig");
+        const json_int_t limit = json_int(wanted, "Memory"), reservation = json_int(wanted, "MemoryReservation");
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        json_auto_t *body = NULL;
+        int code;
+
+        if ((limit <= 0 && reservation <= 0) || json_int(kept, "Memory") > 0 || json_int(kept, "MemoryReservation") > 0)
+                return 0;
+        body = json_pack("{s:I, s:I, s:I}", "Memory", limit, "MemoryReservation", reservation, "MemorySwap",
+                         json_int(wanted, "MemorySwap"));
+        if (!body)
+                return out_of_memory(making);
+        code = docker_ask_about(making->engine, "POST", "containers", json_text(container, "Id"), "/update", body,
+                                &answer);
+        if (code == 0 && answer.status >= 400) /* Docker's engine wants a swap limit with it */
+                ui_remark(making->engine->ui, "WARNING: the container has no memory limit: %s\n",
+                          json_text(answer.json, "message"));
+        pass_on_warnings(making, &answer);
+        return code;
+}
+
+/* *ret_id stays NULL unless the container of an earlier start can run again. */
+static int look_at_earlier(Making *making, const char *digest, char **ret_id) {
+        _cleanup_json_answer_ JsonAnswer found = {0}, answer = {0};
+        int code = docker_ask_about(making->engine, "GET", "containers", making->name, "/json", NULL, &found);
+        const char *id = json_text(found.json, "Id"),
+                   *failure = json_text(json_object_get(found.json, "State"), "Error");
+
+        if (code != 0 || found.status != 200 || !str_equals(json_text(found.json, "Name") + 1, making->name))
+                return code;
+        if (!str_equals(docker_label(found.json, APPLICATION_LABEL), making->app))
+                return ui_fail(making->engine->ui, "the container %s on this machine does not belong to %s. Rename it",
+                               making->name, making->app);
+        if (json_flag(json_object_get(found.json, "State"), "Running"))
+                code = docker_ask_about(making->engine, "POST", "containers", id, "/stop", NULL, &answer);
+        if (code != 0 || !str_equals(docker_label(found.json, APP_SETTINGS_LABEL), digest) ||
+            joins_another(making->body))
+                return code
+                               ?: docker_ask_about(making->engine, "DELETE", "containers", id, "?force=1&v=1", NULL,
+                                                   &answer);
+        if (*failure) /* the warnings of its creation are far back in the log by now */
+                ui_remark(making->engine->ui, "WARNING: its last run failed: %s\n", failure);
+        code = restore_memory_limits(making, found.json);
+        if (code != 0)
+                return code;
+        *ret_id = strdup(id);
+        return *ret_id ? 0 : out_of_memory(making);
+}
+
+static int provide_container(Making *making, char **ret_id) {
+        json_t *labels = json_object_get(making->body, "Labels");
+        json_auto_t *all = complete_body(making) < 0 ? NULL : json_pack("[O, O]", making->plan, making->networks);
+        _cleanup_buffer_ Buffer action = BUFFER_INIT, conflicts = BUFFER_INIT;
+        _cleanup_json_answer_ JsonAnswer answer = {0};
+        char digest[APP_DIGEST_TEXT];
+        size_t i;
+        int code = all && app_digest_json(all, digest) == 0 ? look_at_earlier(making, digest, ret_id)
+                                                            : out_of_memory(making);
+
+        if (code != 0 || *ret_id)
+                return code;
+        for (i = 0; i < min_of(making->conflicts.length, (size_t)APP_CONFLICTS_MAX); i++)
+                (void)buffer_printf(&conflicts, "%s\n", making->conflicts.items[i]);
+        (void)buffer_append_byte(&action, '?');
+        docker_add_query(&action, "name", making->name);
+        if (!buffer_string(&action) || json_object_set_new(labels, APP_SETTINGS_LABEL, json_string(digest)) < 0 ||
+            (i > 0 && json_object_set_new(labels, APP_CONFLICTS_LABEL, json_string(buffer_string(&conflicts))) < 0))
+                return out_of_memory(making);
+        code = docker_ask_about(making->engine, "POST", "containers", "create", buffer_string(&action), making->body,
+                                &answer);
+        if (code != 0 || answer.status >= 400)
+                return code ?: docker_complain(making->engine, &answer);
+        pass_on_warnings(making, &answer);
+        *ret_id = strdup(json_text(answer.json, "Id"));
+        return *ret_id ? 0 : out_of_memory(making);
+}
+
+static int read_plan(Making *making, const char *path) {
+        const char *number = strrchr(making->name, '.');
+        uint64_t value = 0;
+
+        making->bundle = realpath(path, NULL);
+        making->plan = making->bundle ? json_load_file(making->bundle, 0, NULL) : NULL;
+        making->body = json_object_get(making->plan, "create");
+        making->app = json_text(making->plan, "application");
+        if (json_int(making->plan, "format") > APP_FORMAT)
+                ui_complain(making->engine->ui, "%s has format %lld, and this release knows formats up to %d", path,
+                            (long long)json_int(making->plan, "format"), APP_FORMAT);
+        else if (!making->bundle)
+                ui_complain(making->engine->ui, "cannot read %s: %s", path, strerror(errno));
+        else if (!*making->app || !json_is_object(json_object_get(making->body, "Labels")))
+                ui_complain(making->engine->ui, "%s is not a container.json of \"faering deploy\"", path);
+        else if (!number || str_parse_u64(slice_from(number + 1), UINT32_MAX, &value) < 0)
+                ui_complain(making->engine->ui, "with --from, the name must end with a dot and the instance's number");
+        else {
+                *strrchr(making->bundle, '/') = '\0';
+                making->number = (unsigned)value;
+                return 0;
+        }
+        return UI_FAILED;
+}
+
+int runner_prepare_container(DockerClient *engine, const char *name, const char *path, char **ret_id) {
+        _cleanup_(making_deinit) Making making = {.engine = engine, .name = name, .networks = json_array()};
+        int code = read_plan(&making, path) ?: provide_image(&making) ?: provide_volumes(&making) ?: provide_files(&making);
+        const json_t *networks = json_object_get(making.plan, "networks");
+
+        for (size_t i = 0; code == 0 && i < json_array_size(networks); i++)
+                code = provide_network(&making, json_array_get(networks, i));
+        return code ?: provide_container(&making, ret_id);
+}

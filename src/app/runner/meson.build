@@ -1,0 +1,7 @@
+app_runner_sources = files(
+  'container.c',
+  'seed.c',
+)
+app_runner_dependencies = [app_dep, dockerclient_dep]
+libapp_runner = static_library('app-runner', app_runner_sources, include_directories: source_root, dependencies: app_runner_dependencies)
+app_runner_dep = declare_dependency(link_with: libapp_runner, dependencies: app_runner_dependencies)
