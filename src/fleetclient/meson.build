@@ -8,6 +8,7 @@ fleetclient_sources = files(
   'machines.c',
   'names.c',
   'secrets.c',
+  'service.c',
   'units.c',
   'volumes.c',
 )

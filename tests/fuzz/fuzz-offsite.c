@@ -2,9 +2,9 @@
 #include <assert.h>
 
 #include "base/json.h"
-#include "cli/offsite/notes.h"
-#include "cli/offsite/settings.h"
-#include "cli/offsite/snapshots.h"
+#include "offsite/notes.h"
+#include "offsite/settings.h"
+#include "offsite/snapshots.h"
 
 enum { NOW = 1800000000, KEEP = 30 * 24 * 3600 };
 

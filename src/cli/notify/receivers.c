@@ -7,8 +7,8 @@
 #include "cli/files/files.h"
 #include "cli/notify/post.h"
 #include "cli/notify/verbs.h"
-#include "cli/offsite/notes.h"
 #include "notify/message.h"
+#include "offsite/notes.h"
 
 enum { AFTER_DEFAULT_SEC = 60, AFTER_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 };
 

@@ -5,8 +5,8 @@
 #include "cli/files/files.h"
 #include "cli/group.h"
 #include "cli/notify/verbs.h"
-#include "cli/offsite/notes.h"
 #include "notify/message.h"
+#include "offsite/notes.h"
 
 /* Enough for another voter to take over from a dead sender, and for a receiver that hangs. */
 enum { TEST_SEC = 60 };

@@ -1,16 +1,6 @@
 cli_sources += files(
-  'images.c',
-  'notes.c',
-  'offsite.c',
   'read.c',
-  'restic.c',
-  'restore.c',
-  'save.c',
-  'serve.c',
-  'service.c',
   'set.c',
-  'settings.c',
   'show.c',
-  'snapshots.c',
   'verbs.c',
 )

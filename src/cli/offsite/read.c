@@ -8,10 +8,10 @@
 #include "cli/context/verbs.h"
 #include "cli/files/files.h"
 #include "cli/group.h"
-#include "cli/offsite/settings.h"
-#include "cli/offsite/snapshots.h"
 #include "cli/offsite/verbs.h"
 #include "fleetclient/copies.h"
+#include "offsite/settings.h"
+#include "offsite/snapshots.h"
 
 #define READING_OPTIONS(reading)                                                                                       \
         {"env-file",                                                                                                   \

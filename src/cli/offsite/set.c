@@ -9,11 +9,11 @@
 #include "cli/backup/backup.h"
 #include "cli/confirm.h"
 #include "cli/files/files.h"
-#include "cli/offsite/settings.h"
 #include "cli/offsite/verbs.h"
 #include "cluster/rules/self.h"
 #include "context/saved.h"
 #include "fleetclient/copies.h"
+#include "offsite/settings.h"
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, EVERY_MAX = 31 * DAY, KEEP_MAX = 50 * 366 * DAY };
 

@@ -7,9 +7,9 @@
 #include "cli/confirm.h"
 #include "cli/files/files.h"
 #include "cli/group.h"
-#include "cli/offsite/settings.h"
 #include "cli/offsite/verbs.h"
 #include "fleetclient/copies.h"
+#include "offsite/settings.h"
 
 enum { SILENCE_SEC = 90, LOOK_MSEC = 250 };
 

@@ -1,7 +1,7 @@
 #pragma once
 /* The verbs of "faering offsite" (docs/offsite.md). They get a FleetGroup. */
 #include "cli/fleet/fleet.h"
-#include "cli/offsite/offsite.h"
+#include "offsite/offsite.h"
 
 extern const Verb offsite_verbs[];
 

@@ -5,7 +5,6 @@
 
 #include "base/json.h"
 #include "cli/backup/record.h"
-#include "cli/offsite/notes.h"
 #include "cli/status/report.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/keys.h"
@@ -14,6 +13,7 @@
 #include "fleetclient/entrance.h"
 #include "fleetclient/machines.h"
 #include "notify/records.h"
+#include "offsite/notes.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
 

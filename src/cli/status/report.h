@@ -14,7 +14,7 @@
  *     network     the answer of /faering/v1/network
  *     tunnels     the answers of /faering/v1/tunnel, by the machine's ID
  *     backup      the value of BACKUP_RECORD_KEY; backupTrouble says why it cannot be read
- *     offsite     the notes of cli/offsite/notes.h
+ *     offsite     the notes of offsite/notes.h
  *     notify      the records of notify/records.h
  */
 #include <jansson.h>

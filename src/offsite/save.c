@@ -7,10 +7,10 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "base/text.h"
-#include "cli/offsite/offsite.h"
-#include "cli/offsite/snapshots.h"
 #include "fleetclient/copies.h"
 #include "fleetclient/volumes.h"
+#include "offsite/offsite.h"
+#include "offsite/snapshots.h"
 #include "os/file.h"
 
 #define WORK OFFSITE_DIRECTORY "/work"

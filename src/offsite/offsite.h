@@ -4,11 +4,11 @@
  * Functions return a negative errno with `error`.
  */
 #include "base/ui.h"
-#include "cli/offsite/notes.h"
-#include "cli/offsite/restic.h"
-#include "cli/offsite/service.h"
 #include "cluster/rules/paths.h"
 #include "cluster/system.h"
+#include "fleetclient/service.h"
+#include "offsite/notes.h"
+#include "offsite/restic.h"
 
 #define OFFSITE_COPIES MACHINE_FLEET_DATA "/copies"
 #define OFFSITE_BUNDLE "faering-offsite"

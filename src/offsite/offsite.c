@@ -1,11 +1,11 @@
 /* What the verbs and the service share: the notes in the store, and the sealed settings. */
-#include "cli/offsite/offsite.h"
+#include "offsite/offsite.h"
 
 #include <errno.h>
 
 #include "base/encode.h"
 #include "base/json.h"
-#include "cli/offsite/settings.h"
+#include "offsite/settings.h"
 #include "os/file.h"
 
 void offsite_deinit(Offsite *offsite) {

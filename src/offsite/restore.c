@@ -8,11 +8,11 @@
 #include "base/encode.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/offsite/offsite.h"
-#include "cli/offsite/settings.h"
-#include "cli/offsite/snapshots.h"
 #include "fleetclient/copies.h"
 #include "fleetclient/volumes.h"
+#include "offsite/offsite.h"
+#include "offsite/settings.h"
+#include "offsite/snapshots.h"
 #include "os/file.h"
 
 /* fleet passes over this name, and a rename within one directory cannot cross file systems. */

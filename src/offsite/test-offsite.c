@@ -9,9 +9,9 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/offsite/notes.h"
-#include "cli/offsite/settings.h"
-#include "cli/offsite/snapshots.h"
+#include "offsite/notes.h"
+#include "offsite/settings.h"
+#include "offsite/snapshots.h"
 
 enum { HOUR = 3600, DAY = 24 * HOUR, NOW = 20000 * DAY + 12 * HOUR };
 

@@ -7,8 +7,8 @@
 #include <errno.h>
 
 #include "base/json.h"
-#include "cli/offsite/offsite.h"
-#include "cli/offsite/snapshots.h"
+#include "offsite/offsite.h"
+#include "offsite/snapshots.h"
 
 static int add_images(FleetClient *fleet, const char *name, const json_t *head, StringList *images, Error *error) {
         const json_int_t number = json_int(head, "current") ?: json_int(head, "pending");

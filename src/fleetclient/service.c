@@ -1,5 +1,5 @@
 /* Reads a service's options, and writes its records. */
-#include "cli/offsite/service.h"
+#include "fleetclient/service.h"
 
 #include <errno.h>
 

@@ -12,11 +12,11 @@
 #include "app/names.h"
 #include "base/encode.h"
 #include "base/json.h"
-#include "cli/offsite/offsite.h"
-#include "cli/offsite/settings.h"
-#include "cli/offsite/snapshots.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
+#include "offsite/offsite.h"
+#include "offsite/settings.h"
+#include "offsite/snapshots.h"
 #include "os/file.h"
 
 enum {

@@ -1,14 +1,14 @@
 /* Reads the notes that the machines write about their runs, and judges them for "faering status" and "offsite show". */
-#include "cli/offsite/notes.h"
+#include "offsite/notes.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/offsite/settings.h"
 #include "cluster/rules/keys.h"
 #include "fleetclient/copies.h"
+#include "offsite/settings.h"
 
 enum { RETRY_SEC = 600, GRACE_SEC = 900 };
 

@@ -1,5 +1,5 @@
 /* Checks what the user says about the repository, and keeps its secrets out of messages. */
-#include "cli/offsite/settings.h"
+#include "offsite/settings.h"
 
 #include <errno.h>
 

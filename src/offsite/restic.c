@@ -1,5 +1,5 @@
 /* Uses only what restic 0.14 has, which is Debian 12's, and asks a later one for more. */
-#include "cli/offsite/restic.h"
+#include "offsite/restic.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -7,8 +7,8 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/offsite/settings.h"
-#include "cli/offsite/snapshots.h"
+#include "offsite/settings.h"
+#include "offsite/snapshots.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

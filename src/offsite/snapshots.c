@@ -2,7 +2,7 @@
  * restic's own rules for keeping snapshots work on groups with equal paths or tags. The volumes of a copy change with its
  * application, and images must stay as long as a backup needs them, so the choice is made here and restic gets IDs.
  */
-#include "cli/offsite/snapshots.h"
+#include "offsite/snapshots.h"
 
 #include <errno.h>
 

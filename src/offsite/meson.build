@@ -1,0 +1,17 @@
+offsite_sources = files(
+  'images.c',
+  'notes.c',
+  'offsite.c',
+  'restic.c',
+  'restore.c',
+  'save.c',
+  'serve.c',
+  'settings.c',
+  'snapshots.c',
+)
+offsite_dependencies = [app_deploy_dep]
+liboffsite = static_library('offsite', offsite_sources, include_directories: source_root, dependencies: offsite_dependencies)
+offsite_dep = declare_dependency(link_with: liboffsite, dependencies: offsite_dependencies)
+
+unit_tests += [{'folder': 'offsite', 'dependencies': [offsite_dep], 'names': ['offsite']}]
+fuzzers += [{'name': 'offsite', 'dependencies': [offsite_dep]}]
