@@ -23,7 +23,7 @@ extern const NotifyTopic notify_topics[];
 /* Finds the topic of "TOPIC/ID". NULL: this release does not know it. */
 const NotifyTopic *notify_topic_of(const char *key);
 
-/* `facts` and `report` are those of cli/status/report.h, and `machine` has gathered them. */
+/* `facts` and `report` are those of status/report.h, and `machine` has gathered them. */
 json_t *notify_sight_of_cluster(const json_t *facts, const json_t *report, const char *machine);
 
 /* What a voter sees of its own majority. `why` is NULL while it has one. */

@@ -6,7 +6,6 @@
 #include "backup/sealed.h"
 #include "base/json.h"
 #include "cli/backup/backup.h"
-#include "cli/backup/record.h"
 #include "cli/backup/target.h"
 #include "cli/cluster/this-machine.h"
 #include "cli/group.h"
@@ -15,6 +14,7 @@
 #include "cluster/system.h"
 #include "context/saved.h"
 #include "fleet/files/seal.h"
+#include "status/backup-record.h"
 
 enum { REFUSAL_MAX = 4096, HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };
 

@@ -1,7 +1,6 @@
 cli_sources += files(
   'backup.c',
   'passphrase.c',
-  'record.c',
   'regular.c',
   'restore.c',
   'target.c',

@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "cli/cluster/assemble.h"
 #include "cli/cluster/cluster.h"
+#include "cluster/assemble/assemble.h"
 #include "cluster/rules/self.h"
 
 int cluster_verb_join(void *userdata, int argc, char **argv) {

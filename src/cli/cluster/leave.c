@@ -2,10 +2,10 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "cli/cluster/assemble.h"
 #include "cli/cluster/cluster.h"
 #include "cli/cluster/files-key.h"
 #include "cli/confirm.h"
+#include "cluster/assemble/assemble.h"
 #include "cluster/rules/self.h"
 #include "net/json-call.h"
 

@@ -1,8 +1,6 @@
 cli_sources += files(
-  'assemble.c',
   'cert-create.c',
   'cert.c',
-  'cluster-link.c',
   'cluster.c',
   'files-key.c',
   'init.c',

@@ -1,8 +1,8 @@
 /* Samples the machines for their graphs. Each is asked by itself, so one that is off does not hold up the others. */
 #include "base/json.h"
 #include "cli/dashboard/feed.h"
-#include "cli/status/facts.h"
 #include "fleetclient/client.h"
+#include "status/facts.h"
 
 #define ANSWER_TIMEOUT (5 * USEC_PER_SEC)
 

@@ -11,10 +11,10 @@
 #include "base/json.h"
 #include "cli/dashboard/child.h"
 #include "cli/dashboard/view.h"
-#include "cli/machine/daemons.h"
-#include "cli/status/facts.h"
 #include "context/context.h"
 #include "fleetclient/client.h"
+#include "status/daemons.h"
+#include "status/facts.h"
 
 #define ANSWER_TIMEOUT (15 * USEC_PER_SEC)
 #define SILENCE_TIMEOUT (7 * USEC_PER_SEC) /* three beats of the stream are missing */

@@ -5,9 +5,9 @@
 
 #include "base/encode.h"
 #include "base/json.h"
-#include "cli/machine/daemons.h"
 #include "cli/machine/machine.h"
 #include "context/context.h"
+#include "status/daemons.h"
 
 static bool has_tunnel(const Place *place) {
         return place->group->ssh.tunnel && *place->group->ssh.tunnel;

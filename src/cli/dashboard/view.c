@@ -3,7 +3,7 @@
 
 #include "app/deploy/app.h"
 #include "base/json.h"
-#include "cli/status/report.h"
+#include "status/report.h"
 
 static json_t *member_of(const json_t *facts, const char *fact, const char *key) {
         return json_object_get(json_object_get(facts, fact), key);

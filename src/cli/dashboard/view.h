@@ -1,6 +1,6 @@
 #pragma once
 /*
- * Makes what the dashboard's page shows out of the facts of cli/status/report.h. Pure. It reads three more facts: "heads"
+ * Makes what the dashboard's page shows out of the facts of status/report.h. Pure. It reads three more facts: "heads"
  * and "losses", the answers of /faering/v1/applications and whatif/any-1, and "versions", each application's by its name.
  * data/dashboard/types.js describes the result.
  */

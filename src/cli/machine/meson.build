@@ -1,6 +1,5 @@
 cli_sources += files(
   'daemon.c',
-  'daemons.c',
   'down.c',
   'exec-terminal.c',
   'exec.c',

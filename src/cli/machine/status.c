@@ -4,8 +4,8 @@
 #include <sched.h>
 
 #include "base/json.h"
-#include "cli/machine/daemons.h"
 #include "cli/machine/machine.h"
+#include "status/daemons.h"
 
 typedef struct Status {
         MachineGroup *group;

@@ -7,12 +7,12 @@
 #include "base/json.h"
 #include "base/random.h"
 #include "base/secret.h"
-#include "cli/machine/daemons.h"
 #include "cluster/rules/paths.h"
 #include "fleet/files/bundle.h"
 #include "fleet/files/vault.h"
 #include "notify/message.h"
 #include "os/file.h"
+#include "status/daemons.h"
 
 enum { RESULT_SEC = 60 };
 

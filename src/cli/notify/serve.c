@@ -12,12 +12,12 @@
 #include "base/json.h"
 #include "cli/notify/outlet.h"
 #include "cli/notify/wake.h"
-#include "cli/status/facts.h"
-#include "cli/status/report.h"
 #include "cluster/rules/self.h"
 #include "context/context.h"
 #include "notify/sight.h"
 #include "os/file.h"
+#include "status/facts.h"
+#include "status/report.h"
 
 enum {
         LEASE_SEC = 30,

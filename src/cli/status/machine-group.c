@@ -4,8 +4,8 @@
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/group.h"
-#include "cli/status/console.h"
 #include "cli/status/status.h"
+#include "status/console/console.h"
 
 static const char about[] = "Lists the machines of the cluster, empties them for maintenance, and removes them.";
 

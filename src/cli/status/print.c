@@ -4,9 +4,9 @@
 
 #include "base/json.h"
 #include "cli/events/line.h"
-#include "cli/status/amounts.h"
 #include "cli/status/print.h"
 #include "cli/table.h"
+#include "status/amounts.h"
 
 enum { SHOWN_OF_A_KIND = 3, NUMBER_MAX = 32, WIDE_COLUMNS = 2 };
 

@@ -5,11 +5,11 @@
 #include <sys/ioctl.h>
 
 #include "base/json.h"
-#include "cli/machine/daemons.h"
 #include "cli/machine/machine.h"
-#include "cli/status/facts.h"
 #include "cli/status/print.h"
 #include "context/context.h"
+#include "status/daemons.h"
+#include "status/facts.h"
 
 enum { NO_CLUSTER_HERE = 1 };
 

@@ -1,8 +1,8 @@
 /* What the report says of volumes: which copies need attention, and what a lost machine would cost. */
 #include "base/json.h"
-#include "cli/status/judge.h"
 #include "fleetclient/copies.h"
 #include "fleetclient/volumes.h"
+#include "status/judge.h"
 
 enum { NAMED_MAX = 5 };
 

@@ -3,13 +3,13 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/backup/record.h"
-#include "cli/status/amounts.h"
-#include "cli/status/judge.h"
-#include "cli/status/report.h"
 #include "fleetclient/memory-limits.h"
 #include "notify/records.h"
 #include "offsite/notes.h"
+#include "status/amounts.h"
+#include "status/backup-record.h"
+#include "status/judge.h"
+#include "status/report.h"
 
 void judge_add_problem(Judge *judge, const char *kind, const char *subject, char *text, char *next) {
         _cleanup_free_ char *named = text ? machine_names_apply(&judge->names, text) : NULL;

@@ -1,4 +1,4 @@
-#include "cli/cluster/cluster-link.h"
+#include "cluster/assemble/cluster-link.h"
 
 #include <errno.h>
 #include <stdio.h>

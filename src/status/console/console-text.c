@@ -1,5 +1,5 @@
 /* Reasons come from other machines and from users. agetty would act on their backslashes, and the terminal on their controls. */
-#include "cli/status/console-text.h"
+#include "status/console/console-text.h"
 
 #include "base/json.h"
 

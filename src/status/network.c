@@ -1,8 +1,8 @@
 /* What the report says of the cluster network: machines where it does not work, and pairs whose tunnel is blocked. */
 #include "base/buffer.h"
 #include "base/json.h"
-#include "cli/status/judge.h"
-#include "cli/status/report.h"
+#include "status/judge.h"
+#include "status/report.h"
 
 /* The machine's own answer; NULL: it has given none. */
 static const json_t *tunnel_of(const Judge *judge, const char *id) {

@@ -2,15 +2,15 @@
  * A healthy machine only asks its own store, at the local socket, which the store makes itself and which so starts nothing.
  * The other machines are asked only to explain a missing majority.
  */
-#include "cli/status/console-cluster.h"
+#include "status/console/console-cluster.h"
 
 #include <errno.h>
 
-#include "cli/cluster/assemble.h"
-#include "cli/status/console-text.h"
+#include "cluster/assemble/assemble.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/self.h"
+#include "status/console/console-text.h"
 
 /* A census costs a TLS handshake with each machine, and a line in the journal of workers. So the interval grows. */
 #define CENSUS_STEP (15 * USEC_PER_SEC)

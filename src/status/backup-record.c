@@ -1,5 +1,5 @@
 /* Reads and writes the note on regular backups. A failure keeps the time of the last success. */
-#include "cli/backup/record.h"
+#include "status/backup-record.h"
 
 #include <errno.h>
 

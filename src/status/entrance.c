@@ -1,9 +1,9 @@
 /* The entrance's part of the report: machines that cannot run it, and certificates that need attention. */
 #include "base/json.h"
-#include "cli/status/amounts.h"
-#include "cli/status/judge.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
+#include "status/amounts.h"
+#include "status/judge.h"
 
 static void judge_machines(Judge *judge, const json_t *entrance) {
         const char *chosen = json_text(json_object_get(entrance, "settings"), "machines");

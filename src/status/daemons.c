@@ -1,5 +1,5 @@
 /* Asks the store, fleet and the container engine of this machine, all at once. */
-#include "cli/machine/daemons.h"
+#include "status/daemons.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "cli/status/console-text.h"
+#include "status/console/console-text.h"
 
 static void test_escapes_controls_and_tokens_are_taken_out(void **state) {
         _cleanup_buffer_ Buffer screen = BUFFER_INIT;

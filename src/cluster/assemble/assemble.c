@@ -1,11 +1,11 @@
 /* assemble: what faering-assemble.service does at each boot, with the machines and the token of the cloud-config. */
-#include "cli/cluster/assemble.h"
+#include "cluster/assemble/assemble.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "cli/cluster/cluster-link.h"
+#include "cluster/assemble/cluster-link.h"
 #include "cluster/invitation/founding.h"
 #include "cluster/rules/admit.h"
 #include "cluster/rules/commands.h"

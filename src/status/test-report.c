@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "base/json.h"
-#include "cli/backup/record.h"
-#include "cli/status/report.h"
+#include "status/backup-record.h"
+#include "status/report.h"
 
 enum { NOW = 1800000000, HOUR = 3600 };
 

@@ -1,11 +1,9 @@
 /* Asks the cluster's machines, fleet's daemon, and through that daemon all machines for their load, disks and tunnels. */
-#include "cli/status/facts.h"
+#include "status/facts.h"
 
 #include <errno.h>
 
 #include "base/json.h"
-#include "cli/backup/record.h"
-#include "cli/status/report.h"
 #include "cluster/rules/commands.h"
 #include "cluster/rules/keys.h"
 #include "cluster/rules/roster.h"
@@ -14,6 +12,8 @@
 #include "fleetclient/machines.h"
 #include "notify/records.h"
 #include "offsite/notes.h"
+#include "status/backup-record.h"
+#include "status/report.h"
 
 #define OVERVIEW_TIMEOUT (10 * USEC_PER_SEC)
 

@@ -6,7 +6,7 @@
 
 #include "base/json.h"
 #include "base/machine-names.h"
-#include "cli/status/report.h"
+#include "status/report.h"
 
 bool report_has_majority(const json_t *facts) {
         const json_t *cluster = json_object_get(facts, "cluster");

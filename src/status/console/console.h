@@ -1,7 +1,7 @@
 #pragma once
 /* What a machine's screen shows above the login prompt: its name, addresses, version, key and cluster. */
 #include "base/ui.h"
-#include "cli/status/console-cluster.h"
+#include "status/console/console-cluster.h"
 
 #define ISSUE_FOLDER "/run/issue.d"
 #define ISSUE_FILE ISSUE_FOLDER "/faering.issue"

@@ -16,11 +16,11 @@
 #include "base/version.h"
 #include "boot/config/late.h"
 #include "boot/session.h"
-#include "cli/status/console-cluster.h"
-#include "cli/status/console-text.h"
-#include "cli/status/console.h"
 #include "os/file.h"
 #include "os/run-program.h"
+#include "status/console/console-cluster.h"
+#include "status/console/console-text.h"
+#include "status/console/console.h"
 
 enum { INTERVAL_SEC = 5, ADDRESSES_OF_A_FAMILY_MAX = 4 };
 

@@ -1,0 +1,15 @@
+status_sources = files(
+  'backup-record.c',
+  'daemons.c',
+  'data.c',
+  'entrance.c',
+  'facts.c',
+  'machines.c',
+  'network.c',
+  'problems.c',
+)
+status_dependencies = [offsite_dep, notify_dep, entrance_dep]
+libstatus = static_library('status', status_sources, include_directories: source_root, dependencies: status_dependencies)
+status_dep = declare_dependency(link_with: libstatus, dependencies: status_dependencies)
+
+unit_tests += [{'folder': 'status', 'dependencies': [status_dep], 'names': ['report']}]
