@@ -5,9 +5,9 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "cli/files/files.h"
-#include "cli/notify/post.h"
 #include "cli/notify/verbs.h"
 #include "notify/message.h"
+#include "notify/service/post.h"
 #include "offsite/notes.h"
 
 enum { AFTER_DEFAULT_SEC = 60, AFTER_MAX_SEC = 24 * 3600, SENDER_WAIT_SEC = 30 };

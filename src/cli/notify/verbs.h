@@ -1,7 +1,7 @@
 #pragma once
 /* The verbs of "faering notify". They get a FleetGroup. */
 #include "cli/fleet/fleet.h"
-#include "cli/notify/notify.h"
+#include "notify/service/notify.h"
 
 extern const Verb notify_verbs[];
 

@@ -3,14 +3,14 @@
  * One receiver as the service on a voter has it. Three kinds of messages go there, independently of each other: those about
  * the cluster and the tests while this voter is the sender, and at any time those about its own majority.
  */
-#include "cli/notify/notify.h"
-#include "cli/notify/post.h"
+#include "notify/service/notify.h"
+#include "notify/service/post.h"
 
-typedef struct Outlet {
-        struct Outlet *next;
+typedef struct Receiver {
+        struct Receiver *next;
         const Ui *ui;
         char name[NOTIFY_NAME_MAX + 1];
-        json_t *receiver;
+        json_t *record;
         char *url; /* kept, since the store may be gone when it is needed; NULL: `url_error` says why */
         Error url_error;
         json_t *own_ledger; /* of this voter's majority; NULL: its file has a later format */
@@ -18,18 +18,18 @@ typedef struct Outlet {
         Key test_key;
         bool works_again;   /* a test has arrived, so a message that waits is tried at once */
         unsigned unreached; /* attempts in a row in which this machine got no answer */
-} Outlet;
+} Receiver;
 
 /* Makes the list have the usable receivers of the records. Returns whether it has a new or changed one, or -ENOMEM. */
-int outlets_update(Outlet **list, const Ui *ui, const json_t *records);
+int receivers_update(Receiver **list, const Ui *ui, const json_t *records);
 
 /* Removes the files of receivers that the records do not have. */
-void outlets_sweep_files(const json_t *records);
+void receivers_sweep_files(const json_t *records);
 
-Outlet *outlet_free(Outlet *outlet); /* returns the next one */
+Receiver *receiver_free(Receiver *receiver); /* returns the next one */
 
 /* These fill in `after` and `random` of the look, and lower *next to the time at which they want another. */
-int outlet_serve_own(Outlet *outlet, NotifyLook look, int64_t *next);
-int outlet_serve_cluster(Outlet *outlet, NotifyStore *store, NotifyLook look, int64_t *next, Error *error);
+int receiver_serve_own(Receiver *receiver, NotifyLook look, int64_t *next);
+int receiver_serve_cluster(Receiver *receiver, NotifyStore *store, NotifyLook look, int64_t *next, Error *error);
 
-int outlet_serve_tests(Outlet *outlet, NotifyStore *store, NotifyLook look, Error *error);
+int receiver_serve_tests(Receiver *receiver, NotifyStore *store, NotifyLook look, Error *error);

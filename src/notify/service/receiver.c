@@ -1,5 +1,5 @@
 /* Connects a receiver's ledgers with the store, the disk and the network. A ledger is saved before its message is sent. */
-#include "cli/notify/outlet.h"
+#include "notify/service/receiver.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -41,80 +41,80 @@ static json_t *new_ledger(void) {
         return json_pack("{s:i}", "format", NOTIFY_FORMAT);
 }
 
-static Key own_path(const Outlet *outlet) {
-        return key_in(NOTIFY_DIRECTORY, json_text(outlet->receiver, "id"));
+static Key own_path(const Receiver *receiver) {
+        return key_in(NOTIFY_DIRECTORY, json_text(receiver->record, "id"));
 }
 
-static json_t *load_own_ledger(const Outlet *outlet, const char *path) {
+static json_t *load_own_ledger(const Receiver *receiver, const char *path) {
         json_auto_t *ledger = json_load_file(path, 0, NULL);
 
         if (notify_number(ledger, "format") <= NOTIFY_FORMAT)
                 return json_is_object(ledger) ? take_ptr(ledger) : new_ledger();
         ui_complain(
-                outlet->ui,
+                receiver->ui,
                 "%s has format %lld, and this release reads format %d, so this voter does not report a lost majority",
                 path, notify_number(ledger, "format"), NOTIFY_FORMAT);
         return NULL;
 }
 
-Outlet *outlet_free(Outlet *outlet) {
-        Outlet *next = outlet->next;
+Receiver *receiver_free(Receiver *receiver) {
+        Receiver *next = receiver->next;
 
-        (void)post_free(outlet->cluster_post);
-        (void)post_free(outlet->own_post);
-        (void)post_free(outlet->test_post);
-        json_decref(outlet->receiver);
-        json_decref(outlet->own_ledger);
-        secret_freep(&outlet->url);
-        free(outlet);
+        (void)post_free(receiver->cluster_post);
+        (void)post_free(receiver->own_post);
+        (void)post_free(receiver->test_post);
+        json_decref(receiver->record);
+        json_decref(receiver->own_ledger);
+        secret_freep(&receiver->url);
+        free(receiver);
         return next;
 }
 
-int outlets_update(Outlet **list, const Ui *ui, const json_t *records) {
-        json_t *receivers = json_object_get(records, "receivers"), *receiver;
+int receivers_update(Receiver **list, const Ui *ui, const json_t *records) {
+        json_t *all = json_object_get(records, "receivers"), *record;
         bool has_new = false;
         const char *name;
 
-        for (Outlet **link = list; *link;) {
-                Outlet *outlet = *link;
+        for (Receiver **link = list; *link;) {
+                Receiver *receiver = *link;
 
-                receiver = json_object_get(receivers, outlet->name);
-                if (!str_equals(json_text(receiver, "id"), json_text(outlet->receiver, "id")) ||
-                    notify_records_check(records, receiver, NULL) < 0) {
-                        *link = outlet_free(outlet);
+                record = json_object_get(all, receiver->name);
+                if (!str_equals(json_text(record, "id"), json_text(receiver->record, "id")) ||
+                    notify_records_check(records, record, NULL) < 0) {
+                        *link = receiver_free(receiver);
                         continue;
                 }
                 /* New options leave the attempts alone that are under way. */
-                has_new |= !json_equal(receiver, outlet->receiver);
-                (void)json_incref(receiver);
-                json_decref(outlet->receiver);
-                outlet->receiver = receiver;
-                link = &outlet->next;
+                has_new |= !json_equal(record, receiver->record);
+                (void)json_incref(record);
+                json_decref(receiver->record);
+                receiver->record = record;
+                link = &receiver->next;
         }
-        json_object_foreach (receivers, name, receiver) {
-                Outlet *outlet = *list;
+        json_object_foreach (all, name, record) {
+                Receiver *receiver = *list;
 
-                if (notify_records_check(records, receiver, NULL) < 0) /* "faering status" reports it */
+                if (notify_records_check(records, record, NULL) < 0) /* "faering status" reports it */
                         continue;
-                while (outlet && !str_equals(outlet->name, name))
-                        outlet = outlet->next;
-                if (!outlet) {
-                        outlet = malloc(sizeof(*outlet));
-                        if (!outlet)
+                while (receiver && !str_equals(receiver->name, name))
+                        receiver = receiver->next;
+                if (!receiver) {
+                        receiver = malloc(sizeof(*receiver));
+                        if (!receiver)
                                 return -ENOMEM;
-                        *outlet = (Outlet){.next = *list, .ui = ui, .receiver = json_incref(receiver)};
-                        TEXT_COPY(outlet->name, name);
-                        outlet->own_ledger = load_own_ledger(outlet, own_path(outlet).text);
-                        *list = outlet;
+                        *receiver = (Receiver){.next = *list, .ui = ui, .record = json_incref(record)};
+                        TEXT_COPY(receiver->name, name);
+                        receiver->own_ledger = load_own_ledger(receiver, own_path(receiver).text);
+                        *list = receiver;
                         has_new = true;
                 }
-                if (!outlet->url)
-                        (void)unseal_url(json_text(receiver, "bundle"), &outlet->url, &outlet->url_error);
+                if (!receiver->url)
+                        (void)unseal_url(json_text(record, "bundle"), &receiver->url, &receiver->url_error);
         }
         return has_new;
 }
 
-void outlets_sweep_files(const json_t *records) {
+void receivers_sweep_files(const json_t *records) {
         DIR *directory = opendir(NOTIFY_DIRECTORY);
 
         if (!directory)
@@ -128,29 +128,29 @@ void outlets_sweep_files(const json_t *records) {
 /* ---- messages ---- */
 
 /* Starts to send, unless there is no message or the slot is in use. */
-static int send_message(const Outlet *outlet, const json_t *message, Post **slot) {
+static int send_message(const Receiver *receiver, const json_t *message, Post **slot) {
         if (!message || *slot)
                 return 0;
-        *slot = post_start(message, json_text(outlet->receiver, "form"), outlet->url, outlet->url_error.text);
+        *slot = post_start(message, json_text(receiver->record, "form"), receiver->url, receiver->url_error.text);
         return *slot ? 0 : -ENOMEM;
 }
 
-static void end_post(const Outlet *outlet, const NotifyOutcome *outcome, Post **slot) {
+static void end_post(const Receiver *receiver, const NotifyOutcome *outcome, Post **slot) {
         if (*outcome->failure)
-                ui_complain(outlet->ui, "message %s has not reached %s: %s", outcome->id, outlet->name,
+                ui_complain(receiver->ui, "message %s has not reached %s: %s", outcome->id, receiver->name,
                             outcome->failure);
         else
-                ui_complain(outlet->ui, "message %s has reached %s", outcome->id, outlet->name);
+                ui_complain(receiver->ui, "message %s has reached %s", outcome->id, receiver->name);
         *slot = post_free(*slot);
 }
 
 /* Returns the next state of a ledger, or NULL without memory. `before` and `outcome` may be NULL. */
-static json_t *advance(const Outlet *outlet, const json_t *before, const NotifyOutcome *outcome, NotifyLook look,
+static json_t *advance(const Receiver *receiver, const json_t *before, const NotifyOutcome *outcome, NotifyLook look,
                        int64_t *next) {
         json_auto_t *ledger = before ? json_deep_copy(before) : new_ledger();
         int64_t wanted;
 
-        look.after = notify_number(outlet->receiver, "after");
+        look.after = notify_number(receiver->record, "after");
         random_secret(&look.random, sizeof(look.random));
         if (!ledger || (outcome && notify_ledger_settle(ledger, outcome, look.machine, look.now) < 0) ||
             notify_ledger_observe(ledger, &look, &wanted) < 0)
@@ -160,30 +160,30 @@ static json_t *advance(const Outlet *outlet, const json_t *before, const NotifyO
 }
 
 /* A disk that is full or broken must not hold the message back. */
-static void save_own_ledger(const Outlet *outlet, const json_t *ledger) {
+static void save_own_ledger(const Receiver *receiver, const json_t *ledger) {
         _cleanup_free_ char *text = json_dumps(ledger, JSON_COMPACT);
         Error error = {"out of memory"};
 
-        if (!text || file_replace(own_path(outlet).text, 0600, slice_from(text), true, &error) < 0)
-                ui_complain(outlet->ui, "a restart would forget what %s was told: %s", outlet->name, error.text);
+        if (!text || file_replace(own_path(receiver).text, 0600, slice_from(text), true, &error) < 0)
+                ui_complain(receiver->ui, "a restart would forget what %s was told: %s", receiver->name, error.text);
 }
 
-int outlet_serve_own(Outlet *outlet, NotifyLook look, int64_t *next) {
-        const NotifyOutcome *outcome = post_outcome(outlet->own_post);
+int receiver_serve_own(Receiver *receiver, NotifyLook look, int64_t *next) {
+        const NotifyOutcome *outcome = post_outcome(receiver->own_post);
         json_t *ledger;
 
-        if (!outlet->own_ledger)
+        if (!receiver->own_ledger)
                 return 0;
-        ledger = advance(outlet, outlet->own_ledger, outcome, look, next);
+        ledger = advance(receiver, receiver->own_ledger, outcome, look, next);
         if (!ledger)
                 return -ENOMEM;
-        if (!json_equal(ledger, outlet->own_ledger))
-                save_own_ledger(outlet, ledger);
-        json_decref(outlet->own_ledger);
-        outlet->own_ledger = ledger;
+        if (!json_equal(ledger, receiver->own_ledger))
+                save_own_ledger(receiver, ledger);
+        json_decref(receiver->own_ledger);
+        receiver->own_ledger = ledger;
         if (outcome)
-                end_post(outlet, outcome, &outlet->own_post);
-        return send_message(outlet, notify_ledger_due(ledger, look.now), &outlet->own_post);
+                end_post(receiver, outcome, &receiver->own_post);
+        return send_message(receiver, notify_ledger_due(ledger, look.now), &receiver->own_post);
 }
 
 /* -EEXIST: another machine has changed it. A ledger can be too long for a comparison by value, which goes into the URL. */
@@ -206,25 +206,25 @@ static int save_ledger(const NotifyStore *store, const char *id, const json_t *l
         return vault_swap(&vault, key.text, reply.node ? reply.node->modified : 0, text, error);
 }
 
-int outlet_serve_cluster(Outlet *outlet, NotifyStore *store, NotifyLook look, int64_t *next, Error *error) {
-        const NotifyOutcome *outcome = post_outcome(outlet->cluster_post);
+int receiver_serve_cluster(Receiver *receiver, NotifyStore *store, NotifyLook look, int64_t *next, Error *error) {
+        const NotifyOutcome *outcome = post_outcome(receiver->cluster_post);
         json_auto_t *ledger =
-                advance(outlet, notify_records_ledger(store->records, outlet->receiver), outcome, look, next);
-        const int r = save_ledger(store, json_text(outlet->receiver, "id"), ledger, error);
-        const json_t *message = notify_ledger_due(ledger, outlet->works_again ? NOTIFY_NEVER : look.now);
+                advance(receiver, notify_records_ledger(store->records, receiver->record), outcome, look, next);
+        const int r = save_ledger(store, json_text(receiver->record, "id"), ledger, error);
+        const json_t *message = notify_ledger_due(ledger, receiver->works_again ? NOTIFY_NEVER : look.now);
 
         if (r < 0) /* the outcome waits for the next round */
                 return r;
         if (outcome) {
-                outlet->unreached = outcome->has_answer ? 0 : outlet->unreached + 1;
-                end_post(outlet, outcome, &outlet->cluster_post);
+                receiver->unreached = outcome->has_answer ? 0 : receiver->unreached + 1;
+                end_post(receiver, outcome, &receiver->cluster_post);
         }
-        outlet->works_again = false;
-        return send_message(outlet, message, &outlet->cluster_post);
+        receiver->works_again = false;
+        return send_message(receiver, message, &receiver->cluster_post);
 }
 
-int outlet_serve_tests(Outlet *outlet, NotifyStore *store, NotifyLook look, Error *error) {
-        const NotifyOutcome *outcome = post_outcome(outlet->test_post);
+int receiver_serve_tests(Receiver *receiver, NotifyStore *store, NotifyLook look, Error *error) {
+        const NotifyOutcome *outcome = post_outcome(receiver->test_post);
         json_auto_t *message = NULL;
         const char *id;
         json_t *test;
@@ -232,23 +232,23 @@ int outlet_serve_tests(Outlet *outlet, NotifyStore *store, NotifyLook look, Erro
         if (outcome) {
                 json_t *result = json_pack("{s:s, s:o}", "machine", look.machine, "failure",
                                            notify_clean_text(outcome->failure));
-                const int r = service_put(store->system, outlet->test_key.text, result, RESULT_SEC, error);
+                const int r = service_put(store->system, receiver->test_key.text, result, RESULT_SEC, error);
 
                 if (r < 0)
                         return r;
-                outlet->works_again = !*outcome->failure;
-                end_post(outlet, outcome, &outlet->test_post);
+                receiver->works_again = !*outcome->failure;
+                end_post(receiver, outcome, &receiver->test_post);
                 return 0;
         }
         json_object_foreach (json_object_get(store->records, "tests"), id, test)
-                if (!outlet->test_post && str_equals(json_text(test, "receiver"), outlet->name)) {
-                        outlet->test_key = key_in(NOTIFY_TESTS, id);
+                if (!receiver->test_post && str_equals(json_text(test, "receiver"), receiver->name)) {
+                        receiver->test_key = key_in(NOTIFY_TESTS, id);
                         random_secret(&look.random, sizeof(look.random));
                         message = notify_ledger_make_test(&look);
                         /* A test shows whether the URL would also be there after a restart. */
-                        secret_freep(&outlet->url);
-                        (void)unseal_url(json_text(outlet->receiver, "bundle"), &outlet->url, &outlet->url_error);
-                        return message ? send_message(outlet, message, &outlet->test_post) : -ENOMEM;
+                        secret_freep(&receiver->url);
+                        (void)unseal_url(json_text(receiver->record, "bundle"), &receiver->url, &receiver->url_error);
+                        return message ? send_message(receiver, message, &receiver->test_post) : -ENOMEM;
                 }
         return 0;
 }

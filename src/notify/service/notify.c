@@ -1,5 +1,5 @@
 /* Reads and writes the records of receivers and messages. */
-#include "cli/notify/notify.h"
+#include "notify/service/notify.h"
 
 #include <stdio.h>
 

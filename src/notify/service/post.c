@@ -1,5 +1,5 @@
 /* Sends with libcurl, which brings the system's CAs, proxies, and passwords in URLs. */
-#include "cli/notify/post.h"
+#include "notify/service/post.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -9,9 +9,9 @@
 
 #include "base/json.h"
 #include "base/version.h"
-#include "cli/notify/wake.h"
 #include "notify/fields.h"
 #include "notify/message.h"
+#include "notify/service/wake.h"
 
 struct Post {
         CURL *curl;

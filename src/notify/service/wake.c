@@ -1,5 +1,5 @@
 /* The service sleeps on one eventfd, and threads that wait for the store and for fleet write to it. */
-#include "cli/notify/wake.h"
+#include "notify/service/wake.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -8,8 +8,8 @@
 #include <sys/eventfd.h>
 
 #include "base/json.h"
-#include "cli/notify/notify.h"
 #include "fleetclient/client.h"
+#include "notify/service/notify.h"
 
 #define IDLE_PAUSE (3 * USEC_PER_SEC) /* fleet is away, or another voter sends */
 #define PATIENCE (10 * USEC_PER_SEC)

@@ -10,10 +10,10 @@
 #include <sys/file.h>
 
 #include "base/json.h"
-#include "cli/notify/outlet.h"
-#include "cli/notify/wake.h"
 #include "cluster/rules/self.h"
 #include "context/context.h"
+#include "notify/service/receiver.h"
+#include "notify/service/wake.h"
 #include "notify/sight.h"
 #include "os/file.h"
 #include "status/facts.h"
@@ -35,7 +35,7 @@ enum {
 typedef struct Server {
         const Ui *ui;
         NotifyStore store;
-        Outlet *outlets;
+        Receiver *receivers;
         bool until_majority;
         char id[MACHINE_ID_MAX], name[HOST_TEXT_MAX], cluster[MACHINE_NAME_MAX + 1];
         int64_t started;
@@ -47,8 +47,8 @@ typedef struct Server {
 } Server;
 
 static void server_deinit(Server *server) {
-        while (server->outlets)
-                server->outlets = outlet_free(server->outlets);
+        while (server->receivers)
+                server->receivers = receiver_free(server->receivers);
         notify_store_deinit(&server->store);
 }
 
@@ -76,7 +76,7 @@ static int hold_key(Server *server, Error *error) {
         int r;
 
         server->vacant_since = sender ? 0 : server->vacant_since ?: now;
-        if (!server->outlets || (sender && !str_equals(json_text(sender, "id"), server->id)))
+        if (!server->receivers || (sender && !str_equals(json_text(sender, "id"), server->id)))
                 return -EEXIST;
         if (!sender && server->yielded && now < server->yielded + SHY_SEC && now < server->vacant_since + YIELD_SEC)
                 return -EEXIST;
@@ -96,17 +96,17 @@ static int yield_if_unfit(Server *server, Error *error) {
         const bool is_blind = server->blind_since && uptime() >= server->blind_since + BLIND_SEC;
         bool is_cut_off = false;
 
-        for (const Outlet *outlet = server->outlets; outlet; outlet = outlet->next) {
-                if (outlet->cluster_post || outlet->test_post)
+        for (const Receiver *receiver = server->receivers; receiver; receiver = receiver->next) {
+                if (receiver->cluster_post || receiver->test_post)
                         return 0;
-                is_cut_off |= outlet->unreached >= NOTIFY_FAILURES_MANY;
+                is_cut_off |= receiver->unreached >= NOTIFY_FAILURES_MANY;
         }
         if (!is_blind && !is_cut_off)
                 return 0;
         ui_complain(server->ui, "%s lets another voter send: %s", server->name,
                     is_blind ? "its fleet does not know the cluster's state" : "it cannot reach a receiver");
-        for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next)
-                outlet->unreached = 0;
+        for (Receiver *receiver = server->receivers; receiver; receiver = receiver->next)
+                receiver->unreached = 0;
         server->yielded = uptime();
         server->blind_since = 0;
         return system_clear(server->store.system, STORE_HERE, NOTIFY_SENDER, error) ?: -EEXIST;
@@ -146,12 +146,12 @@ static int look_at_cluster(Server *server, Error *error) {
         r = notify_store_read(&server->store, READ_QUORUM, error) ?: hold_key(server, error);
         if (r < 0)
                 return r;
-        if (outlets_update(&server->outlets, server->ui, server->store.records) < 0)
+        if (receivers_update(&server->receivers, server->ui, server->store.records) < 0)
                 return -ENOMEM;
         next = notify_now() + (server->has_glimpsed ? CHANGE_SEC : server->blind_since ? RENEW_SEC : LOOK_SEC);
-        for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next) {
-                r = outlet_serve_cluster(outlet, &server->store, make_look(server, sight, server->majority_since),
-                                         &next, error);
+        for (Receiver *receiver = server->receivers; receiver; receiver = receiver->next) {
+                r = receiver_serve_cluster(receiver, &server->store, make_look(server, sight, server->majority_since),
+                                           &next, error);
                 if (r < 0)
                         return r;
         }
@@ -172,11 +172,11 @@ static int act_as_sender(Server *server, Error *error) {
         if (wake_has_change())
                 server->next_look = min_of(server->next_look, server->last_look + CHANGE_SEC);
         must_look = uptime() >= server->next_look;
-        for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next) {
-                r = outlet_serve_tests(outlet, &server->store, make_look(server, NULL, 0), error);
+        for (Receiver *receiver = server->receivers; receiver; receiver = receiver->next) {
+                r = receiver_serve_tests(receiver, &server->store, make_look(server, NULL, 0), error);
                 if (r < 0)
                         return r;
-                must_look |= outlet->works_again || post_outcome(outlet->cluster_post);
+                must_look |= receiver->works_again || post_outcome(receiver->cluster_post);
         }
         return must_look ? look_at_cluster(server, error) ?: yield_if_unfit(server, error) : 0;
 }
@@ -193,12 +193,12 @@ static int work_with_store(Server *server, Error *error) {
 
         if (r < 0)
                 (void)notify_store_read(store, READ_LOCAL, error);
-        has_new = outlets_update(&server->outlets, server->ui, store->records);
+        has_new = receivers_update(&server->receivers, server->ui, store->records);
         if (r < 0 || has_new < 0)
                 return r ?: has_new;
         if (has_new) {
                 server->next_look = 0;
-                outlets_sweep_files(store->records);
+                receivers_sweep_files(store->records);
         }
         /* An election is no reason to begin all waiting again, but a long outage is. */
         if (!server->majority_seen || uptime() > server->majority_seen + LOOK_SEC)
@@ -214,10 +214,10 @@ static bool watch_majority(Server *server, const char *why, int64_t *pause) {
         int64_t next = look.now + *pause;
         bool is_sending = false;
 
-        for (Outlet *outlet = server->outlets; outlet; outlet = outlet->next) {
-                if (!sight || outlet_serve_own(outlet, look, &next) < 0)
+        for (Receiver *receiver = server->receivers; receiver; receiver = receiver->next) {
+                if (!sight || receiver_serve_own(receiver, look, &next) < 0)
                         ui_complain(server->ui, "out of memory");
-                is_sending |= outlet->own_post != NULL;
+                is_sending |= receiver->own_post != NULL;
         }
         *pause = next - look.now;
         return is_sending;
@@ -242,7 +242,7 @@ static void run(Server *server) {
                 Error error = {"out of memory"};
                 const int r = is_voter(server) ? work_with_store(server, &error) : -EEXIST;
                 const bool has_majority = r >= 0 || r == -EEXIST;
-                int64_t pause = !has_majority || (server->outlets && server->vacant_since) ? AWAY_SEC : ROUND_SEC;
+                int64_t pause = !has_majority || (server->receivers && server->vacant_since) ? AWAY_SEC : ROUND_SEC;
 
                 wake_set_sender(r >= 0);
                 if (r < 0)
