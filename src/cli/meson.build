@@ -23,7 +23,7 @@ subdir('offsite')
 subdir('status')
 subdir('store')
 subdir('volume')
-cli_dependencies = [notify_service_dep, console_dep, status_dep, assemble_dep, offsite_dep, app_runner_dep, app_deploy_dep, dockerclient_dep, app_dep, entrance_dep, notify_dep, dockerfile_dep, shim_dep, store_import_dep, store_cluster_dep, storeclient_dep, store_replica_dep, fleet_unit_dep, fleet_files_dep, boot_dep, machine_dep, cluster_dep, backup_dep, update_dep, libcrypt, dependency('libarchive')]
+cli_dependencies = [dashboard_dep, notify_service_dep, console_dep, status_dep, assemble_dep, offsite_dep, app_runner_dep, app_deploy_dep, dockerclient_dep, app_dep, entrance_dep, notify_dep, dockerfile_dep, shim_dep, store_import_dep, store_cluster_dep, storeclient_dep, store_replica_dep, fleet_unit_dep, fleet_files_dep, boot_dep, machine_dep, cluster_dep, backup_dep, update_dep, libcrypt, dependency('libarchive')]
 # "boot/boot.h" is src/boot's, not the one of this folder
 libcli = static_library('cli', cli_sources, include_directories: source_root, implicit_include_directories: false,
                         dependencies: cli_dependencies)
@@ -37,5 +37,3 @@ unit_tests += [{'folder': 'cli/containers', 'dependencies': [cli_dep], 'names': 
 unit_tests += [{'folder': 'cli/store', 'dependencies': [cli_dep], 'names': ['flags', 'target']}]
 unit_tests += [{'folder': 'cli/install', 'dependencies': [cli_dep], 'names': ['install']}]
 fuzzers += [{'name': 'install', 'dependencies': [cli_dep]}]
-unit_tests += [{'folder': 'cli/dashboard', 'dependencies': [cli_dep], 'names': ['commands', 'gate', 'view']}]
-fuzzers += [{'name': 'page-command', 'dependencies': [cli_dep]}]

@@ -1,7 +1,7 @@
 /* A request of the dashboard's page: it is refused with a reason, or it names no file. A read-only one changes nothing. */
 #include <assert.h>
 
-#include "cli/dashboard/commands.h"
+#include "dashboard/commands.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

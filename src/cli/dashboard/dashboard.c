@@ -1,8 +1,8 @@
 /* Reads the options. The hidden --feed is for the commands that the dashboard itself runs. */
 #include "cli/dashboard/dashboard.h"
 
-#include "cli/dashboard/feed.h"
 #include "cli/dashboard/place.h"
+#include "dashboard/feed.h"
 
 static const Verb verb = {"dashboard", "", "show the cluster in a browser on this computer", NULL,
                           "dashboard --read-only"};

@@ -4,14 +4,14 @@
  * The other facts of "faering status" come from asking every machine, which takes seconds if one is off. A child process
  * makes that survey, so that it delays nothing, and only when there is a reason to.
  */
-#include "cli/dashboard/feed.h"
+#include "dashboard/feed.h"
 
 #include <errno.h>
 
 #include "base/json.h"
-#include "cli/dashboard/child.h"
-#include "cli/dashboard/view.h"
 #include "context/context.h"
+#include "dashboard/child.h"
+#include "dashboard/view.h"
 #include "fleetclient/client.h"
 #include "status/daemons.h"
 #include "status/facts.h"

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/json.h"
-#include "cli/dashboard/view.h"
+#include "dashboard/view.h"
 
 #define ID "2c1f9a402c1f9a402c1f9a402c1f9a40"
 

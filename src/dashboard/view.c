@@ -1,5 +1,5 @@
 /* Adds units and applications to the report of "faering status", and keeps old facts from contradicting new ones. */
-#include "cli/dashboard/view.h"
+#include "dashboard/view.h"
 
 #include "app/deploy/app.h"
 #include "base/json.h"

@@ -1,5 +1,5 @@
 /* Starts the program with real pipes, not libuv's socket pairs: commands that follow a log end when their pipe has no reader. */
-#include "cli/dashboard/child.h"
+#include "dashboard/child.h"
 
 #include <errno.h>
 #include <fcntl.h>

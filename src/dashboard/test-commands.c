@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "base/buffer.h"
-#include "cli/dashboard/commands.h"
+#include "dashboard/commands.h"
 
 #define JSON(...) #__VA_ARGS__
 

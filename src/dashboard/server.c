@@ -4,7 +4,7 @@
  * The answer to a command is a stream of lines. The first character of each says what it is: "$" the command as a person
  * would type it, "1" and "2" a line of its output or of its errors, and "?" its exit code.
  */
-#include "cli/dashboard/server.h"
+#include "dashboard/server.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -13,10 +13,10 @@
 
 #include "base/list.h"
 #include "base/random.h"
-#include "cli/dashboard/child.h"
-#include "cli/dashboard/commands.h"
-#include "cli/dashboard/files.h"
-#include "cli/dashboard/gate.h"
+#include "dashboard/child.h"
+#include "dashboard/commands.h"
+#include "dashboard/files.h"
+#include "dashboard/gate.h"
 #include "net/http-server.h"
 
 /* With Trusted Types and no policy for them, the browser refuses every way of turning a string into markup or code. */

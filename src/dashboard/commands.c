@@ -1,5 +1,5 @@
 /* Has the table of commands, and checks that a name from the page stays a name on the command line. */
-#include "cli/dashboard/commands.h"
+#include "dashboard/commands.h"
 
 #include <errno.h>
 

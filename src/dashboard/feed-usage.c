@@ -1,6 +1,6 @@
 /* Samples the machines for their graphs. Each is asked by itself, so one that is off does not hold up the others. */
 #include "base/json.h"
-#include "cli/dashboard/feed.h"
+#include "dashboard/feed.h"
 #include "fleetclient/client.h"
 #include "status/facts.h"
 
