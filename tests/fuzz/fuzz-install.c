@@ -3,10 +3,10 @@
 
 #include "base/encode.h"
 #include "boot/config/report.h"
-#include "cli/install/answers.h"
-#include "cli/install/disks.h"
-#include "cli/install/firmware.h"
-#include "cli/install/keys.h"
+#include "installer/answers.h"
+#include "installer/disks.h"
+#include "installer/firmware.h"
+#include "installer/keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

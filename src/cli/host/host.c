@@ -1,7 +1,7 @@
 #include "cli/host/host.h"
 
 #include "cli/group.h"
-#include "cli/install/install.h"
+#include "cli/host/install.h"
 
 static int host_verb_install(void *userdata, int argc, char **argv) {
         return install_main(verb_find(host_verbs, "install", false), userdata, argc, argv);

@@ -1,11 +1,11 @@
 /* The installer has the accounts and units of the system that it installs, so the plan is made for its own root. */
-#include "cli/install/config.h"
+#include "cli/host/install-config.h"
 
 #include <errno.h>
 
 #include "base/utf16.h"
 #include "cli/boot/boot.h"
-#include "cli/install/keys.h"
+#include "installer/keys.h"
 #include "os/file.h"
 
 #define OEM_CONFIG "/usr/share/oem/cloud-config.yml"

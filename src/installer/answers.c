@@ -1,5 +1,5 @@
 /* The cloud-config has no address of this machine, as the installed system may get another one than the installer. */
-#include "cli/install/answers.h"
+#include "installer/answers.h"
 
 #include <assert.h>
 #include <ctype.h>

@@ -1,6 +1,6 @@
 /* lsblk gives a tree: disks, their partitions, and the devices that are built on either. A reason against any node
  * of a tree counts against its disk. */
-#include "cli/install/disks.h"
+#include "installer/disks.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/install/printable.h"
+#include "installer/printable.h"
 
 enum { LINE_WIDTH = 79, GAP = 2, MODEL_WIDTH = 24, CONTENT_WIDTH_MIN = 12 };
 

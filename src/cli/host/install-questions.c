@@ -1,5 +1,5 @@
 /* Made for a console of 80 columns on which nothing can be pasted. Questions go to standard error, as in confirm.c. */
-#include "cli/install/questions.h"
+#include "cli/host/install-questions.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -7,12 +7,12 @@
 
 #include "base/random.h"
 #include "base/text.h"
-#include "cli/install/device.h"
-#include "cli/install/invitation.h"
-#include "cli/install/keys.h"
-#include "cli/install/printable.h"
 #include "cli/table.h"
 #include "cli/verb.h"
+#include "installer/device.h"
+#include "installer/invitation.h"
+#include "installer/keys.h"
+#include "installer/printable.h"
 
 enum { ANSWER_MAX = 4097 }; /* a terminal's longest line, and NUL */
 

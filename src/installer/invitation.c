@@ -1,6 +1,6 @@
 /* Takes the first steps of cluster/rules/join.c. A voter checks the token before the request for a certificate, and both
  * before it changes anything. So it refuses a request that is none, and the status tells whether the token is good. */
-#include "cli/install/invitation.h"
+#include "installer/invitation.h"
 
 #include <errno.h>
 

@@ -1,5 +1,5 @@
 /* ssh-keygen judges each key by itself, because it passes over the damaged lines of a file in silence. */
-#include "cli/install/keys.h"
+#include "installer/keys.h"
 
 #include <errno.h>
 
@@ -7,7 +7,7 @@
 #include "base/utf16.h"
 #include "boot/config/logins.h"
 #include "boot/sources/fetch.h"
-#include "cli/install/printable.h"
+#include "installer/printable.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

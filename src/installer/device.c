@@ -1,5 +1,5 @@
 /* The only file that opens a disk. lsblk, wipefs and systemd-repart do most of the work. */
-#include "cli/install/device.h"
+#include "installer/device.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 #include "boot/session.h"
-#include "cli/install/firmware.h"
+#include "installer/firmware.h"
 #include "os/file.h"
 #include "os/run-program.h"
 

@@ -7,10 +7,10 @@
 #include <cmocka.h>
 
 #include "boot/config/plan.h"
-#include "cli/install/answers.h"
-#include "cli/install/disks.h"
-#include "cli/install/keys.h"
-#include "cli/install/printable.h"
+#include "installer/answers.h"
+#include "installer/disks.h"
+#include "installer/keys.h"
+#include "installer/printable.h"
 
 /* A later member of a JSON object overrides an earlier one. */
 #define DISK(more) "{'name':'/dev/sda','type':'disk','ro':false,'size':2147483648," more "}"

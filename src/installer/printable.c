@@ -1,5 +1,5 @@
 /* Works in place: no replacement is longer than what it replaces. */
-#include "cli/install/printable.h"
+#include "installer/printable.h"
 
 #include <assert.h>
 

@@ -1,5 +1,5 @@
 /* The order of an installation. Everything is asked and checked first; only write_disk() changes the machine. */
-#include "cli/install/install.h"
+#include "cli/host/install.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -8,11 +8,11 @@
 
 #include "base/secret.h"
 #include "base/text.h"
-#include "cli/install/config.h"
-#include "cli/install/device.h"
-#include "cli/install/firmware.h"
-#include "cli/install/printable.h"
-#include "cli/install/questions.h"
+#include "cli/host/install-config.h"
+#include "cli/host/install-questions.h"
+#include "installer/device.h"
+#include "installer/firmware.h"
+#include "installer/printable.h"
 #include "os/run-program.h"
 
 typedef struct Install {

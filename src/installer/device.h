@@ -1,7 +1,7 @@
 #pragma once
 /* Lists, reads, erases and writes the real disks. disks.h decides which of them may be touched. */
 #include "base/buffer.h"
-#include "cli/install/disks.h"
+#include "installer/disks.h"
 
 /* Only the installer has this folder. Its repart.d describes the new disk, whose / gets the files of its state/. */
 #define INSTALLER_FOLDER "/run/faering/installer"

@@ -1,5 +1,5 @@
 /* Reads efivarfs directly, and leaves all changes to efibootmgr. */
-#include "cli/install/firmware.h"
+#include "installer/firmware.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 /* Tries an address and a token without joining, so that a mistake shows before the disk is erased. */
-#include "cli/install/answers.h"
+#include "installer/answers.h"
 
 /* Gives the cluster's name. With `error`, -EACCES: the token is another cluster's, or has ended. -EHOSTUNREACH: the
  * cluster cannot be asked now. */
