@@ -15,7 +15,7 @@
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/host/host.h"
-#include "cli/machine/machine.h"
+#include "cli/local/local.h"
 #include "cli/notify/verbs.h"
 #include "cli/offsite/verbs.h"
 #include "cli/status/status.h"

@@ -2,7 +2,6 @@ cli_sources += files(
   'apply.c',
   'control.c',
   'copies.c',
-  'deploy.c',
   'exec.c',
   'list.c',
   'logs.c',

@@ -2,7 +2,6 @@ cli_sources += files(
   'backup.c',
   'passphrase.c',
   'regular.c',
-  'restore.c',
   'target.c',
   'verbs.c',
 )

@@ -1,6 +1,4 @@
 cli_sources += files(
-  'cert-create.c',
-  'cert.c',
   'cluster.c',
   'files-key.c',
   'init.c',

@@ -5,7 +5,7 @@
 
 #include "base/encode.h"
 #include "base/json.h"
-#include "cli/machine/machine.h"
+#include "cli/local/local.h"
 #include "context/context.h"
 #include "status/daemons.h"
 

@@ -1,5 +1,4 @@
 cli_sources += files(
   'files-request.c',
   'files.c',
-  'registry.c',
 )

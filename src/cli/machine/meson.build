@@ -1,10 +1,3 @@
 cli_sources += files(
-  'daemon.c',
-  'down.c',
-  'exec-terminal.c',
-  'exec.c',
-  'machine.c',
-  'ready.c',
-  'status.c',
-  'up.c',
+  'verbs.c',
 )

@@ -1,5 +1,4 @@
 cli_sources += files(
-  'machine-group.c',
   'print.c',
   'status.c',
 )

@@ -5,7 +5,7 @@
 #include <sys/ioctl.h>
 
 #include "base/json.h"
-#include "cli/machine/machine.h"
+#include "cli/local/local.h"
 #include "cli/status/print.h"
 #include "context/context.h"
 #include "status/daemons.h"

@@ -1,4 +1,4 @@
-#include "cli/machine/daemon.h"
+#include "cli/local/daemon.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -4,7 +4,7 @@
 #include <sched.h>
 
 #include "base/json.h"
-#include "cli/machine/machine.h"
+#include "cli/local/local.h"
 #include "status/daemons.h"
 
 typedef struct Status {

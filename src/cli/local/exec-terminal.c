@@ -7,7 +7,7 @@
 #include <termios.h>
 
 #include "base/cleanup.h"
-#include "cli/machine/exec.h"
+#include "cli/local/exec.h"
 
 int exec_terminal_open(int *ret_master, int *ret_slave, Error *error) {
         _cleanup_close_ int master = posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC);

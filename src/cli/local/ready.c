@@ -2,7 +2,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "cli/machine/machine.h"
+#include "cli/local/local.h"
 
 #define ASK_TIMEOUT (2 * USEC_PER_SEC)
 

@@ -3,7 +3,7 @@
 #include <poll.h>
 #include <sys/syscall.h>
 
-#include "cli/machine/machine.h"
+#include "cli/local/local.h"
 
 enum { DOWN_WAIT_MSEC = 90000 };
 

@@ -1,5 +1,5 @@
 /* exec: a command in all namespaces and control groups of a machine. */
-#include "cli/machine/exec.h"
+#include "cli/local/exec.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 
 #include "base/json.h"
-#include "cli/machine/machine.h"
+#include "cli/local/local.h"
 #include "machine/enter.h"
 #include "machine/hierarchy.h"
 #include "os/file.h"

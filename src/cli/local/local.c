@@ -1,4 +1,4 @@
-#include "cli/machine/machine.h"
+#include "cli/local/local.h"
 
 #include <errno.h>
 #include <sys/socket.h>

@@ -3,8 +3,8 @@
 #include <signal.h>
 
 #include "base/json.h"
-#include "cli/machine/daemon.h"
-#include "cli/machine/machine.h"
+#include "cli/local/daemon.h"
+#include "cli/local/local.h"
 #include "machine/disk.h"
 #include "os/file.h"
 

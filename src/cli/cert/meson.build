@@ -1,0 +1,4 @@
+cli_sources += files(
+  'cert.c',
+  'create.c',
+)

@@ -1,0 +1,10 @@
+cli_sources += files(
+  'daemon.c',
+  'down.c',
+  'exec-terminal.c',
+  'exec.c',
+  'local.c',
+  'ready.c',
+  'status.c',
+  'up.c',
+)
