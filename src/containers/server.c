@@ -90,7 +90,7 @@ static int open_engine(ContainersServer *server, int kept, Error *error) {
                 .certificates = {settings->tls.ca_file, settings->tls.cert_file, settings->tls.key_file},
                 .note = on_note,
         };
-        r = engine_new(server->loop, &server->engine_settings, server->images, &server->engine, error);
+        r = container_engine_new(server->loop, &server->engine_settings, server->images, &server->engine, error);
         if (r >= 0)
                 r = open_api(server, kept);
         if (r < 0)
@@ -142,7 +142,7 @@ static int open_peers(ContainersServer *server, Error *error) {
                 .url = settings->serve_images[0] && settings->machine_id[0] ? images_url(settings, room) : NULL,
         };
 
-        return settings->n_store > 0 ? peers_new(server->loop, &options, &server->peers, error) : 0;
+        return settings->n_store > 0 ? image_peers_new(server->loop, &options, &server->peers, error) : 0;
 }
 
 /* ---- listening ---- */
@@ -286,7 +286,7 @@ ContainersServer *containers_server_free(ContainersServer *server) {
         if (kept >= 0)
                 (void)close(kept);
         (void)uv_run(server->loop, UV_RUN_DEFAULT);
-        engine_free(server->engine);
+        container_engine_free(server->engine);
         image_store_free(server->images);
         if (server->lock >= 0)
                 (void)close(server->lock);

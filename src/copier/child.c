@@ -84,7 +84,7 @@ static int follow(const ChildSpec *spec, struct pollfd *polls, Buffer *complaint
         }
 }
 
-int child_run(const ChildSpec *spec, Error *error) {
+int copier_child_run(const ChildSpec *spec, Error *error) {
         _cleanup_(pipe_close) Pipe output = {{-1, -1}}, errors = {{-1, -1}};
         _cleanup_buffer_ Buffer complaints = BUFFER_INIT;
         _cleanup_close_ int end = -1;

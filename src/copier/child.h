@@ -18,4 +18,4 @@ typedef struct ChildSpec {
 } ChildSpec;
 
 /* Returns its exit status, or 128 and the signal; `error` then has the beginning of its complaints. -ETIMEDOUT. */
-int child_run(const ChildSpec *spec, Error *error);
+int copier_child_run(const ChildSpec *spec, Error *error);

@@ -117,15 +117,15 @@ int rsync_send(const Job *job, json_t *holder, json_t *request, const RsyncPass 
         if (pass->from_basis)
                 ADD(&arguments, "--no-links", "--no-D", "--link-dest=basis");
         ADD(&arguments, pass->whole_files ? "--whole-file" : "--no-whole-file", source, "holder:.");
-        return judge_status(child_run(&(ChildSpec){.argv = arguments.items,
-                                                   .input = files,
-                                                   .kept = &shell_job,
-                                                   .n_kept = 1,
-                                                   .deadline = pass->deadline,
-                                                   .own_group = true,
-                                                   .output = on_progress,
-                                                   .userdata = &progress},
-                                      error),
+        return judge_status(copier_child_run(&(ChildSpec){.argv = arguments.items,
+                                                          .input = files,
+                                                          .kept = &shell_job,
+                                                          .n_kept = 1,
+                                                          .deadline = pass->deadline,
+                                                          .own_group = true,
+                                                          .output = on_progress,
+                                                          .userdata = &progress},
+                                             error),
                             error);
 }
 
@@ -164,14 +164,14 @@ int rsync_receive(const json_t *request, const char *folder, const char *basis, 
         if (basis && json_flag(request, "deletes"))
                 ADD(&arguments, "--ignore-existing");
         ADD(&arguments, ".", ".");
-        return judge_status(child_run(&(ChildSpec){.argv = arguments.items,
-                                                   .input = STDIN_FILENO,
-                                                   .kept = &lock,
-                                                   .n_kept = 1,
-                                                   .own_group = true,
-                                                   .watch = watch,
-                                                   .userdata = userdata},
-                                      error),
+        return judge_status(copier_child_run(&(ChildSpec){.argv = arguments.items,
+                                                          .input = STDIN_FILENO,
+                                                          .kept = &lock,
+                                                          .n_kept = 1,
+                                                          .own_group = true,
+                                                          .watch = watch,
+                                                          .userdata = userdata},
+                                             error),
                             error);
 }
 
@@ -190,7 +190,8 @@ int rsync_locally(const char *from, const char *to, bool with_marks, Error *erro
         if (!with_marks)
                 ADD(&arguments, COMMON_OPTIONS);
         ADD(&arguments, source, to);
-        return judge_status(child_run(&(ChildSpec){.argv = arguments.items, .input = nothing}, error), error) != 0
+        return judge_status(copier_child_run(&(ChildSpec){.argv = arguments.items, .input = nothing}, error), error) !=
+                               0
                        ? -EIO
                        : 0;
 }

@@ -30,7 +30,7 @@ void sender_run_hooks(const Job *job, Buffer *warning) {
                 int r;
 
                 job_tell(json_pack("{ss+}", "doing", "runs the command before the copy for ", unit));
-                r = child_run(
+                r = copier_child_run(
                         &(ChildSpec){.argv = (const char *const[]){"/bin/sh", "-c", json_string_value(command), NULL},
                                      .input = nothing,
                                      .deadline = clock_monotonic() + HOOK_SEC * USEC_PER_SEC},

@@ -78,7 +78,7 @@ static void on_pulse(void *userdata, const StoreReply *reply) {
         if (sent <= presence->pulse.confirmed)
                 return;
         if (reply->r >= 0) {
-                renewal_confirm(&presence->pulse, sent);
+                presence_renewal_confirm(&presence->pulse, sent);
                 presence->pulse_lost = false;
         } else if (reply->code == STORE_KEY_NOT_FOUND) {
                 presence->pulse_lost = true;
@@ -101,7 +101,7 @@ static void presence_succeed(Presence *presence, Usec sent) {
                 presence_note(presence, "registered as machine", presence->record->id);
         presence->registered = true;
         presence->duplicate = presence->failed = presence->takes_over = false;
-        renewal_confirm(&presence->key, sent);
+        presence_renewal_confirm(&presence->key, sent);
 }
 
 static void on_caught_up(void *userdata, int r) {

@@ -34,7 +34,7 @@ void *renewal_end(RenewalAttempt *attempt, Usec *ret_sent) {
         return take_ptr(attempt->owner);
 }
 
-void renewal_confirm(Renewal *renewal, Usec sent) {
+void presence_renewal_confirm(Renewal *renewal, Usec sent) {
         renewal->confirmed = max_of(renewal->confirmed, sent);
         renewal->next = max_of(renewal->next, sent + renewal->interval);
 }

@@ -36,7 +36,7 @@ RenewalAttempt *renewal_begin(Renewal *renewal, void *owner, Usec now);
 void *renewal_end(RenewalAttempt *attempt, Usec *ret_sent);
 
 /* The store took the write that was sent then. */
-void renewal_confirm(Renewal *renewal, Usec sent);
+void presence_renewal_confirm(Renewal *renewal, Usec sent);
 
 /* When the oldest attempt under way was sent; USEC_INFINITY: there is none. */
 Usec renewal_oldest(const Renewal *renewal);

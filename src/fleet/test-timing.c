@@ -51,8 +51,8 @@ static void test_late_answer_does_not_take_back_a_newer_one(void **state) {
         Renewal renewal = {.interval = PULSE_INTERVAL, .overlaps = true};
 
         (void)state;
-        renewal_confirm(&renewal, 5 * USEC_PER_SEC);
-        renewal_confirm(&renewal, 2 * USEC_PER_SEC);
+        presence_renewal_confirm(&renewal, 5 * USEC_PER_SEC);
+        presence_renewal_confirm(&renewal, 2 * USEC_PER_SEC);
         assert_int_equal(renewal.confirmed, 5 * USEC_PER_SEC);
         assert_int_equal(renewal_next(&renewal), 6 * USEC_PER_SEC);
 }

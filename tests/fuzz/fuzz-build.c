@@ -32,7 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         const Slice text = {(const char *)bytes, length};
         _cleanup_(layer_cache_deinit) LayerCache cache = {0};
         _cleanup_dockerfile_ Dockerfile dockerfile = {0};
-        _cleanup_(plan_deinit) Plan plan = {0};
+        _cleanup_(build_plan_deinit) Plan plan = {0};
         const PlanRequest request = {.dockerfile = &dockerfile,
                                      .newest = dockerfile_find_syntax(text).length > 0,
                                      .arguments = &arguments,

@@ -39,7 +39,7 @@ void network_deinit(Network *network) {
 
 /* ---- interfaces ---- */
 
-Interface *network_find(const Network *network, const char *name) {
+Interface *boot_network_find(const Network *network, const char *name) {
         for (size_t i = 0; i < network->length; i++)
                 if (network->items[i].name && str_equals(network->items[i].name, name))
                         return &network->items[i];
@@ -59,7 +59,7 @@ static bool name_is_valid(const char *name) {
 }
 
 int network_add(Network *network, const char *name, Interface **ret, bool *ret_new, Error *error) {
-        Interface *there = name ? network_find(network, name) : NULL;
+        Interface *there = name ? boot_network_find(network, name) : NULL;
         char *copy = NULL;
 
         if (ret_new)

@@ -61,7 +61,7 @@ void interface_clear(Interface *interface);
 
 /* The name, or what it is found by: units are named by it. */
 const char *interface_sort_key(const Interface *interface);
-Interface *network_find(const Network *network, const char *name);
+Interface *boot_network_find(const Network *network, const char *name);
 
 /* Orders by name and finds depths. -EINVAL: interfaces stand on each other in a circle. */
 int network_sort(Network *network, Error *error);

@@ -123,7 +123,7 @@ static void write_container(Scrape *scrape, const Container *container) {
         (void)buffer_append_byte(&labels, ',');
         write_label(&labels, "name", container->name);
         text = buffer_string(&labels) ?: "";
-        usage_read(container, &usage);
+        container_usage_read(container, &usage);
         write_figure(scrape, FIGURE_CPU, text, NULL, (double)usage.cpu / 1e9);
         write_figure(scrape, FIGURE_MEMORY, text, NULL, (double)usage.memory);
         write_figure(scrape, FIGURE_MEMORY_LIMIT, text, NULL, (double)usage.memory_limit);

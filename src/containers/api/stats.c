@@ -177,7 +177,7 @@ static void on_timer(uv_timer_t *timer) {
                 finish(stream);
                 return;
         }
-        usage_read(container, &now);
+        container_usage_read(container, &now);
         write_sample(&text, container, &stream->before, &now);
         usage_deinit(&stream->before);
         stream->before = now;
@@ -208,7 +208,7 @@ void api_container_stats(ContainersApi *api, HttpRequest *request, const char *a
                 return;
         /* how busy it is can be told from two samples only, and not of one that does not run */
         if (!at_once)
-                usage_read(container, &stream->before);
+                container_usage_read(container, &stream->before);
         (void)uv_timer_start(&stream->timer, on_timer, !container_is_running(container) || at_once ? 0 : SAMPLE_MSEC,
                              SAMPLE_MSEC);
 }

@@ -114,7 +114,7 @@ static int add_layers(const Content *content, const StringList *diff_ids, Manife
         return 0;
 }
 
-int export_write(ImageJob *job, const Export *export, Error *error) {
+int build_export_write(ImageJob *job, const Export *export, Error *error) {
         const Content *content = image_store_content(image_job_store(job));
         json_auto_t *root = export_configuration(export);
         _cleanup_free_ char *text = json_dumps(root, JSON_COMPACT | JSON_SORT_KEYS);

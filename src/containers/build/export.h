@@ -20,4 +20,4 @@ int export_add_history(json_t *history, const char *note, WallUsec created, bool
 json_t *export_configuration(const Export *export);
 
 /* On a job's thread: writes the configuration and the manifest, and has the image registered. */
-int export_write(ImageJob *job, const Export *export, Error *error);
+int build_export_write(ImageJob *job, const Export *export, Error *error);

@@ -41,7 +41,7 @@ static void plan_stage_deinit(PlanStage *stage) {
         stage_deinit(&stage->state);
 }
 
-void plan_deinit(Plan *plan) {
+void build_plan_deinit(Plan *plan) {
         for (size_t i = 0; i < plan->n_stages; i++)
                 plan_stage_deinit(&plan->stages[i]);
         for (size_t i = 0; i < plan->n_folders; i++) {

@@ -62,7 +62,7 @@ typedef struct Plan {
         unsigned line;    /* where it has failed, or needs the image */
 } Plan;
 
-void plan_deinit(Plan *plan);
+void build_plan_deinit(Plan *plan);
 
 /* 1: the plan is complete. 0: it needs the image `wanted`; add that to the request, and plan again. *ret is always the caller's to release. */
 int plan_make(const PlanRequest *request, Plan *ret, Error *error);

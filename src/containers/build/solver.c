@@ -58,7 +58,7 @@ static void solver_free(Build *build) {
         free(solver->known);
         free(solver->images);
         string_list_deinit(&solver->folders);
-        plan_deinit(&solver->plan);
+        build_plan_deinit(&solver->plan);
         free(solver);
         build_prune_old(build->engine);
 }
@@ -148,7 +148,7 @@ static int make_plan(Build *build, Error *error) {
                                      .n_images = solver->n_images};
         int r;
 
-        plan_deinit(&solver->plan);
+        build_plan_deinit(&solver->plan);
         r = plan_make(&request, &solver->plan, error);
         if (r < 0)
                 build->events->step(build->userdata, NULL, solver->plan.line);
@@ -383,7 +383,7 @@ static int take_next(Build *build, Error *error) {
 /* ---- the image ---- */
 
 static int write_image(ImageJob *job, void *input, Error *error) {
-        return export_write(job, &((const Solver *)((const Build *)input)->state)->export, error);
+        return build_export_write(job, &((const Solver *)((const Build *)input)->state)->export, error);
 }
 
 static void on_exported(Build *build, int r, const Error *error) {

@@ -44,7 +44,7 @@ static int plan(Trial *trial, const char *text) {
 }
 
 static void trial_deinit(Trial *trial) {
-        plan_deinit(&trial->plan);
+        build_plan_deinit(&trial->plan);
 }
 
 #define _cleanup_trial_ _cleanup_(trial_deinit)

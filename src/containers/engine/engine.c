@@ -56,7 +56,7 @@ static void on_image_event(void *engine, const char *action, const char *id, jso
         engine_emit_event(engine, "image", action, id, attributes);
 }
 
-int engine_new(uv_loop_t *loop, const EngineSettings *settings, ImageStore *images, Engine **ret, Error *error) {
+int container_engine_new(uv_loop_t *loop, const EngineSettings *settings, ImageStore *images, Engine **ret, Error *error) {
         Engine *engine = calloc(1, sizeof(*engine));
         Error trouble = ERROR_NONE;
         int r;
@@ -173,7 +173,7 @@ void engine_close(Engine *engine) {
                         container_send_stop(entry->value, ENGINE_LAST_SEC, 0);
 }
 
-Engine *engine_free(Engine *engine) {
+Engine *container_engine_free(Engine *engine) {
         if (!engine)
                 return NULL;
         for (size_t i = 0; i < engine->n_events; i++)

@@ -79,7 +79,7 @@ struct Engine {
 /* Blocks: looks at the host, chooses the runtime, makes the network, reads the records, and clears what a crash left.
  * `images` stays the caller's. After it returns the loop must run until engine_is_settled(): shims that run are
  * asked. */
-int engine_new(uv_loop_t *loop, const EngineSettings *settings, ImageStore *images, Engine **ret, Error *error);
+int container_engine_new(uv_loop_t *loop, const EngineSettings *settings, ImageStore *images, Engine **ret, Error *error);
 
 /* All containers of earlier runs are known as what they are. */
 bool engine_is_settled(const Engine *engine);
@@ -91,7 +91,7 @@ void engine_end_recovery(Engine *engine);
 /* Containers that run go on; but when the machine goes down, each gets its stop signal, and ENGINE_LAST_SEC later it is
  * killed. The loop must have run between close and free. */
 void engine_close(Engine *engine);
-Engine *engine_free(Engine *engine);
+Engine *container_engine_free(Engine *engine);
 
 /* By name, id, or an unambiguous beginning of an id. -ENOENT, -ENOTUNIQ with Docker's texts. */
 int engine_find(Engine *engine, const char *name, Container **ret, Error *error);

@@ -163,7 +163,7 @@ static void do_work(uv_work_t *request) {
                         work->r = pack_root(work, true, &work->error);
                 break;
         case FILES_CHANGES:
-                work->r = changes_find(work->upper, work->lower, &work->call->changes, &work->error);
+                work->r = container_changes_find(work->upper, work->lower, &work->call->changes, &work->error);
                 break;
         case FILES_SIZE:
                 work->call->size = tree_size(work->upper);

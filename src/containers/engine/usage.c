@@ -178,7 +178,7 @@ static void read_network(const Container *container, Usage *usage) {
         }
 }
 
-void usage_read(const Container *container, Usage *ret) {
+void container_usage_read(const Container *container, Usage *ret) {
         *ret = (Usage){.at = clock_wall(), .unified = container->engine->host.cgroup_unified};
         if (!container_is_running(container))
                 return;

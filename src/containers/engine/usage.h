@@ -24,5 +24,5 @@ typedef struct Usage {
 } Usage;
 
 /* What cannot be read is 0. Takes well under a millisecond. */
-void usage_read(const Container *container, Usage *ret);
+void container_usage_read(const Container *container, Usage *ret);
 void usage_deinit(Usage *usage);

@@ -122,7 +122,7 @@ static int fetch_blob(Fetch *fetch, const ManifestPart *part, bool tell, Error *
                 if (r >= 0)
                         return 0;
                 if (r != -ENOENT)
-                        fetch->peers[i] = registry_free(fetch->peers[i]);
+                        fetch->peers[i] = image_registry_free(fetch->peers[i]);
         }
         return fetch_blob_from(fetch, fetch->registry, part, tell, error);
 }
@@ -167,8 +167,8 @@ static int fetch_layer_in_parallel(void *userdata, size_t at, Error *error) {
                         own.peers[i] = NULL;
         r = fetch_layer(&own, &own.manifest->layers[at], own.diff_ids->items[at], error);
         for (size_t i = 0; i < own.n_peers; i++)
-                (void)registry_free(own.peers[i]);
-        (void)registry_free(own.registry);
+                (void)image_registry_free(own.peers[i]);
+        (void)image_registry_free(own.registry);
         return r;
 }
 
@@ -270,7 +270,7 @@ static int peer_new(ImageJob *job, const Pull *pull, const char *url, Registry *
                         return r;
                 options.client.authorities = buffer_string(&authorities);
         }
-        return registry_new(&options, ret, error);
+        return image_registry_new(&options, ret, error);
 }
 
 /* 0: one of them had it. What a peer could not give is no error yet. */
@@ -279,7 +279,7 @@ static int fetch_from_peers(ImageJob *job, const Pull *pull, Fetched *ret) {
         const bool is_exact = pull->reference.digest[0] || str_equals(pull->reference.host, APPLICATION_REGISTRY);
 
         for (size_t i = 0; i < pull->peers.length && !image_job_is_cancelled(job); i++) {
-                _cleanup_(registry_freep) Registry *registry = NULL;
+                _cleanup_(image_registry_freep) Registry *registry = NULL;
                 Fetch fetch = {.job = job,
                                .repository = pull->reference.path,
                                .name = pull->brief,
@@ -349,7 +349,7 @@ static int fetch_with_peers(Registry *registry, void *userdata, Error *error) {
                         fetch.n_peers++;
         r = fetch_image(&fetch, wanted_version(pull), attempt->fetched, error);
         for (size_t i = 0; i < fetch.n_peers; i++)
-                (void)registry_free(fetch.peers[i]);
+                (void)image_registry_free(fetch.peers[i]);
         return r;
 }
 

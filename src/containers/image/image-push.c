@@ -95,7 +95,7 @@ static int put_part(Upload *upload, Registry *registry, const ManifestPart *part
 
 static int put_layer_in_parallel(void *userdata, size_t at, Error *error) {
         Upload own = *(const Upload *)userdata;
-        _cleanup_(registry_freep) Registry *registry = NULL;
+        _cleanup_(image_registry_freep) Registry *registry = NULL;
         int r = registry_clone(own.registry, &registry, error);
 
         return r < 0 ? r : put_part(&own, registry, &own.manifest->layers[at], true, error);
@@ -155,7 +155,7 @@ static int push_run(ImageJob *job, void *input, Error *error) {
         image_job_say(job, "", first ?: "", 0, 0);
         if (push->manifests.length == 0)
                 return error_set(error, -ENOENT, "An image does not exist locally with the tag: %s", repository);
-        return registry_reach(push->reference.host, &options, push_all, &upload, error);
+        return image_registry_reach(push->reference.host, &options, push_all, &upload, error);
 }
 
 static int copy_credentials(const RegistryOptions *options, Push *push) {
@@ -260,7 +260,7 @@ static int describe_run(ImageJob *job, void *input, Error *error) {
         RegistryOptions options = registry_options(job, upload.push);
 
         options.only_reads = true;
-        return registry_reach(upload.push->reference.host, &options, describe, &upload, error);
+        return image_registry_reach(upload.push->reference.host, &options, describe, &upload, error);
 }
 
 int image_describe_start(ImageStore *store, const char *name, const RegistryOptions *credentials,
@@ -287,7 +287,7 @@ static int login_run(ImageJob *job, void *input, Error *error) {
         const Push *push = input;
         const RegistryOptions options = registry_options(job, push);
 
-        return registry_reach(push->host, &options, check, job, error);
+        return image_registry_reach(push->host, &options, check, job, error);
 }
 
 int image_login_start(ImageStore *store, const char *server, const RegistryOptions *credentials,

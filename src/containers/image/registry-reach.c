@@ -45,7 +45,7 @@ static bool has_insecure_address(const Place *place) {
 
 static int greet(Place *place, const char *scheme, Registry **ret, Error *error) {
         _cleanup_free_ char *url = place->url ? strdup(place->url) : str_printf("%s://%s", scheme, place->host);
-        _cleanup_(registry_freep) Registry *registry = NULL;
+        _cleanup_(image_registry_freep) Registry *registry = NULL;
         RegistryOptions options = place->options;
         int r;
 
@@ -54,7 +54,7 @@ static int greet(Place *place, const char *scheme, Registry **ret, Error *error)
         if (str_ends_with(url, "/"))
                 url[strlen(url) - 1] = '\0';
         options.url = url;
-        r = registry_new(&options, &registry, error);
+        r = image_registry_new(&options, &registry, error);
         if (r >= 0)
                 r = registry_greet(registry, &place->failure, error);
         if (r >= 0)
@@ -99,7 +99,7 @@ static int open_place(Place *place, Registry **ret, Error *error) {
 static int use_place(Place *place, int (*use)(Registry *registry, void *userdata, Error *error), void *userdata,
                      Error *error) {
         _cleanup_(registry_certificates_deinit) RegistryCertificates certificates = {0};
-        _cleanup_(registry_freep) Registry *registry = NULL;
+        _cleanup_(image_registry_freep) Registry *registry = NULL;
         int r = registry_certificates_read(place->host, &certificates, error);
 
         if (r < 0)
@@ -153,8 +153,8 @@ static int reach(const char *host, bool mirrored, const RegistryOptions *options
                          mirrored && config.mirrors.length > 0 ? ". The mirror failed before: " : "", of_mirror.text);
 }
 
-int registry_reach(const char *host, const RegistryOptions *options,
-                   int (*use)(Registry *registry, void *userdata, Error *error), void *userdata, Error *error) {
+int image_registry_reach(const char *host, const RegistryOptions *options,
+                         int (*use)(Registry *registry, void *userdata, Error *error), void *userdata, Error *error) {
         return reach(host, false, options, use, userdata, error);
 }
 

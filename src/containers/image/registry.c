@@ -72,8 +72,8 @@ typedef struct Request {
         char *location; /* of an upload; NULL: none has begun */
 } Request;
 
-int registry_new(const RegistryOptions *options, Registry **ret, Error *error) {
-        _cleanup_(registry_freep) Registry *registry = calloc(1, sizeof(*registry));
+int image_registry_new(const RegistryOptions *options, Registry **ret, Error *error) {
+        _cleanup_(image_registry_freep) Registry *registry = calloc(1, sizeof(*registry));
         RegistryOptions own = *options;
         const char **const strings[] = {&own.url, &own.space, &own.username, &own.password, &own.identity_token,
                                         &own.registry_token, &own.client.authorities, &own.client.cert_file,
@@ -101,8 +101,8 @@ int registry_new(const RegistryOptions *options, Registry **ret, Error *error) {
 }
 
 int registry_clone(const Registry *registry, Registry **ret, Error *error) {
-        _cleanup_(registry_freep) Registry *clone = NULL;
-        int r = registry_new(&registry->options, &clone, error);
+        _cleanup_(image_registry_freep) Registry *clone = NULL;
+        int r = image_registry_new(&registry->options, &clone, error);
 
         if (r < 0)
                 return r;
@@ -113,7 +113,7 @@ int registry_clone(const Registry *registry, Registry **ret, Error *error) {
         return 0;
 }
 
-Registry *registry_free(Registry *registry) {
+Registry *image_registry_free(Registry *registry) {
         if (!registry)
                 return NULL;
         exchange_client_deinit(&registry->options.client);

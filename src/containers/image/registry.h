@@ -18,19 +18,19 @@ typedef struct RegistryOptions {
         const char *registry_token;      /* takes the place of a log-in; NULL: none */
         ExchangeClient client;           /* its proxies must outlive the registry */
         bool is_peer;   /* another machine of the cluster: it answers at once or not at all, and is not asked twice */
-        bool only_reads; /* without a log-in of its own, registry_reach() gives it the cluster's */
+        bool only_reads; /* without a log-in of its own, image_registry_reach() gives it the cluster's */
         bool is_mirror; /* the registry itself is next, so only blobs are asked for again */
         /* May be NULL. A blob is asked for again after this pause. Gets the client's userdata. */
         void (*retrying)(void *userdata, unsigned seconds, const char *reason);
 } RegistryOptions;
 
 /* Copies the strings. -ENOMEM; -EINVAL: not a URL. */
-int registry_new(const RegistryOptions *options, Registry **ret, Error *error);
+int image_registry_new(const RegistryOptions *options, Registry **ret, Error *error);
 
 /* Another client with the same log-in, for another thread. `registry` must not be in use meanwhile. */
 int registry_clone(const Registry *registry, Registry **ret, Error *error);
-Registry *registry_free(Registry *registry);
-CLEANUP_DEFINE(Registry, registry_free)
+Registry *image_registry_free(Registry *registry);
+CLEANUP_DEFINE(Registry, image_registry_free)
 
 /* The first request, without any secret: whether it answers, and which log-in it wants. Fails as exchange_run(). */
 int registry_greet(Registry *registry, ExchangeFailure *ret_failure, Error *error);
@@ -38,7 +38,7 @@ int registry_greet(Registry *registry, ExchangeFailure *ret_failure, Error *erro
 /* Calls `use` with the registry of a host such as "docker.io" or "10.0.0.2:5000", as this machine's files say that it is reached
  * (registry-config.h). By TLS; registries on this machine, and those that the files say so of, may do without. `options`: all but
  * the URL, the proxies and the certificates. */
-int registry_reach(const char *host, const RegistryOptions *options,
+int image_registry_reach(const char *host, const RegistryOptions *options,
                    int (*use)(Registry *registry, void *userdata, Error *error), void *userdata, Error *error);
 
 /* The same for reading: images of docker.io are tried at its mirrors first. */

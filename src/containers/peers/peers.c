@@ -61,7 +61,7 @@ static void tell(Peers *peers) {
                 (void)uv_timer_start(&peers->timer, on_timer, RETRY_MSEC, 0);
 }
 
-int peers_new(uv_loop_t *loop, const PeersOptions *options, Peers **ret, Error *error) {
+int image_peers_new(uv_loop_t *loop, const PeersOptions *options, Peers **ret, Error *error) {
         Peers *peers = calloc(1, sizeof(*peers));
         int r = peers ? 0 : -ENOMEM;
 

@@ -25,7 +25,7 @@ typedef struct PeersOptions {
         const char *url;     /* where we serve images, "http://10.0.0.1:2374"; NULL: we do not */
 } PeersOptions;
 
-int peers_new(uv_loop_t *loop, const PeersOptions *options, Peers **ret, Error *error);
+int image_peers_new(uv_loop_t *loop, const PeersOptions *options, Peers **ret, Error *error);
 
 /* Takes our key away, if the store still answers; the loop must run until it is done (half a second at most). NULL is allowed; returns NULL. */
 Peers *peers_free(Peers *peers);

@@ -179,7 +179,7 @@ static int search_all(Search *search, const char *lower, Error *error) {
         return r;
 }
 
-int changes_find(const char *upper, const char *lower, StringList *ret, Error *error) {
+int container_changes_find(const char *upper, const char *lower, StringList *ret, Error *error) {
         Search search = {.upper = upper, .changes = ret};
         int r = search_all(&search, lower, error);
 

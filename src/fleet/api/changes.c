@@ -63,12 +63,12 @@ static bool has_come_to(const FleetApi *api, const char *name, Until until) {
         case UNTIL_ACTIVE:
                 return settled;
         case UNTIL_STOPPED:
-                if (fleet_unit_is_global(unit))
+                if (fleet_api_unit_is_global(unit))
                         return !running;
-                return !unit->machine || (!known && (registry_text_has_keys(unit) || fleet_unit_has_volumes(unit))) ||
+                return !unit->machine || (!known && (registry_text_has_keys(unit) || fleet_api_unit_has_volumes(unit))) ||
                        str_equals(fleet_current_state(api->registry, unit), "loaded");
         default:
-                return fleet_unit_is_global(unit) || str_equals(fleet_current_state(api->registry, unit), until_names[until]);
+                return fleet_api_unit_is_global(unit) || str_equals(fleet_current_state(api->registry, unit), until_names[until]);
         }
 }
 

@@ -76,7 +76,7 @@ const RegistryUnit *fleet_find_unit(const FleetApi *api, const char *name);
 const char *fleet_current_state(const Registry *registry, const RegistryUnit *unit);
 
 /* By its text, which is read for it. */
-bool fleet_unit_is_global(const RegistryUnit *unit);
+bool fleet_api_unit_is_global(const RegistryUnit *unit);
 
 /* A unit as fleet's API has it. `current`: NULL, or what is said of one that is not global in place of its own state. */
 void fleet_write_unit(JsonWriter *json, const Registry *registry, const RegistryUnit *unit, const char *current);

@@ -99,7 +99,7 @@ static int check_unit(const FleetApi *api, const char *name, Error *error) {
                                  "another trial of %s is under way; wait for its verdict, or stop the unit", name);
         if (unit->desired != UNIT_LAUNCHED)
                 return error_set(error, -EINVAL, "%s is not launched, so no trial could tell whether it works", name);
-        return fleet_unit_is_global(unit)
+        return fleet_api_unit_is_global(unit)
                        ? error_set(error, -EINVAL, "a global unit cannot be on trial; use \"faering fleet update\"")
                        : 0;
 }

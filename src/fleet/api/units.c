@@ -36,7 +36,7 @@ static bool file_is_global(const UnitFile *file, const char *name) {
         return unit_requirements_read(file, name, &requirements) >= 0 && requirements.global;
 }
 
-bool fleet_unit_is_global(const RegistryUnit *unit) {
+bool fleet_api_unit_is_global(const RegistryUnit *unit) {
         _cleanup_unitfile_ UnitFile file = {0};
 
         return unitfile_parse(&file, slice_from(unit->text), NULL, NULL) >= 0 && file_is_global(&file, unit->name);

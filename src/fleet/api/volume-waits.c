@@ -118,7 +118,7 @@ int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name
                          name, key ?: "Volume=", old->id, old->record.address);
 }
 
-bool fleet_unit_has_volumes(const RegistryUnit *unit) {
+bool fleet_api_unit_has_volumes(const RegistryUnit *unit) {
         _cleanup_string_list_ StringList volumes = {0};
 
         return unit_text_volumes(slice_from(unit->text), unit->name, &volumes) >= 0 && volumes.length > 0;

@@ -21,4 +21,4 @@ const RegistryMachine *fleet_machine_below(const Registry *registry, unsigned le
  * -EEXIST: it publishes a name of another owner. -ENOMEM. */
 int fleet_admit_keys(const FleetApi *api, const UnitFile *file, const char *name, Error *error);
 
-bool fleet_unit_has_volumes(const RegistryUnit *unit);
+bool fleet_api_unit_has_volumes(const RegistryUnit *unit);

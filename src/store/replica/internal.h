@@ -287,7 +287,7 @@ bool transfer_job_done(Replica *replica, DiskJob *job, int r);
 bool transfer_is_sending(const Replica *replica);
 int install_begin(Replica *replica, RaftSnapshot *snapshot);
 bool install_run(Replica *replica);
-void transfer_deinit(Replica *replica);
+void snapshot_transfer_deinit(Replica *replica);
 
 /* force.c: a replica to which nobody speaks, with all that its disk holds applied. */
 enum { REPLICA_ALONE_JOBS_MAX = 16 };

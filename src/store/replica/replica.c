@@ -285,7 +285,7 @@ Replica *replica_free(Replica *replica, bool crash) {
                 return NULL;
         requests_deinit(replica);
         changes_deinit(replica);
-        transfer_deinit(replica);
+        snapshot_transfer_deinit(replica);
         compact_abandon(replica);
         snapshot_writer_free(replica->snapshot_writer);
         persist_deinit(replica, crash);

@@ -410,7 +410,7 @@ bool transfer_job_done(Replica *replica, DiskJob *job, int r) {
         return false;
 }
 
-void transfer_deinit(Replica *replica) {
+void snapshot_transfer_deinit(Replica *replica) {
         install_clear(&replica->install);
         snapshot_writer_free(replica->receiving.writer);
         for (size_t i = 0; i < REPLICA_TRANSFERS_MAX; i++)

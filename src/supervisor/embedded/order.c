@@ -200,7 +200,7 @@ static void begin(Unit *unit) {
                 trigger_begin(unit);
                 return;
         }
-        service_start(&unit->machine, clock_monotonic());
+        service_state_start(&unit->machine, clock_monotonic());
         unit_drive(unit);
 }
 

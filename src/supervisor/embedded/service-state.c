@@ -197,7 +197,7 @@ static void enter_dead(ServiceMachine *m, ServiceResult result, bool may_restart
         act(m, (ServiceAction){.kind = SERVICE_ACTION_CLEAN_UP});
         if (m->start_pending) {
                 m->start_pending = false;
-                service_start(m, now);
+                service_state_start(m, now);
         } else if (may_restart && restart_is_due(m)) {
                 set_state(m, SERVICE_AUTO_RESTART, after(now, m->options->restart_delay));
         }
@@ -354,7 +354,7 @@ static void begin(ServiceMachine *m, Usec now) {
         enter_start_pre(m, now);
 }
 
-void service_start(ServiceMachine *m, Usec now) {
+void service_state_start(ServiceMachine *m, Usec now) {
         switch (m->state) {
         case SERVICE_DEAD:
         case SERVICE_FAILED:

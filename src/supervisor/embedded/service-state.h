@@ -116,7 +116,7 @@ static inline bool service_at_rest(const ServiceMachine *machine) {
 void service_spawn_again(ServiceMachine *machine, bool control);
 
 /* Someone wants it started. While it stops it starts again after. Does nothing when it starts or runs already. */
-void service_start(ServiceMachine *machine, Usec now);
+void service_state_start(ServiceMachine *machine, Usec now);
 void service_stop(ServiceMachine *machine, Usec now);
 
 /* False: not running, or it has no ExecReload=. */

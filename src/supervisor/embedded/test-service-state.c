@@ -109,7 +109,7 @@ static void all_gone(Fixture *f, Usec now) {
 static void test_simple_runs_and_stops(void **state) {
         Fixture *f = begin(state, "[Service]\nExecStart=/bin/a\nExecStop=/bin/b\nExecStopPost=/bin/c\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         assert_string_equal(actions(f), "main");
         ASSERT_STATE(f, "running");
         service_stop(&f->machine, 0);
@@ -133,7 +133,7 @@ static void test_commands_run_in_order(void **state) {
                 begin(state, "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStartPre=-/bin/p\nExecStartPre=/bin/q\n"
                              "ExecStart=/bin/a\nExecStart=/bin/b\nExecStartPost=/bin/c\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         assert_string_equal(actions(f), "pre");
         ASSERT_STATE(f, "start-pre");
         service_control_exited(&f->machine, CLD_EXITED, 1, 0); /* its failure is ignored */
@@ -153,7 +153,7 @@ static void test_commands_run_in_order(void **state) {
 static void test_failing_pre_command_fails_the_unit(void **state) {
         Fixture *f = begin(state, "[Service]\nExecStartPre=/bin/p\nExecStart=/bin/a\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         f->machine.group_empty = true;
         service_control_exited(&f->machine, CLD_EXITED, 7, 0);
@@ -168,7 +168,7 @@ static void test_restart_waits_and_counts(void **state) {
 
         for (int i = 0; i < 2; i++) {
                 if (i == 0)
-                        service_start(&f->machine, 0);
+                        service_state_start(&f->machine, 0);
                 assert_string_equal(actions(f), "main");
                 f->machine.group_empty = true;
                 main_exits(f, CLD_EXITED, 1, (Usec)i * 3 * SECOND);
@@ -188,7 +188,7 @@ static void test_restart_waits_and_counts(void **state) {
 static void test_stop_forbids_restart(void **state) {
         Fixture *f = begin(state, "[Service]\nExecStart=/bin/a\nRestart=always\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         service_stop(&f->machine, 0);
         (void)actions(f);
@@ -203,11 +203,11 @@ static void test_stop_forbids_restart(void **state) {
 static void test_start_while_stopping_starts_again(void **state) {
         Fixture *f = begin(state, "[Service]\nExecStart=/bin/a\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         service_stop(&f->machine, 0);
         (void)actions(f);
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         ASSERT_STATE(f, "stop-sigterm");
         main_exits(f, CLD_KILLED, SIGTERM, 0);
         assert_string_equal(actions(f), "term"); /* others of the group are left */
@@ -220,7 +220,7 @@ static void test_start_while_stopping_starts_again(void **state) {
 static void test_deadlines_lead_to_sigkill(void **state) {
         Fixture *f = begin(state, "[Service]\nExecStart=/bin/a\nTimeoutStopSec=5\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         service_stop(&f->machine, 10 * SECOND);
         assert_string_equal(actions(f), "term");
@@ -238,7 +238,7 @@ static void test_deadlines_lead_to_sigkill(void **state) {
 static void test_silence_is_ended_with_an_abort(void **state) {
         Fixture *f = begin(state, "[Service]\nType=notify\nExecStart=/bin/a\nWatchdogSec=3\nTimeoutStopSec=5\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         service_notified_alive(&f->machine, 0);
         assert_int_equal(f->machine.watchdog_deadline, USEC_INFINITY); /* it has yet to say that it is ready */
@@ -278,7 +278,7 @@ static void test_whom_the_watchdog_starts_again(void **state) {
                 (void)snprintf(text, sizeof(text), "[Service]\nExecStart=/bin/a\nWatchdogSec=3\nRestart=%s\n", rows[i].restart);
                 service_options_deinit(&((Fixture *)*state)->options);
                 f = begin(state, text);
-                service_start(&f->machine, 0);
+                service_state_start(&f->machine, 0);
                 (void)actions(f);
                 service_notified_unwell(&f->machine, SECOND); /* WATCHDOG=trigger */
                 assert_string_equal(actions(f), "abort");
@@ -295,7 +295,7 @@ static void test_more_time_can_be_asked_for(void **state) {
 
         service_notified_extend(&f->machine, 9 * SECOND, 0); /* at rest it means nothing */
         assert_int_equal(service_due(&f->machine), USEC_INFINITY);
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         service_notified_extend(&f->machine, 2 * SECOND, SECOND);
         assert_int_equal(service_due(&f->machine), 5 * SECOND); /* never less */
@@ -309,7 +309,7 @@ static void test_more_time_can_be_asked_for(void **state) {
 static void test_notify_waits_for_ready(void **state) {
         Fixture *f = begin(state, "[Service]\nType=notify\nExecStart=/bin/a\nTimeoutStartSec=7\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         ASSERT_STATE(f, "start");
         service_main_executed(&f->machine, 0);
@@ -321,7 +321,7 @@ static void test_notify_waits_for_ready(void **state) {
 static void test_notify_that_ends_unready_is_a_protocol_failure(void **state) {
         Fixture *f = begin(state, "[Service]\nType=notify\nExecStart=/bin/a\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         f->machine.group_empty = true;
         main_exits(f, CLD_EXITED, 0, 0);
@@ -333,7 +333,7 @@ static void test_notify_that_ends_unready_is_a_protocol_failure(void **state) {
 static void test_forking_runs_by_its_main_process(void **state) {
         Fixture *f = begin(state, "[Service]\nType=forking\nPIDFile=/run/a.pid\nExecStart=/bin/a\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         assert_string_equal(actions(f), "start");
         service_control_exited(&f->machine, CLD_EXITED, 0, 0);
         assert_string_equal(actions(f), "find");
@@ -352,7 +352,7 @@ static void test_forking_runs_by_its_main_process(void **state) {
 static void test_forking_without_a_main_process_runs_by_its_group(void **state) {
         Fixture *f = begin(state, "[Service]\nType=forking\nGuessMainPID=no\nExecStart=/bin/a\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         service_control_exited(&f->machine, CLD_EXITED, 0, 0);
         (void)actions(f);
@@ -366,7 +366,7 @@ static void test_forking_without_a_main_process_runs_by_its_group(void **state) 
 static void test_exec_waits_for_the_program(void **state) {
         Fixture *f = begin(state, "[Service]\nType=exec\nExecStart=/bin/a\n");
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         ASSERT_STATE(f, "start");
         service_main_executed(&f->machine, 0);
@@ -377,7 +377,7 @@ static void test_mixed_kills_the_others_in_the_end(void **state) {
         Fixture *f = begin(state, "[Service]\nKillMode=mixed\nExecStart=/bin/a\n");
         ServiceAction action;
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         service_stop(&f->machine, 0);
         (void)actions(f);
@@ -397,7 +397,7 @@ static void test_a_process_that_ends_while_it_is_signalled_is_not_waited_for(voi
         Fixture *f = begin(state, "[Service]\nExecStart=/bin/a\n");
         ServiceAction action;
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         main_exits(f, CLD_KILLED, SIGABRT, 0); /* another process of the group is left */
         while (service_next_action(&f->machine, &action) && action.kind != SERVICE_ACTION_SIGNAL)
@@ -415,7 +415,7 @@ static void test_reload_and_its_failure(void **state) {
         Fixture *f = begin(state, "[Service]\nExecStart=/bin/a\nExecReload=/bin/r\n");
 
         assert_false(service_reload(&f->machine, 0));
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         (void)actions(f);
         assert_true(service_reload(&f->machine, 0));
         assert_string_equal(actions(f), "reload");
@@ -430,7 +430,7 @@ static void test_a_process_that_cannot_be_made_fails_the_unit(void **state) {
         Fixture *f = begin(state, "[Service]\nExecStart=/bin/a\n");
         ServiceAction action;
 
-        service_start(&f->machine, 0);
+        service_state_start(&f->machine, 0);
         assert_true(service_next_action(&f->machine, &action));
         service_spawn_failed(&f->machine, false, 0);
         (void)actions(f);
@@ -460,7 +460,7 @@ static void test_any_order_of_events_ends_at_rest(void **state) {
                         now += (random >> 40) % 1000;
                         switch ((random >> 33) % 12) {
                         case 0:
-                                service_start(m, now);
+                                service_state_start(m, now);
                                 break;
                         case 1:
                                 service_stop(m, now);
