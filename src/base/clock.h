@@ -23,6 +23,14 @@ static inline Usec clock_monotonic(void) {
         return (Usec)now.tv_sec * USEC_PER_SEC + (Usec)now.tv_nsec / 1000;
 }
 
+/* Unlike clock_monotonic(), it goes on while the computer sleeps, as the clocks of other machines do. */
+static inline Usec clock_with_sleep(void) {
+        struct timespec now;
+
+        clock_gettime(CLOCK_BOOTTIME, &now);
+        return (Usec)now.tv_sec * USEC_PER_SEC + (Usec)now.tv_nsec / 1000;
+}
+
 static inline WallUsec clock_wall(void) {
         struct timespec now;
 

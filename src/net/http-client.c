@@ -66,14 +66,6 @@ struct HttpCall {
 
 static int call_start(HttpCall *call);
 
-/* Unlike the loop's clock, this one goes on while the computer sleeps. So does the server's. */
-static Usec clock_with_sleep(void) {
-        struct timespec now;
-
-        (void)clock_gettime(CLOCK_BOOTTIME, &now);
-        return (Usec)now.tv_sec * USEC_PER_SEC + (Usec)now.tv_nsec / 1000;
-}
-
 /* ---- links ---- */
 
 static void link_free(HttpLink *link) {
