@@ -4,19 +4,12 @@
 #include <stdio.h>
 
 #include "base/json.h"
+#include "base/path.h"
 #include "copier/pause-internal.h"
 #include "os/file.h"
 #include "os/freezer.h"
 
 CLEANUP_DEFINE(DIR, closedir)
-
-bool pause_path_within(const char *path, const char *folder) {
-        size_t length = strlen(folder);
-
-        while (length > 0 && folder[length - 1] == '/')
-                length--;
-        return strncmp(path, folder, length) == 0 && (path[length] == '/' || path[length] == '\0');
-}
 
 static int read_groups(pid_t pid, Buffer *text) {
         char path[64];
@@ -162,7 +155,7 @@ static bool paths_overlap(const char *a, const char *b) {
 
         a = real_a ?: a;
         b = real_b ?: b;
-        return pause_path_within(a, b) || pause_path_within(b, a);
+        return path_is_within(a, b) || path_is_within(b, a);
 }
 
 /* A name counts only where the engine gives no path: another engine may have a volume of the same name. */

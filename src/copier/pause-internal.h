@@ -94,9 +94,6 @@ char *pause_group_of(const PauseSet *set, pid_t pid, bool unified);
 /* The processes of a unit's group. */
 int pause_list_pids(const char *folder, PidList *list);
 
-/* Whether `path` is `folder` or lies in it. */
-bool pause_path_within(const char *path, const char *folder);
-
 /* ---- pause-hold.c: freezing and thawing ---- */
 
 /* pause_release() must follow, also after a failure. */

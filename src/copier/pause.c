@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "base/path.h"
 #include "base/random.h"
 #include "copier/pause-internal.h"
 
@@ -134,7 +135,7 @@ bool pause_covers(const Pause *pause, pid_t pid) {
                 _cleanup_free_ char *group = pause_group_of(&pause->set, pid, unified);
 
                 for (size_t i = 0; group && i < pause->set.length; i++)
-                        if (pause_path_within(group, pause->set.items[i].freezer))
+                        if (path_is_within(group, pause->set.items[i].freezer))
                                 return true;
         }
         return false;

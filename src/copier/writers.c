@@ -8,6 +8,7 @@
 #include <glob.h>
 
 #include "base/json.h"
+#include "base/path.h"
 #include "base/volume-files.h"
 #include "copier/pause-internal.h"
 #include "fleet/agent/local-containers.h"
@@ -69,7 +70,7 @@ static bool works_in(const json_t *container, const char *volume, const char *re
                 const char *source = json_text(mount, "Source");
                 _cleanup_free_ char *real_source = realpath(source, NULL);
 
-                if (json_flag(mount, "RW") && (*source ? pause_path_within(real_source ?: source, real)
+                if (json_flag(mount, "RW") && (*source ? path_is_within(real_source ?: source, real)
                                                        : str_equals(json_text(mount, "Name"), volume)))
                         return true;
         }

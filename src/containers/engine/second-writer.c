@@ -14,6 +14,7 @@
 
 #include "base/app-labels.h"
 #include "base/json.h"
+#include "base/path.h"
 #include "base/volume-files.h"
 #include "containers/engine/engine.h"
 #include "containers/engine/volume-store.h"
@@ -48,10 +49,6 @@ static char *find_files(const Engine *engine, const ContainerVolume *mount) {
         return slice_dup((Slice){path, length});
 }
 
-static bool contains(const char *outer, const char *inner) {
-        return str_starts_with(inner, outer) && (inner[strlen(outer)] == '\0' || inner[strlen(outer)] == '/');
-}
-
 /* Whether fleet has marked the path, or a directory above it. Overwrites `path`. */
 static bool lies_in_volume(const Engine *engine, char *path) {
         static const char *const attributes[] = {VOLUME_GENERATION_ATTRIBUTES};
@@ -80,9 +77,9 @@ static int mounts_collide(const Engine *engine, const ContainerVolume *a, const 
         files_b = find_files(engine, b);
         if (!files_a || !files_b)
                 return -ENOMEM;
-        if (contains(files_a, files_b))
+        if (path_is_within(files_b, files_a))
                 return lies_in_volume(engine, files_a);
-        return contains(files_b, files_a) && lies_in_volume(engine, files_b);
+        return path_is_within(files_a, files_b) && lies_in_volume(engine, files_b);
 }
 
 /* Returns 1 with the volume's name or path as `own` has it, 0, or -ENOMEM. */

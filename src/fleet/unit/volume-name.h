@@ -17,5 +17,5 @@ void volume_name_normalize(char *name);
 /* For a normalized name. -EINVAL: the text says what is wrong, without repeating the name. */
 int volume_name_check(const char *name, Error *error);
 
-/* Whether `inner` is `outer` itself, or a path in that directory. */
+/* Whether `inner` is `outer` itself, or a path in that directory. Unlike path_is_within(), "/" contains only itself. */
 bool volume_contains(const char *outer, const char *inner);

@@ -1,0 +1,13 @@
+#pragma once
+/* Paths as texts: nothing here looks at a disk. */
+#include <stdbool.h>
+#include <string.h>
+
+/* Whether `path` is `folder` itself, or lies in it. Slashes at the end of `folder` do not count. */
+static inline bool path_is_within(const char *path, const char *folder) {
+        size_t length = strlen(folder);
+
+        while (length > 0 && folder[length - 1] == '/')
+                length--;
+        return strncmp(path, folder, length) == 0 && (path[length] == '/' || path[length] == '\0');
+}
