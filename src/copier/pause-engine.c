@@ -3,12 +3,12 @@
 #include <poll.h>
 #include <stdio.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 
 #include "base/json.h"
 #include "copier/pause-internal.h"
 #include "fleet/agent/local-containers.h"
 #include "net/http-parse.h"
+#include "os/unix-socket.h"
 
 enum { HEAD_MAX = 16384, BODY_MAX = 64 << 20, PIECE = 16384 };
 
@@ -25,28 +25,11 @@ bool pause_await(int fd, Usec deadline) {
         }
 }
 
-/* Never waits: an engine whose backlog is full gives -EAGAIN. */
-static int connect_to(const char *path) {
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        struct sockaddr_un address = {.sun_family = AF_UNIX};
-
-        (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
-        if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof(address)) < 0)
-                return -errno;
-        return take_fd(fd);
-}
-
-bool pause_engine_listens(const char *socket) {
-        _cleanup_close_ int fd = connect_to(socket);
-
-        return fd >= 0 || fd == -EAGAIN;
-}
-
 const char *pause_engine_find(pid_t *ret_pid) {
         static const char *const sockets[] = {OWN_SOCKET, DOCKER_SOCKET};
 
         for (size_t i = 0; i < ARRAY_SIZE(sockets); i++) {
-                _cleanup_close_ int fd = connect_to(sockets[i]);
+                _cleanup_close_ int fd = unix_socket_connect(sockets[i]);
                 struct ucred peer = {0};
 
                 if (fd < 0 && fd != -EAGAIN)
@@ -62,7 +45,7 @@ const char *pause_engine_find(pid_t *ret_pid) {
 int pause_engine_send(const char *socket, const char *method, const char *target) {
         _cleanup_free_ char *text = str_printf(
                 "%s %s HTTP/1.1\r\nHost: engine\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", method, target);
-        _cleanup_close_ int fd = text ? connect_to(socket) : -ENOMEM;
+        _cleanup_close_ int fd = text ? unix_socket_connect(socket) : -ENOMEM;
 
         if (fd < 0)
                 return fd;

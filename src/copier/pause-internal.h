@@ -11,8 +11,6 @@
 /* The socket that takes connections, or NULL. `ret_pid` is the process that listens, or 0. */
 const char *pause_engine_find(pid_t *ret_pid);
 
-bool pause_engine_listens(const char *socket);
-
 /* Sends a request without a body, and returns the connection. */
 int pause_engine_send(const char *socket, const char *method, const char *target);
 

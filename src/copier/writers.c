@@ -13,6 +13,7 @@
 #include "copier/pause-internal.h"
 #include "fleet/agent/local-containers.h"
 #include "fleet/copy/fields.h"
+#include "os/unix-socket.h"
 
 enum { LIST_SEC = 30 };
 
@@ -37,7 +38,7 @@ static bool may_have_containers(const MachineEngine *engine) {
 
 /* Leaves `ret` empty for an engine that the machine does not use. */
 static int list_containers(const MachineEngine *engine, EngineAnswer *ret, Error *error) {
-        if (pause_engine_listens(engine->socket)) {
+        if (unix_socket_listens(engine->socket)) {
                 const Usec deadline = clock_monotonic() + LIST_SEC * USEC_PER_SEC;
 
                 return pause_engine_list(engine->socket, deadline, ret, error) < 0 ? -EAGAIN : 0;

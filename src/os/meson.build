@@ -18,6 +18,7 @@ os_sources = files(
   'run-program.c',
   'socket-holder.c',
   'socket-owner.c',
+  'unix-socket.c',
 )
 os_dependencies = [base_dep, libuv, libsystemd_headers, libdl, libmnl]
 libos = static_library('os', os_sources, include_directories: source_root, dependencies: os_dependencies)

@@ -8,8 +8,6 @@
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/json.h"
@@ -17,6 +15,7 @@
 #include "fleet/agent/local-machine.h"
 #include "fleet/unit/docker-call.h"
 #include "os/file.h"
+#include "os/unix-socket.h"
 #include "unitfile/exec-line.h"
 
 enum { PROCESSES_MAX = 64, QUESTIONS_MAX = 48, ANSWER_SEC = 2 };
@@ -42,17 +41,9 @@ struct ContainerLook {
 
 /* ---- the engine ---- */
 
-static bool socket_answers(const char *path) {
-        _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        struct sockaddr_un address = {.sun_family = AF_UNIX};
-
-        (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
-        return fd >= 0 && (connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0 || errno == EAGAIN);
-}
-
 bool local_engine_is_up(AgentMachine *base) {
         (void)base;
-        return socket_answers(OWN_SOCKET) || socket_answers(DOCKER_SOCKET);
+        return unix_socket_listens(OWN_SOCKET) || unix_socket_listens(DOCKER_SOCKET);
 }
 
 static void on_answer(HttpCall *call, int r, const Error *error);
