@@ -11,7 +11,7 @@
 #include "fleet/agent/health-probe.h"
 #include "fleet/agent/local-machine.h"
 #include "fleet/agent/local-network.h"
-#include "fleet/agent/sealing.h"
+#include "fleet/secrets/service/service.h"
 #include "fleet/agent/volume-disk.h"
 #include "fleet/api/api.h"
 #include "fleet/api/body-limits.h"

@@ -1,8 +1,8 @@
 /* The input is a bundle in either form, a sealed value, a list of keys, or their record in the store. */
 #include <assert.h>
 
-#include "fleet/files/bundle.h"
-#include "fleet/files/vault.h"
+#include "fleet/secrets/bundle.h"
+#include "fleet/secrets/store.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -23,13 +23,11 @@ fleet_agent_sources = files(
   'local-copier.c',
   'local-machine.c',
   'local-network.c',
-  'sealing-follow.c',
-  'sealing.c',
   'setback.c',
   'touched.c',
   'volume-disk.c',
 )
-fleet_agent_dependencies = [fleet_reconcile_dep, fleet_network_dep, fleet_files_dep, daemon_dep, supervisor_dep]
+fleet_agent_dependencies = [fleet_reconcile_dep, fleet_network_dep, fleet_secrets_service_dep, daemon_dep, supervisor_dep]
 libfleet_agent = static_library('fleet-agent', fleet_agent_sources, include_directories: source_root,
                                 dependencies: fleet_agent_dependencies)
 fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fleet_agent_dependencies)

@@ -4,8 +4,8 @@
 #include "base/secret.h"
 #include "entrance/settings.h"
 #include "fleet/api/sealed.h"
-#include "fleet/files/bundle.h"
 #include "fleet/registry/roll.h"
+#include "fleet/secrets/bundle.h"
 #include "fleet/unit/text-files.h"
 
 static bool is_reference(const char *text) {

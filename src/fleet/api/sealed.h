@@ -1,7 +1,7 @@
 #pragma once
 /* The routes of sealed files (docs/formats/sealed-files.md), and what their handlers share. */
-#include "fleet/agent/sealing.h"
 #include "fleet/api/handlers.h"
+#include "fleet/secrets/service/service.h"
 
 void fleet_files_handle(FleetApi *api, HttpRequest *request, const char *path);
 void fleet_files_key_handle(FleetApi *api, HttpRequest *request, const char *path);

@@ -4,7 +4,7 @@
  * its configuration. The engine's leader also keeps that unit, and signs and orders certificates for all. Until something
  * is published, nothing here touches the store.
  */
-#include "fleet/agent/sealing.h"
+#include "fleet/secrets/service/service.h"
 #include "supervisor/supervisor.h"
 
 typedef struct Entrance Entrance;

@@ -10,7 +10,7 @@
 #include "entrance/haproxy.h"
 #include "entrance/settings.h"
 #include "fleet/entrance/internal.h"
-#include "fleet/files/bundle.h"
+#include "fleet/secrets/bundle.h"
 
 #define BUNDLE "faering-entrance"
 #define CONFIGURATION ENTRANCE_HOME "/current/" HAPROXY_MAIN_FILE

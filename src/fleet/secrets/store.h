@@ -8,7 +8,7 @@
  */
 #include <stdatomic.h>
 
-#include "fleet/files/seal.h"
+#include "fleet/secrets/seal.h"
 #include "storeclient/store-link.h"
 
 #define VAULT_FOLDER "/_faering/files"

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "fleet/files/vault.h"
+#include "fleet/secrets/store.h"
 
 #define SAMPLE_KEYS "1\n000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f\n"
 

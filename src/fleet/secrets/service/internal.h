@@ -1,6 +1,6 @@
 #pragma once
 /* What sealing.c and sealing-follow.c share. */
-#include "fleet/agent/sealing.h"
+#include "fleet/secrets/service/service.h"
 
 typedef struct SealingWatch {
         Sealing *sealing;

@@ -12,7 +12,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "fleet/files/vault.h"
+#include "fleet/secrets/store.h"
 #include "os/file.h"
 
 enum { FORMAT = 1 };

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <strings.h>
 
-#include "fleet/files/vault.h"
+#include "fleet/secrets/store.h"
 #include "net/worker.h"
 
 #define VOTER "voter"

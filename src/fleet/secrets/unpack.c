@@ -1,5 +1,5 @@
 /* Creates the entries of bundles, each by a walk from the top that follows no link; see unpack.h. */
-#include "fleet/files/unpack.h"
+#include "fleet/secrets/unpack.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "fleet/files/bundle.h"
+#include "fleet/secrets/bundle.h"
 #include "os/file.h"
 
 enum { MODE_TOP = 0711, MODE_PRIVATE = 0700, MODE_PARENT = 0755 };

@@ -5,7 +5,7 @@
  */
 #include "base/buffer.h"
 #include "base/error.h"
-#include "fleet/files/bundle-limits.h"
+#include "fleet/secrets/bundle-limits.h"
 
 typedef enum EntryKind {
         ENTRY_FILE,

@@ -7,8 +7,8 @@
 
 #include "base/files-paths.h"
 #include "base/log.h"
-#include "fleet/agent/sealing-internal.h"
-#include "fleet/files/unpack.h"
+#include "fleet/secrets/service/internal.h"
+#include "fleet/secrets/unpack.h"
 #include "net/worker.h"
 #include "os/file.h"
 

@@ -1,5 +1,5 @@
 /* The requests to the store that all parts of the vault make. */
-#include "fleet/files/vault.h"
+#include "fleet/secrets/store.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -3,7 +3,7 @@
 
 #include "base/json.h"
 #include "base/secret.h"
-#include "fleet/files/vault.h"
+#include "fleet/secrets/store.h"
 #include "storeclient/node-walk.h"
 
 enum { FORMAT = 1, RECORD_BYTES_MAX = 512 << 10 };

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "fleet/files/bundle.h"
+#include "fleet/secrets/bundle.h"
 
 /* The text has ' for ". */
 static int pack(const char *entries, Buffer *to, Error *error) {

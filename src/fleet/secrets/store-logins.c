@@ -1,7 +1,7 @@
 /* The log-ins for registries: one sealed JSON object for the whole cluster. */
 #include <errno.h>
 
-#include "fleet/files/vault.h"
+#include "fleet/secrets/store.h"
 
 enum { LOGINS_BYTES_MAX = 512 << 10 };
 

@@ -8,8 +8,8 @@
 
 #include "base/secret.h"
 #include "base/wire.h"
-#include "fleet/files/bundle.h"
-#include "fleet/files/vault.h"
+#include "fleet/secrets/bundle.h"
+#include "fleet/secrets/store.h"
 #include "storeclient/node-walk.h"
 
 /* The @ keeps names such as "_a" and ".." from meaning something to the store. */

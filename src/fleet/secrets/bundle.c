@@ -1,5 +1,5 @@
 /* Converts between the two forms of a bundle, and checks that no entry leads out of its directory. */
-#include "fleet/files/bundle.h"
+#include "fleet/secrets/bundle.h"
 
 #include <errno.h>
 #include <jansson.h>

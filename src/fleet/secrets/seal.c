@@ -1,5 +1,5 @@
 /* Keys, rings of keys and sealed values; see seal.h. */
-#include "fleet/files/seal.h"
+#include "fleet/secrets/seal.h"
 
 #include <assert.h>
 #include <errno.h>

@@ -1,12 +1,12 @@
 #pragma once
 /*
- * Sealed files in the daemon. Work on the vault (fleet/files/vault.h) waits for the store and handles megabytes, so it
+ * Sealed files in the daemon. Work on the vault (fleet/secrets/store.h) waits for the store and handles megabytes, so it
  * runs as jobs in worker threads. Once the cluster has sealed something, the daemon also follows the store: a voter keeps
  * the keys on its disk, and every machine that may have secrets gives the log-ins for registries to its container engine.
  */
 #include "daemon/tls-flags.h"
-#include "fleet/files/vault.h"
 #include "fleet/registry/registry.h"
+#include "fleet/secrets/store.h"
 #include "net/http-wait.h"
 
 /* Where voters serve workers: a bundle's NAME@VERSION follows, SEALING_LOGINS or SEALING_ENTRANCE. */

@@ -3,7 +3,7 @@
 #include <libgen.h>
 
 #include "base/secret.h"
-#include "fleet/agent/sealing-internal.h"
+#include "fleet/secrets/service/internal.h"
 #include "net/worker.h"
 #include "storeclient/http-storeclient.h"
 
