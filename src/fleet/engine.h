@@ -5,7 +5,7 @@
  *
  * It writes only while its lease certainly stands: counted from before the request that took or renewed it.
  */
-#include "fleet/cluster.h"
+#include "fleet/registry/cluster.h"
 #include "fleet/schedule/schedule.h"
 
 typedef struct Engine Engine;

@@ -4,6 +4,7 @@ subdir('copy')
 subdir('event')
 subdir('schedule')
 subdir('registry')
+subdir('copy/service')
 subdir('network')
 subdir('secrets')
 subdir('secrets/service')
@@ -12,9 +13,6 @@ subdir('entrance')
 subdir('api')
 
 fleet_sources = files(
-  'cluster.c',
-  'copying-jobs.c',
-  'copying.c',
   'dump.c',
   'engine-events.c',
   'engine-failures.c',
@@ -34,7 +32,7 @@ fleet_sources = files(
   'settings.c',
   'timing.c',
 )
-fleet_dependencies = [fleet_api_dep, fleet_agent_dep, fleet_registry_dep, storeclient_dep, supervisor_dep, daemon_dep]
+fleet_dependencies = [fleet_api_dep, fleet_copy_service_dep, fleet_agent_dep, fleet_registry_dep, storeclient_dep, supervisor_dep, daemon_dep]
 libfleet = static_library('fleet', fleet_sources, include_directories: source_root, dependencies: fleet_dependencies)
 fleet_dep = declare_dependency(link_with: libfleet, dependencies: fleet_dependencies)
 

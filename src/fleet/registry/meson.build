@@ -1,6 +1,7 @@
 fleet_registry_sources = files(
   'address-plan.c',
   'backlog.c',
+  'cluster.c',
   'copies.c', 'copy-intake.c',
   'disks.c',
   'follow.c',

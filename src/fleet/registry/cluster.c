@@ -1,4 +1,4 @@
-#include "fleet/cluster.h"
+#include "fleet/registry/cluster.h"
 
 #include <errno.h>
 

@@ -4,12 +4,12 @@
  *
  * Nothing is remembered over a restart of the daemon. Every job can be repeated from its beginning.
  */
-#include "fleet/copying.h"
+#include "fleet/copy/service/copying.h"
 
 #include <errno.h>
 
 #include "base/json.h"
-#include "fleet/copying-jobs.h"
+#include "fleet/copy/service/copying-jobs.h"
 #include "fleet/registry/recorder.h"
 #include "fleet/schedule/homes.h"
 

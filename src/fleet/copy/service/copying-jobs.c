@@ -1,5 +1,5 @@
 /* Composes jobs from the mirror. Without memory a job is missing, and the next round composes it again. */
-#include "fleet/copying-jobs.h"
+#include "fleet/copy/service/copying-jobs.h"
 
 #include <errno.h>
 
