@@ -1,5 +1,5 @@
 entrance_sources = files(
-  'failure.c',
+  'acme-failure.c',
   'haproxy.c',
   'host.c',
   'plan.c',

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/text.h"
-#include "entrance/failure.h"
+#include "entrance/acme-failure.h"
 #include "entrance/host.h"
 #include "entrance/settings.h"
 

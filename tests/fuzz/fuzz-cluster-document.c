@@ -2,7 +2,7 @@
 #include <assert.h>
 
 #include "containers/network/cluster-rules.h"
-#include "containers/network/tunnel-plan.h"
+#include "containers/network/wireguard-plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
-#include "entrance/failure.h"
+#include "entrance/acme-failure.h"
 #include "entrance/haproxy.h"
 #include "entrance/plan.h"
 #include "entrance/settings.h"

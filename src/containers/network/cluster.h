@@ -5,7 +5,7 @@
  */
 #include "containers/network/cluster-document.h"
 #include "containers/network/network.h"
-#include "containers/network/tunnel.h"
+#include "containers/network/wireguard.h"
 
 /* All is borrowed for the network's life. */
 typedef struct ClusterSettings {

@@ -22,15 +22,15 @@ container_network_sources = files(
   'rules.c',
   'subnet.c',
   'subnet6.c',
-  'tunnel-plan.c',
-  'tunnel.c',
+  'wireguard-plan.c',
+  'wireguard.c',
   'udp-relay.c',
 )
 libcontainer_network = static_library('container-network', container_network_sources, include_directories: source_root,
                                       dependencies: [os_dep, net_dep, nftables, jansson])
 container_network_dep = declare_dependency(link_with: libcontainer_network, dependencies: [os_dep, net_dep, nftables, jansson])
 
-unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-rules', 'dns-message', 'dns-servers', 'docker-ranges', 'firewall-plan', 'rules', 'subnet', 'subnet6', 'tunnel-plan']}]
+unit_tests += [{'folder': 'containers/network', 'dependencies': [container_network_dep], 'names': ['address-pool', 'bridge-options', 'cluster-document', 'cluster-rules', 'dns-message', 'dns-servers', 'docker-ranges', 'firewall-plan', 'rules', 'subnet', 'subnet6', 'wireguard-plan']}]
 fuzzers += [{'name': 'bridge-options', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'cluster-document', 'dependencies': [container_network_dep]}]
 fuzzers += [{'name': 'dns-message', 'dependencies': [container_network_dep]}]

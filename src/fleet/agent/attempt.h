@@ -5,7 +5,7 @@
  * attempt-retry.c finds out why one has failed, and repeats it if waiting may help.
  */
 #include "fleet/agent/agent-internal.h"
-#include "fleet/agent/setback.h"
+#include "fleet/agent/transient.h"
 
 typedef enum RetryPhase {
         RETRY_NONE,

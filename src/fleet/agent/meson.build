@@ -8,7 +8,7 @@ fleet_agent_sources = files(
   'agent-health.c',
   'agent-needs.c',
   'agent-network.c',
-        'agent-states.c',
+  'agent-states.c',
   'agent-tasks.c',
   'agent-volumes.c',
   'agent.c',
@@ -23,8 +23,8 @@ fleet_agent_sources = files(
   'local-copier.c',
   'local-machine.c',
   'local-network.c',
-  'setback.c',
   'touched.c',
+  'transient.c',
   'volume-disk.c',
 )
 fleet_agent_dependencies = [fleet_reconcile_dep, fleet_network_dep, fleet_secrets_service_dep, daemon_dep, supervisor_dep]
@@ -34,6 +34,6 @@ fleet_agent_dep = declare_dependency(link_with: libfleet_agent, dependencies: fl
 
 unit_tests += [
   {'folder': 'fleet/agent', 'dependencies': [fleet_reconcile_dep], 'names': ['reconcile']},
-  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['disk-room', 'failures', 'health', 'setback']},
+  {'folder': 'fleet/agent', 'dependencies': [fleet_agent_dep], 'names': ['disk-room', 'failures', 'health', 'transient']},
 ]
-fuzzers += [{'name': 'setback', 'dependencies': [fleet_agent_dep]}]
+fuzzers += [{'name': 'transient', 'dependencies': [fleet_agent_dep]}]

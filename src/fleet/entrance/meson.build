@@ -3,8 +3,8 @@ fleet_entrance_sources = files(
   'entrance.c',
   'lead-unit.c',
   'lead.c',
+  'task-acme.c',
   'task-load.c',
-  'task-order.c',
   'task.c',
 )
 fleet_entrance_dependencies = [entrance_dep, cluster_dep, fleet_agent_dep, fleet_registry_dep]

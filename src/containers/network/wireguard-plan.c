@@ -1,5 +1,5 @@
 /* Compares WireGuard's peers with the document. `wg syncconf` would not do: it takes all peers' addresses away for a moment. */
-#include "containers/network/tunnel-plan.h"
+#include "containers/network/wireguard-plan.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

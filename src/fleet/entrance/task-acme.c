@@ -8,7 +8,7 @@
 #include "base/json.h"
 #include "base/secret.h"
 #include "base/text.h"
-#include "entrance/failure.h"
+#include "entrance/acme-failure.h"
 #include "fleet/entrance/certificates.h"
 #include "fleet/entrance/task.h"
 #include "os/file.h"

@@ -2,7 +2,7 @@
  * Makes the WireGuard link, and sets it up with wg. wireguard-go is started as a daemon, and is no child of ours. We keep an idle
  * connection to its control socket, and so learn of its end also if an earlier engine started it.
  */
-#include "containers/network/tunnel.h"
+#include "containers/network/wireguard.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -13,7 +13,7 @@
 
 #include "containers/network/rules.h"
 #include "containers/network/subnet.h"
-#include "containers/network/tunnel-plan.h"
+#include "containers/network/wireguard-plan.h"
 #include "os/file.h"
 #include "os/link.h"
 #include "os/run-program.h"

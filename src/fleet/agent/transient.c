@@ -1,5 +1,5 @@
 /* Reads the output of a failed attempt. docs/decisions/fleet-healing.md says why the log is the witness. */
-#include "fleet/agent/setback.h"
+#include "fleet/agent/transient.h"
 
 #include <stdio.h>
 #include <sys/wait.h>

@@ -1,5 +1,5 @@
 /* dehydrated prints the server's problem document (RFC 8555, section 6.7), either as JSON or as one line a member. */
-#include "entrance/failure.h"
+#include "entrance/acme-failure.h"
 
 #include <ctype.h>
 #include <jansson.h>

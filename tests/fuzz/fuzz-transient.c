@@ -1,7 +1,7 @@
 /* The input is what a unit wrote before it failed. */
 #include <assert.h>
 
-#include "fleet/agent/setback.h"
+#include "fleet/agent/transient.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 

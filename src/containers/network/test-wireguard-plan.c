@@ -1,4 +1,4 @@
-#include "containers/network/tunnel-plan.h"
+#include "containers/network/wireguard-plan.h"
 
 #include "base/buffer.h"
 #include "containers/network/test-cluster.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "fleet/agent/setback.h"
+#include "fleet/agent/transient.h"
 
 #define MISSING "Unable to find image 'a:latest' locally\n"
 #define REFUSED "Error response from daemon: manifest unknown\n"
