@@ -52,7 +52,7 @@ struct FleetServer {
         LocalMachine host;    /* of the agent */
         LocalNetwork network; /* of the next */
         Networking *networking; /* of the agent and the API */
-        Sealing *sealing;     /* of the agent and the API */
+        SecretService *sealing;     /* of the agent and the API */
         char *files_dir, *prefix; /* for that */
         Entrance *entrance;
         Supervisor *supervisor;
@@ -117,7 +117,7 @@ static void on_changed(void *userdata, RegistryChange change, const char *subjec
                 agent_touch_all(server->agent);
         agent_registry_changed(server->agent, change, subject);
         copying_registry_changed(server->copying, change);
-        sealing_registry_changed(server->sealing, server->client, change, subject);
+        secret_service_registry_changed(server->sealing, server->client, change, subject);
         if (change == REGISTRY_STATE)
                 engine_state_changed(server->engine, subject);
         else
@@ -270,7 +270,7 @@ static void on_timer(uv_timer_t *timer) {
 }
 
 static bool server_runs_agent(const FleetServer *server) {
-        return (presence_has_arrived(server->presence) && !sealing_is_starting(server->sealing)) ||
+        return (presence_has_arrived(server->presence) && !secret_service_is_starting(server->sealing)) ||
                (server->stopping && !server->yielded);
 }
 
@@ -400,7 +400,7 @@ static int server_open_sealing(FleetServer *server) {
         server->prefix = str_printf("/%s%s", prefix, !*prefix || str_ends_with(prefix, "/") ? "" : "/");
         if (!server->files_dir || !server->prefix)
                 return -ENOMEM;
-        server->sealing = sealing_new(server->loop, server->registry, &(SealingConfig){
+        server->sealing = secret_service_new(server->loop, server->registry, &(SecretServiceConfig){
                 .machine = settings->machine.id,
                 .state_dir = settings->state_dir,
                 .files_dir = server->files_dir,
@@ -589,7 +589,7 @@ static void server_close(FleetServer *server) {
         if (server->agent)
                 agent_disable_healing(server->agent);
         entrance_close(server->entrance);
-        sealing_close(server->sealing);
+        secret_service_close(server->sealing);
         health_prober_close(server->prober);
         server->prober = NULL;
         if (server->others) /* after the server: its requests end their calls themselves */
@@ -693,7 +693,7 @@ FleetServer *fleet_server_free(FleetServer *server) {
         networking_free(server->networking);
         copying_free(server->copying);
         local_copier_free(server->copier);
-        sealing_free(server->sealing);
+        secret_service_free(server->sealing);
         entrance_free(server->entrance);
         free(server->files_dir);
         free(server->prefix);

@@ -19,19 +19,19 @@ enum { QUIET_FAILURES = 2 };
 
 struct UnitFiles {
         StringList bundles;
-        SealingJob *job; /* borrowed; NULL only without memory */
+        SecretJob *job; /* borrowed; NULL only without memory */
         unsigned failures;
         char *why; /* it waits; NULL: that is not told yet */
 };
 
 CLEANUP_DEFINE(DIR, closedir)
 
-void agent_enable_files(Agent *agent, Sealing *sealing) {
+void agent_enable_files(Agent *agent, SecretService *sealing) {
         agent->sealing = sealing;
 }
 
 static char *directory_of(const Agent *agent, const char *unit) {
-        return str_printf("%s/%s", sealing_config(agent->sealing)->files_dir, unit);
+        return str_printf("%s/%s", secret_service_config(agent->sealing)->files_dir, unit);
 }
 
 void agent_forget_files(AgentUnit *unit) {
@@ -91,7 +91,7 @@ static int find_owner(const AgentUnit *unit, UnpackOwner *ret, Error *error) {
         return account->pw_uid != 0;
 }
 
-static int unpack_fetched(const AgentUnit *unit, SealingJob *job) {
+static int unpack_fetched(const AgentUnit *unit, SecretJob *job) {
         _cleanup_free_ char *directory = directory_of(unit->agent, unit->name);
         _cleanup_free_ Slice *bundles = calloc(job->words.length, sizeof(*bundles));
         WireReader wire = wire_reader(buffer_slice(&job->out));
@@ -110,10 +110,10 @@ static int unpack_fetched(const AgentUnit *unit, SealingJob *job) {
 
 /* ---- fetching ---- */
 
-static int fetch_all(Vault *vault, SealingJob *job) {
+static int fetch_all(Vault *vault, SecretJob *job) {
         for (size_t i = 0; i < job->words.length; i++) {
                 _cleanup_secret_ Buffer packed = BUFFER_INIT;
-                const int r = sealing_fetch(vault, job, job->words.items[i], &packed, &job->error);
+                const int r = secret_service_fetch(vault, job, job->words.items[i], &packed, &job->error);
 
                 if (r < 0)
                         return r;
@@ -137,10 +137,10 @@ static void tell_why(AgentUnit *unit, const char *reason) {
         touched_add(&unit->agent->touched, unit->name); /* agent_files_steer() writes the state */
 }
 
-static void on_fetched(SealingJob *job);
+static void on_fetched(SecretJob *job);
 
 static void fetch(AgentUnit *unit) {
-        _cleanup_(sealing_job_freep) SealingJob *job = calloc(1, sizeof(*job));
+        _cleanup_(secret_job_freep) SecretJob *job = calloc(1, sizeof(*job));
         UnitFiles *files = unit->files;
 
         if (!job || files->bundles.length == 0 || string_list_add_all(&job->words, &files->bundles) < 0) {
@@ -150,12 +150,12 @@ static void fetch(AgentUnit *unit) {
         job->run = fetch_all;
         job->done = on_fetched;
         job->userdata = unit;
-        job->pause = files->failures > 0 ? sealing_pause(files->failures - 1) : 0;
+        job->pause = files->failures > 0 ? secret_service_pause(files->failures - 1) : 0;
         files->job = job;
-        sealing_submit(unit->agent->sealing, take_ptr(job));
+        secret_service_submit(unit->agent->sealing, take_ptr(job));
 }
 
-static void on_fetched(SealingJob *job) {
+static void on_fetched(SecretJob *job) {
         AgentUnit *unit = job->userdata;
         Agent *agent = unit->agent;
 
@@ -214,7 +214,8 @@ void agent_files_describe(const AgentUnit *unit, StateRecord *record) {
 /* ---- what an earlier run has left ---- */
 
 void agent_adopt_files(Agent *agent) {
-        _cleanup_(closedirp) DIR *all = agent->sealing ? opendir(sealing_config(agent->sealing)->files_dir) : NULL;
+        _cleanup_(closedirp) DIR *all =
+                agent->sealing ? opendir(secret_service_config(agent->sealing)->files_dir) : NULL;
         const struct dirent *found;
 
         while (all && (found = readdir(all)))

@@ -100,7 +100,7 @@ struct Agent {
         Health *health;  /* NULL: nothing is asked */
         AgentVolumes volumes;
         AgentMachine *host; /* NULL: nothing is healed */
-        Sealing *sealing;   /* NULL: no bundles are unpacked */
+        SecretService *sealing;   /* NULL: no bundles are unpacked */
         Networking *networking; /* NULL: the keys of the network have no effect */
         Usec withdrawals_next;  /* when one ends; 0: there is none */
         AgentDisks disks;

@@ -14,7 +14,7 @@
 #include "supervisor/supervisor.h"
 
 typedef struct Agent Agent;
-typedef struct Sealing Sealing; /* sealing.h */
+typedef struct SecretService SecretService; /* sealing.h */
 
 typedef struct AgentEvents {
         /* What it did or could not do, for the program's log. */
@@ -58,7 +58,7 @@ void agent_enable_volumes(Agent *agent, VolumeDisk *disk, const char *instance);
 bool agent_uses_volume(const Agent *agent, const char *name);
 
 /* Unpacks the bundles of units from now on; without it Files= has no effect. Borrows `sealing`. */
-void agent_enable_files(Agent *agent, Sealing *sealing);
+void agent_enable_files(Agent *agent, SecretService *sealing);
 
 /* Takes part in the cluster network from now on, and runs `networking`, which it borrows. Call it before agent_start(). */
 void agent_enable_network(Agent *agent, Networking *networking);

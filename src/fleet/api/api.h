@@ -30,7 +30,7 @@ typedef struct FleetApi {
         List tunnels;               /* see tunnel.h; list_init() it */
         const Networking *networking; /* may be NULL */
         LocalCopier *copier;
-        Sealing *sealing;           /* may be NULL */
+        SecretService *sealing;           /* may be NULL */
         struct Entrance *entrance;  /* may be NULL */
         HttpClient *http;           /* to other machines' daemons */
         Picture *(*picture)(void *userdata); /* for explanations; NULL without memory */

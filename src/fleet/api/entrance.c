@@ -10,12 +10,12 @@
 #include "fleet/api/sealed.h"
 #include "fleet/entrance/certificates.h"
 
-static json_t *read_body(SealingJob *job) {
+static json_t *read_body(SecretJob *job) {
         return json_loadb(buffer_text(&job->in).data, buffer_length(&job->in), JSON_REJECT_DUPLICATES, NULL);
 }
 
 /* The first write to the vault must tell the other voters that there is a key. */
-static int change_record(Vault *vault, SealingJob *job, const char *kind, const char *name, VaultChange *change,
+static int change_record(Vault *vault, SecretJob *job, const char *kind, const char *name, VaultChange *change,
                          void *userdata) {
         return vault_change_entrance(vault, kind, name, change, userdata, &job->error)
                        ?: vault_allow_voter(vault, job->config->machine, &job->error);
@@ -28,7 +28,7 @@ static void serve_change(FleetApi *api, HttpRequest *request, const SealedWork *
 
 /* ---- the state ---- */
 
-static int run_show(Vault *vault, SealingJob *job) {
+static int run_show(Vault *vault, SecretJob *job) {
         json_t *reports = NULL;
         const int r =
                 entrance_fetch_state(vault, job, &job->json) ?: entrance_read_reports(vault, &reports, &job->error);
@@ -83,7 +83,7 @@ static json_t *describe_machines(FleetApi *api, const json_t *reports) {
         return list;
 }
 
-static void finish_show(FleetApi *api, SealingJob *job) {
+static void finish_show(FleetApi *api, SecretJob *job) {
         json_auto_t *state = take_ptr(job->json), *none = json_array();
         const json_t *routes = entrance_routes(api->entrance) ?: none;
         const bool is_used = json_array_size(routes) > 0;
@@ -105,7 +105,7 @@ static int patch_settings(json_t *record, void *patch, Error *error) {
         return entrance_settings_patch(record, patch, error);
 }
 
-static int run_patch(Vault *vault, SealingJob *job) {
+static int run_patch(Vault *vault, SecretJob *job) {
         json_auto_t *patch = read_body(job);
 
         return change_record(vault, job, "settings", NULL, patch_settings, patch);
@@ -134,7 +134,7 @@ static int replace_own(json_t *record, void *certificate, Error *error) {
         return certificate && json_object_update(record, certificate) < 0 ? -ENOMEM : 0;
 }
 
-static int run_add(Vault *vault, SealingJob *job) {
+static int run_add(Vault *vault, SecretJob *job) {
         json_auto_t *body = read_body(job), *certificate = NULL;
         const char *chain, *key, *name;
         int r;
@@ -150,7 +150,7 @@ static int run_add(Vault *vault, SealingJob *job) {
         return job->json ? change_record(vault, job, "own", name, replace_own, certificate) : -ENOMEM;
 }
 
-static int run_remove(Vault *vault, SealingJob *job) {
+static int run_remove(Vault *vault, SecretJob *job) {
         return change_record(vault, job, "own", job->words.items[0], replace_own, NULL);
 }
 
@@ -170,7 +170,7 @@ void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, con
 /* ---- renewing ---- */
 
 static int ask_renewal(json_t *record, void *userdata, Error *error) {
-        const SealingJob *job = userdata;
+        const SecretJob *job = userdata;
         const char *host = job->words.items[0];
         const int r = entrance_note_renewal(record, job->json, host, time(NULL));
 
@@ -182,7 +182,7 @@ static int ask_renewal(json_t *record, void *userdata, Error *error) {
                          host);
 }
 
-static int run_renew(Vault *vault, SealingJob *job) {
+static int run_renew(Vault *vault, SecretJob *job) {
         const int r = entrance_fetch_state(vault, job, &job->json)
                               ?: change_record(vault, job, "names", job->words.items[0], ask_renewal, job);
 

@@ -10,7 +10,7 @@ enum { CHECK_SEC = 60, HOST_MAX = 255 };
 
 /* ---- workers ---- */
 
-static int run_allow(Vault *vault, SealingJob *job) {
+static int run_allow(Vault *vault, SecretJob *job) {
         return vault_allow_worker(vault, job->words.items[0], job->flag, &job->error);
 }
 
@@ -39,7 +39,7 @@ static int check_login(Vault *vault, json_t *login, Error *error) {
         json_auto_t *verdict = NULL;
         json_t *token;
 
-        if (sealing_call(vault, NULL, &spec, &answer, error) < 0)
+        if (secret_service_call(vault, NULL, &spec, &answer, error) < 0)
                 return error_prefix(error, -EREMOTEIO, "the container engine of this voter cannot check the log-in");
         verdict = json_loads(answer.body, 0, NULL);
         if (answer.status != 200)
@@ -52,7 +52,7 @@ static int check_login(Vault *vault, json_t *login, Error *error) {
         return json_object_set(login, "identitytoken", token) < 0 ? -ENOMEM : 0;
 }
 
-static int run_login(Vault *vault, SealingJob *job) {
+static int run_login(Vault *vault, SecretJob *job) {
         json_auto_t *sent = json_loadb(buffer_text(&job->in).data, buffer_length(&job->in), 0, NULL), *login = NULL;
         const char *host = job->words.items[0], *user, *password;
 
@@ -66,18 +66,18 @@ static int run_login(Vault *vault, SealingJob *job) {
                        ?: vault_allow_voter(vault, job->config->machine, &job->error);
 }
 
-static int run_logout(Vault *vault, SealingJob *job) {
+static int run_logout(Vault *vault, SecretJob *job) {
         return vault_change_login(vault, job->words.items[0], NULL, &job->out, &job->error);
 }
 
 /* This machine's engine has the change before the client hears of it. */
-static void finish_change(FleetApi *api, SealingJob *job) {
+static void finish_change(FleetApi *api, SecretJob *job) {
         if (job->r >= 0)
-                job->r = sealing_put_logins(api->sealing, buffer_slice(&job->out), &job->error);
+                job->r = secret_service_put_logins(api->sealing, buffer_slice(&job->out), &job->error);
         secret_deinit(&job->out);
 }
 
-static int run_list(Vault *vault, SealingJob *job) {
+static int run_list(Vault *vault, SecretJob *job) {
         _cleanup_secret_ Buffer text = BUFFER_INIT;
         const int r = vault_read_logins(vault, true, &text, &job->error);
         json_auto_t *all = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);

@@ -56,7 +56,7 @@ static json_t *find_users(const Registry *registry) {
 
 /* ---- for people ---- */
 
-static int run_add(Vault *vault, SealingJob *job) {
+static int run_add(Vault *vault, SecretJob *job) {
         _cleanup_secret_ Buffer packed = BUFFER_INIT;
         char version[SEAL_ID_SIZE];
         int r = bundle_pack(buffer_slice(&job->in), &packed, &job->error)
@@ -84,19 +84,19 @@ static void add(FleetApi *api, HttpRequest *request, const char *name) {
                 sealed_serve(api, request, &(SealedWork){.run = run_add, .words = {name}, .flag = looks});
 }
 
-static int run_show(Vault *vault, SealingJob *job) {
+static int run_show(Vault *vault, SecretJob *job) {
         _cleanup_secret_ Buffer packed = BUFFER_INIT;
 
         return vault_read_bundle(vault, job->words.items[0], &packed, &job->error)
                        ?: bundle_write_json(buffer_slice(&packed), &job->out, &job->error);
 }
 
-static int run_list(Vault *vault, SealingJob *job) {
+static int run_list(Vault *vault, SecretJob *job) {
         job->json = json_pack("{s[]}", "files");
         return job->json ? vault_list_bundles(vault, json_object_get(job->json, "files"), &job->error) : -ENOMEM;
 }
 
-static void finish_list(FleetApi *api, SealingJob *job) {
+static void finish_list(FleetApi *api, SecretJob *job) {
         json_auto_t *users = find_users(api->registry);
         json_t *bundle;
         size_t i;
@@ -112,7 +112,7 @@ static void finish_list(FleetApi *api, SealingJob *job) {
         }
 }
 
-static int run_remove(Vault *vault, SealingJob *job) {
+static int run_remove(Vault *vault, SecretJob *job) {
         return vault_remove_bundle(vault, job->words.items[0], &job->error);
 }
 
@@ -151,7 +151,7 @@ void fleet_files_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 remove_unused(api, request, path);
 }
 
-static int run_replace_key(Vault *vault, SealingJob *job) {
+static int run_replace_key(Vault *vault, SecretJob *job) {
         const int r = vault_settle_keys(vault, KEYS_REPLACED, &job->error);
 
         return r < 0 ? r : vault_finish_replacing(vault, &job->error);
@@ -169,11 +169,11 @@ void fleet_files_key_handle(FleetApi *api, HttpRequest *request, const char *pat
 enum { WORD_WHAT, WORD_NAME, WORD_KEY, WORD_MACHINE };
 
 /* The loop knows where units are placed, so it makes the last check. */
-static int run_for_worker(Vault *vault, SealingJob *job) {
+static int run_for_worker(Vault *vault, SecretJob *job) {
         char *id = NULL;
         const int r = vault_check_worker(vault, job->words.items[WORD_NAME], job->words.items[WORD_KEY], &id, &job->error)
                               ?: string_list_take(&job->words, id)
-                              ?: sealing_fetch(vault, job, job->words.items[WORD_WHAT], &job->out, &job->error);
+                              ?: secret_service_fetch(vault, job, job->words.items[WORD_WHAT], &job->out, &job->error);
 
         return r >= 0 && buffer_length(&job->out) == 0 ? buffer_append_string(&job->out, "{}") : r;
 }
@@ -205,13 +205,13 @@ static bool is_needed_on(FleetApi *api, const char *reference, const char *id) {
         return false;
 }
 
-static void finish_for_worker(FleetApi *api, SealingJob *job) {
+static void finish_for_worker(FleetApi *api, SecretJob *job) {
         char *const *words = job->words.items;
         const RegistryUnit *entrance = fleet_find_unit(api, ENTRANCE_UNIT);
 
-        if (job->words.length <= WORD_MACHINE || str_equals(words[WORD_WHAT], SEALING_LOGINS))
+        if (job->words.length <= WORD_MACHINE || str_equals(words[WORD_WHAT], SECRET_SERVICE_LOGINS))
                 return;
-        if (str_equals(words[WORD_WHAT], SEALING_ENTRANCE)) {
+        if (str_equals(words[WORD_WHAT], SECRET_SERVICE_ENTRANCE)) {
                 if (!entrance || !is_placed_on(api, entrance, words[WORD_MACHINE]))
                         job->r = error_set(&job->error, -EACCES, "%s does not run the entrance: ask a voter",
                                            words[WORD_NAME]);
@@ -226,7 +226,8 @@ void fleet_sealed_handle(FleetApi *api, HttpRequest *request, const char *path) 
 
         if (!name || !worker.key || !http_request_peer_is_verified(request))
                 fleet_fail(request, 403, "this resource is for workers, which show their certificate");
-        else if (!is_reference(path) && !str_equals(path, SEALING_LOGINS) && !str_equals(path, SEALING_ENTRANCE))
+        else if (!is_reference(path) && !str_equals(path, SECRET_SERVICE_LOGINS) &&
+                 !str_equals(path, SECRET_SERVICE_ENTRANCE))
                 fleet_fail(request, 404, "");
         else if (sealed_admits(api, request))
                 sealed_serve(api, request,

@@ -8,13 +8,13 @@
 typedef struct Served {
         FleetApi *api;
         HttpRequest *request; /* NULL: the client has gone, and the job goes on without it */
-        void (*finish)(FleetApi *api, SealingJob *job);
+        void (*finish)(FleetApi *api, SecretJob *job);
 } Served;
 
 bool sealed_admits(const FleetApi *api, HttpRequest *request) {
         if (http_request_client(request) == CLIENT_READ_ONLY)
                 fleet_fail(request, 403, CLIENT_READ_ONLY_TEXT);
-        else if (!api->sealing || sealing_config(api->sealing)->is_worker)
+        else if (!api->sealing || secret_service_config(api->sealing)->is_worker)
                 fleet_fail(request, 403,
                            "this machine is a worker, and only voters have the key of the sealed files: "
                            "run the command on a voter, or with a context");
@@ -26,7 +26,7 @@ bool sealed_admits(const FleetApi *api, HttpRequest *request) {
 bool sealed_can_share(const FleetApi *api, HttpRequest *request) {
         Error error = ERROR_NONE;
 
-        if (sealing_check_sharing(api->sealing, &error) >= 0)
+        if (secret_service_check_sharing(api->sealing, &error) >= 0)
                 return true;
         fleet_fail(request, 412, error.text);
         return false;
@@ -45,7 +45,7 @@ static unsigned status_of(int r) {
         return 500;
 }
 
-static void respond(HttpRequest *request, SealingJob *job) {
+static void respond(HttpRequest *request, SecretJob *job) {
         _cleanup_free_ char *text = job->r >= 0 && job->json ? json_dumps(job->json, JSON_COMPACT) : NULL;
         const bool is_packed = buffer_length(&job->out) > 0 && *buffer_data(&job->out) != '{';
 
@@ -62,7 +62,7 @@ static void respond(HttpRequest *request, SealingJob *job) {
                 fleet_respond_empty(request, 204);
 }
 
-static void on_done(SealingJob *job) {
+static void on_done(SecretJob *job) {
         const Served *served = job->userdata;
 
         if (served->finish)
@@ -78,7 +78,7 @@ static void on_gone(HttpRequest *request) {
 }
 
 void sealed_serve(FleetApi *api, HttpRequest *request, const SealedWork *work) {
-        _cleanup_(sealing_job_freep) SealingJob *job = calloc(1, sizeof(*job) + sizeof(Served));
+        _cleanup_(secret_job_freep) SecretJob *job = calloc(1, sizeof(*job) + sizeof(Served));
         const Slice body = http_request_body(request);
         int r = job ? buffer_append(&job->in, body.data, body.length) : -ENOMEM;
 
@@ -95,5 +95,5 @@ void sealed_serve(FleetApi *api, HttpRequest *request, const SealedWork *work) {
         *(Served *)job->userdata = (Served){api, request, work->finish};
         http_request_set_data(request, job->userdata);
         http_request_set_gone(request, on_gone, false);
-        sealing_submit(api->sealing, take_ptr(job));
+        secret_service_submit(api->sealing, take_ptr(job));
 }

@@ -19,9 +19,9 @@ bool sealed_admits(const FleetApi *api, HttpRequest *request);
 bool sealed_can_share(const FleetApi *api, HttpRequest *request);
 
 typedef struct SealedWork {
-        int (*run)(Vault *vault, SealingJob *job);
+        int (*run)(Vault *vault, SecretJob *job);
         /* May be NULL. On the loop; it may change job->r and the result. */
-        void (*finish)(FleetApi *api, SealingJob *job);
+        void (*finish)(FleetApi *api, SecretJob *job);
         const char *words[3]; /* become job->words, up to the first NULL */
         bool flag;
 } SealedWork;

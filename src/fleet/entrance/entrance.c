@@ -23,15 +23,15 @@ bool entrance_may(Entrance *entrance, const Attempt *attempt) {
 
 void entrance_note(Entrance *entrance, Attempt *attempt, const char *what, const char *failure) {
         attempt->failures = failure ? attempt->failures + 1 : 0;
-        attempt->not_before = failure ? clock_monotonic() + sealing_pause(attempt->failures) : 0;
+        attempt->not_before = failure ? clock_monotonic() + secret_service_pause(attempt->failures) : 0;
         if (attempt->failures == PATIENT_FAILURES)
                 log_warning("cannot %s: %s", what, failure);
         entrance->config.wake(entrance->config.userdata);
 }
 
-SealingJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, SealingJob *job),
-                            void (*done)(SealingJob *job), json_t *json) {
-        SealingJob *job = calloc(1, sizeof(*job));
+SecretJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, SecretJob *job), void (*done)(SecretJob *job),
+                           json_t *json) {
+        SecretJob *job = calloc(1, sizeof(*job));
 
         if (!job) {
                 json_decref(json);
@@ -41,7 +41,7 @@ SealingJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, Sealing
         job->done = done;
         job->userdata = entrance;
         job->json = json;
-        sealing_submit(entrance->config.sealing, job);
+        secret_service_submit(entrance->config.sealing, job);
         return job;
 }
 
@@ -52,29 +52,29 @@ const json_t *entrance_routes(const Entrance *entrance) {
 int entrance_check(const Entrance *entrance, Error *error) {
         if (!str_equals(entrance->machine->files_dir, FILES_DIRECTORY))
                 return error_set(error, -ENOTSUP, "it needs faering-fleet with its usual socket or run directory");
-        return entrance->machine->is_worker ? 0 : sealing_check_sharing(entrance->config.sealing, error);
+        return entrance->machine->is_worker ? 0 : secret_service_check_sharing(entrance->config.sealing, error);
 }
 
 /* ---- the records ---- */
 
-int entrance_fetch_state(Vault *vault, SealingJob *job, json_t **ret) {
+int entrance_fetch_state(Vault *vault, SecretJob *job, json_t **ret) {
         _cleanup_secret_ Buffer text = BUFFER_INIT;
         int r;
 
         if (!job->config->is_worker)
                 return vault_read_entrance(vault, ret, &job->error);
-        r = sealing_fetch(vault, job, SEALING_ENTRANCE, &text, &job->error);
+        r = secret_service_fetch(vault, job, SECRET_SERVICE_ENTRANCE, &text, &job->error);
         if (r < 0)
                 return r;
         *ret = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
         return *ret ? 0 : error_set(&job->error, -EBADMSG, "a voter's answer about the entrance is not JSON");
 }
 
-static int run_read(Vault *vault, SealingJob *job) {
+static int run_read(Vault *vault, SecretJob *job) {
         return entrance_fetch_state(vault, job, &job->json);
 }
 
-static void on_read(SealingJob *job) {
+static void on_read(SecretJob *job) {
         Entrance *entrance = job->userdata;
 
         entrance->reading = NULL;
@@ -332,7 +332,7 @@ Entrance *entrance_new(const EntranceConfig *config) {
         if (!entrance)
                 return NULL;
         entrance->config = *config;
-        entrance->machine = sealing_config(config->sealing);
+        entrance->machine = secret_service_config(config->sealing);
         entrance->has_files = access(ENTRANCE_HOME, F_OK) == 0;
         (void)uv_timer_init(config->loop, &entrance->timer);
         entrance->timer.data = entrance;

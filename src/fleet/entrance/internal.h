@@ -13,7 +13,7 @@ typedef struct Attempt {
 
 struct Entrance {
         EntranceConfig config;
-        const SealingConfig *machine; /* its ID, its role and fleet's prefix */
+        const SecretServiceConfig *machine; /* its ID, its role and fleet's prefix */
         uv_timer_t timer;
         Usec now, next; /* of the run that is under way, and of the one that is needed after it */
         bool closed;
@@ -22,7 +22,7 @@ struct Entrance {
         json_t *state; /* NULL: not read yet */
         bool is_stale; /* they may have changed since the last reading began */
         StoreCall *watch;
-        SealingJob *reading;
+        SecretJob *reading;
         Attempt watching, fetch;
         EntrancePlan plan;
         bool needs_plan;
@@ -40,7 +40,7 @@ struct Entrance {
         bool writes_unit;
         char unit_hash[UNIT_HASH_HEX_SIZE], version[SEAL_ID_SIZE]; /* of the text and the bundle being written */
         Attempt unit, lead;
-        SealingJob *tending;
+        SecretJob *tending;
         EntranceTask *ordering;
         json_t *order;  /* "host" and "acme" of the one under way, and its result until that is stored */
         unsigned waits; /* for machines that have not loaded a configuration yet */
@@ -53,8 +53,8 @@ bool entrance_may(Entrance *entrance, const Attempt *attempt);
 void entrance_note(Entrance *entrance, Attempt *attempt, const char *what, const char *failure);
 
 /* A job whose `userdata` is the entrance. It takes `json`, which may be NULL. NULL without memory. */
-SealingJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, SealingJob *job),
-                            void (*done)(SealingJob *job), json_t *json);
+SecretJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, SecretJob *job), void (*done)(SecretJob *job),
+                           json_t *json);
 
 /* Both are called on the leader while `state` is current. */
 void entrance_lead_certificates(Entrance *entrance);

@@ -56,7 +56,7 @@ static void on_text_put(void *userdata, const StoreReply *reply) {
                 finish(entrance, "out of memory");
 }
 
-static int run_add_bundle(Vault *vault, SealingJob *job) {
+static int run_add_bundle(Vault *vault, SecretJob *job) {
         const char *machines = json_string_value(job->json);
         _cleanup_buffer_ Buffer packed = BUFFER_INIT;
         char version[SEAL_ID_SIZE];
@@ -68,7 +68,7 @@ static int run_add_bundle(Vault *vault, SealingJob *job) {
                                         machines ? "\n" : "");
 }
 
-static void on_bundle_added(SealingJob *job) {
+static void on_bundle_added(SecretJob *job) {
         Entrance *entrance = job->userdata;
         _cleanup_unitfile_ UnitFile file = {0};
         UnitHash hash;
@@ -84,13 +84,13 @@ static void on_bundle_added(SealingJob *job) {
                 finish(entrance, "out of memory");
 }
 
-static int run_remove_bundle(Vault *vault, SealingJob *job) {
+static int run_remove_bundle(Vault *vault, SecretJob *job) {
         const int r = vault_remove_bundle(vault, json_as_text(job->json), &job->error);
 
         return r == -ENOENT ? 0 : r;
 }
 
-static void on_bundle_removed(SealingJob *job) {
+static void on_bundle_removed(SecretJob *job) {
         finish(job->userdata, job->r < 0 ? job->error.text : NULL);
 }
 

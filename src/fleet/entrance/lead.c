@@ -35,7 +35,7 @@ static int forget(json_t *record, void *userdata, Error *error) {
 }
 
 /* job->json has "authority" unless there is none yet, and the hosts of "sign" and "drop". */
-static int run_tend(Vault *vault, SealingJob *job) {
+static int run_tend(Vault *vault, SecretJob *job) {
         const json_t *authority = json_object_get(job->json, "authority"), *item;
         Error *error = &job->error;
         size_t i;
@@ -68,17 +68,17 @@ static int note_order(json_t *record, void *order, Error *error) {
                            : entrance_note_failure(record, acme, json_text(order, "problem"), time(NULL));
 }
 
-static int run_store_order(Vault *vault, SealingJob *job) {
+static int run_store_order(Vault *vault, SecretJob *job) {
         return vault_change_entrance(vault, "names", json_text(job->json, "host"), note_order, job->json, &job->error);
 }
 
-static int run_read_reports(Vault *vault, SealingJob *job) {
+static int run_read_reports(Vault *vault, SecretJob *job) {
         return entrance_read_reports(vault, &job->json, &job->error);
 }
 
 /* ---- on the loop ---- */
 
-static void on_tended(SealingJob *job) {
+static void on_tended(SecretJob *job) {
         Entrance *entrance = job->userdata;
 
         entrance->tending = NULL;
@@ -120,7 +120,7 @@ static bool machines_are_ready(const Entrance *entrance, const json_t *reports, 
         return ready > 0 && (starting == 0 || entrance->waits >= WAITS_MAX);
 }
 
-static void on_reports_read(SealingJob *job) {
+static void on_reports_read(SecretJob *job) {
         Entrance *entrance = job->userdata;
         json_auto_t *addresses = json_array(), *order = NULL;
         Error error = job->error;
@@ -135,7 +135,7 @@ static void on_reports_read(SealingJob *job) {
                 entrance_note(entrance, &entrance->lead, "", NULL);
                 entrance->lead.not_before =
                         clock_monotonic() +
-                        (++entrance->waits < WAITS_MAX ? WAIT_MSEC * USEC_PER_MSEC : sealing_pause(WAITS_MAX));
+                        (++entrance->waits < WAITS_MAX ? WAIT_MSEC * USEC_PER_MSEC : secret_service_pause(WAITS_MAX));
                 return;
         }
         order = json_pack("{ss,sO,sO,sO}", "host", entrance->plan.order, "acme",

@@ -17,7 +17,7 @@ enum {
 
 CLEANUP_DEFINE(TlsContext, tls_context_free)
 
-SealingJob *sealing_job_free(SealingJob *job) {
+SecretJob *secret_job_free(SecretJob *job) {
         string_list_deinit(&job->words);
         secret_deinit(&job->in);
         secret_deinit(&job->out);
@@ -27,13 +27,13 @@ SealingJob *sealing_job_free(SealingJob *job) {
         return NULL;
 }
 
-Usec sealing_pause(unsigned failures) {
+Usec secret_service_pause(unsigned failures) {
         return PAUSE_MSEC_MIN * USEC_PER_MSEC << min_of(failures, (unsigned)PAUSE_DOUBLINGS);
 }
 
 /* ---- in a thread ---- */
 
-static int open_store(const SealingConfig *config, TlsContext **ret_tls, StoreLink *store, Error *error) {
+static int open_store(const SecretServiceConfig *config, TlsContext **ret_tls, StoreLink *store, Error *error) {
         int r = tls_flags_client_context(config->store_tls, config->store_tls_names, config->servers,
                                          config->server_count, ret_tls, error);
 
@@ -46,21 +46,21 @@ static int open_store(const SealingConfig *config, TlsContext **ret_tls, StoreLi
 }
 
 static void run_job(uv_work_t *work) {
-        SealingJob *job = container_of(work, SealingJob, work);
-        const SealingConfig *config = job->config;
+        SecretJob *job = container_of(work, SecretJob, work);
+        const SecretServiceConfig *config = job->config;
         _cleanup_(tls_context_freep) TlsContext *tls = NULL;
         _cleanup_vault_ Vault vault = {.state_dir = config->state_dir,
                                        .ca_file = flag_is_given(config->api_tls->ca_file) ? config->api_tls->ca_file
                                                                                           : NULL,
                                        .prefix = config->prefix,
-                                       .stop = &job->sealing->closed};
+                                       .stop = &job->service->closed};
 
         job->r = open_store(config, &tls, &vault.store, &job->error) ?: job->run(&vault, job);
         if (job->r == -ENOMEM)
                 (void)error_set(&job->error, job->r, "out of memory");
 }
 
-int sealing_call(Vault *vault, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret, Error *error) {
+int secret_service_call(Vault *vault, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret, Error *error) {
         HttpClient *http =
                 http_client_new(&vault->store.loop, &(HttpClientConfig){.tls = tls, .server_name = VOTER_HOST});
         int r;
@@ -75,7 +75,7 @@ int sealing_call(Vault *vault, TlsContext *tls, const HttpCallSpec *spec, HttpAn
 
 /* -EREMOTEIO: the voter has refused. */
 static int ask_voter(Vault *vault, TlsContext *tls, const char *address, const char *what, Buffer *to, Error *error) {
-        _cleanup_free_ char *target = str_printf(SEALING_ROUTE "%s", what);
+        _cleanup_free_ char *target = str_printf(SECRET_SERVICE_ROUTE "%s", what);
         _cleanup_http_answer_ HttpAnswer answer = {0};
         json_auto_t *refusal = NULL;
         Url url;
@@ -89,7 +89,7 @@ static int ask_voter(Vault *vault, TlsContext *tls, const char *address, const c
         if (r < 0)
                 return r;
         url.scheme = URL_HTTPS; /* a daemon with certificates also takes TLS where it serves logs without */
-        r = sealing_call(vault, tls, &spec, &answer, error);
+        r = secret_service_call(vault, tls, &spec, &answer, error);
         if (r < 0)
                 return error_prefix(error, -EHOSTUNREACH, "the voter at %s does not respond", url.host);
         if (answer.status == 200)
@@ -100,7 +100,7 @@ static int ask_voter(Vault *vault, TlsContext *tls, const char *address, const c
                                  ?: "a voter refuses the request");
 }
 
-static int ask_voters(Vault *vault, const SealingJob *job, const char *what, Buffer *to, Error *error) {
+static int ask_voters(Vault *vault, const SecretJob *job, const char *what, Buffer *to, Error *error) {
         const TlsFlags *own = job->config->api_tls;
         const TlsSettings settings = {.cert_file = own->cert_file, .key_file = own->key_file, .ca_file = own->ca_file};
         _cleanup_(tls_context_freep) TlsContext *tls = NULL;
@@ -121,33 +121,33 @@ static int ask_voters(Vault *vault, const SealingJob *job, const char *what, Buf
         return r;
 }
 
-int sealing_fetch(Vault *vault, const SealingJob *job, const char *what, Buffer *to, Error *error) {
+int secret_service_fetch(Vault *vault, const SecretJob *job, const char *what, Buffer *to, Error *error) {
         if (job->config->is_worker)
                 return ask_voters(vault, job, what, to, error);
-        if (str_equals(what, SEALING_LOGINS))
+        if (str_equals(what, SECRET_SERVICE_LOGINS))
                 return vault_read_logins(vault, false, to, error);
-        if (str_equals(what, SEALING_ENTRANCE))
+        if (str_equals(what, SECRET_SERVICE_ENTRANCE))
                 return vault_share_entrance(vault, to, error);
         return vault_read_bundle(vault, what, to, error);
 }
 
 /* ---- on the loop ---- */
 
-static void start_due_jobs(Sealing *sealing);
+static void start_due_jobs(SecretService *service);
 
 static void on_job_done(uv_work_t *work, int status) {
-        _cleanup_(sealing_job_freep) SealingJob *job = container_of(work, SealingJob, work);
-        Sealing *sealing = job->sealing;
+        _cleanup_(secret_job_freep) SecretJob *job = container_of(work, SecretJob, work);
+        SecretService *service = job->service;
 
         (void)status;
-        sealing->n_running--;
-        if (sealing->closed) { /* its owner has not heard of its end, and may still cancel it */
-                list_append(&sealing->waiting, &take_ptr(job)->link);
+        service->n_running--;
+        if (service->closed) { /* its owner has not heard of its end, and may still cancel it */
+                list_append(&service->waiting, &take_ptr(job)->link);
                 return;
         }
         if (job->done)
                 job->done(job);
-        start_due_jobs(sealing);
+        start_due_jobs(service);
 }
 
 static json_t *list_addresses(const Registry *registry) {
@@ -166,14 +166,14 @@ static void on_timer(uv_timer_t *timer) {
         start_due_jobs(timer->data);
 }
 
-static void start_due_jobs(Sealing *sealing) {
+static void start_due_jobs(SecretService *service) {
         const Usec now = clock_monotonic();
         Usec next = USEC_INFINITY;
 
-        list_foreach (&sealing->waiting, node) {
-                SealingJob *job = container_of(node, SealingJob, link);
+        list_foreach (&service->waiting, node) {
+                SecretJob *job = container_of(node, SecretJob, link);
 
-                if (sealing->n_running == THREADS) /* the end of one of them leads here again */
+                if (service->n_running == THREADS) /* the end of one of them leads here again */
                         return;
                 if (job->done && job->due > now) {
                         next = min_of(next, job->due);
@@ -181,60 +181,60 @@ static void start_due_jobs(Sealing *sealing) {
                 }
                 list_unlink(node);
                 if (!job->done) {
-                        sealing_job_free(job);
+                        secret_job_free(job);
                         continue;
                 }
                 job->due = 0;
-                job->addresses = sealing->config.is_worker ? list_addresses(sealing->registry) : NULL;
-                sealing->n_running++;
-                (void)uv_queue_work(sealing->loop, &job->work, run_job, on_job_done);
+                job->addresses = service->config.is_worker ? list_addresses(service->registry) : NULL;
+                service->n_running++;
+                (void)uv_queue_work(service->loop, &job->work, run_job, on_job_done);
         }
         if (next != USEC_INFINITY)
-                (void)uv_timer_start(&sealing->timer, on_timer, (next - now) / USEC_PER_MSEC + 1, 0);
+                (void)uv_timer_start(&service->timer, on_timer, (next - now) / USEC_PER_MSEC + 1, 0);
 }
 
-void sealing_submit(Sealing *sealing, SealingJob *job) {
-        job->sealing = sealing;
-        job->config = &sealing->config;
+void secret_service_submit(SecretService *service, SecretJob *job) {
+        job->service = service;
+        job->config = &service->config;
         job->due = clock_monotonic() + job->pause;
         list_init(&job->link);
-        list_append(&sealing->waiting, &job->link);
-        if (!sealing->closed)
-                start_due_jobs(sealing);
+        list_append(&service->waiting, &job->link);
+        if (!service->closed)
+                start_due_jobs(service);
 }
 
-void sealing_hurry(Sealing *sealing) {
-        list_foreach (&sealing->waiting, node)
-                container_of(node, SealingJob, link)->due = 0;
-        start_due_jobs(sealing);
+void secret_service_hurry(SecretService *service) {
+        list_foreach (&service->waiting, node)
+                container_of(node, SecretJob, link)->due = 0;
+        start_due_jobs(service);
 }
 
-Sealing *sealing_new(uv_loop_t *loop, Registry *registry, const SealingConfig *config) {
-        Sealing *sealing = calloc(1, sizeof(*sealing));
+SecretService *secret_service_new(uv_loop_t *loop, Registry *registry, const SecretServiceConfig *config) {
+        SecretService *service = calloc(1, sizeof(*service));
 
-        if (!sealing)
+        if (!service)
                 return NULL;
-        sealing->config = *config;
-        sealing->registry = registry;
-        sealing->loop = loop;
-        list_init(&sealing->waiting);
-        (void)uv_timer_init(loop, &sealing->timer);
-        (void)uv_fs_event_init(loop, &sealing->certificates);
-        sealing->timer.data = sealing->certificates.data = sealing;
-        return sealing;
+        service->config = *config;
+        service->registry = registry;
+        service->loop = loop;
+        list_init(&service->waiting);
+        (void)uv_timer_init(loop, &service->timer);
+        (void)uv_fs_event_init(loop, &service->certificates);
+        service->timer.data = service->certificates.data = service;
+        return service;
 }
 
-const SealingConfig *sealing_config(const Sealing *sealing) {
-        return &sealing->config;
+const SecretServiceConfig *secret_service_config(const SecretService *service) {
+        return &service->config;
 }
 
-int sealing_check_sharing(const Sealing *sealing, Error *error) {
-        const char *ca_file = sealing->config.api_tls->ca_file;
+int secret_service_check_sharing(const SecretService *service, Error *error) {
+        const char *ca_file = service->config.api_tls->ca_file;
         _cleanup_free_ char *folder = flag_is_given(ca_file) ? strdup(ca_file) : NULL;
         _cleanup_free_ char *key = folder ? str_printf("%s/" VAULT_AUTHORITY_KEY, dirname(folder)) : NULL;
         size_t machines = 0;
 
-        map_foreach (registry_machines(sealing->registry), entry)
+        map_foreach (registry_machines(service->registry), entry)
                 machines += ((const RegistryMachine *)entry->value)->listed;
         if (machines <= 1 || (key && access(key, R_OK) == 0))
                 return 0;
@@ -246,20 +246,20 @@ int sealing_check_sharing(const Sealing *sealing, Error *error) {
                          "run \"faering cluster secure\" first");
 }
 
-void sealing_close(Sealing *sealing) {
-        if (!sealing)
+void secret_service_close(SecretService *service) {
+        if (!service)
                 return;
-        sealing->closed = true;
-        sealing_unfollow(sealing);
-        uv_close((uv_handle_t *)&sealing->timer, NULL);
-        uv_close((uv_handle_t *)&sealing->certificates, NULL);
+        service->closed = true;
+        secret_service_unfollow(service);
+        uv_close((uv_handle_t *)&service->timer, NULL);
+        uv_close((uv_handle_t *)&service->certificates, NULL);
 }
 
-Sealing *sealing_free(Sealing *sealing) {
-        if (!sealing)
+SecretService *secret_service_free(SecretService *service) {
+        if (!service)
                 return NULL;
-        list_foreach (&sealing->waiting, node)
-                sealing_job_free(container_of(node, SealingJob, link));
-        free(sealing);
+        list_foreach (&service->waiting, node)
+                secret_job_free(container_of(node, SecretJob, link));
+        free(service);
         return NULL;
 }

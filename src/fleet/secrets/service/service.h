@@ -9,15 +9,15 @@
 #include "fleet/secrets/store.h"
 #include "net/http-wait.h"
 
-/* Where voters serve workers: a bundle's NAME@VERSION follows, SEALING_LOGINS or SEALING_ENTRANCE. */
-#define SEALING_ROUTE "/faering/v1/sealed/"
-#define SEALING_LOGINS "logins"
-#define SEALING_ENTRANCE "entrance"
+/* Where voters serve workers: a bundle's NAME@VERSION follows, SECRET_SERVICE_LOGINS or SECRET_SERVICE_ENTRANCE. */
+#define SECRET_SERVICE_ROUTE "/faering/v1/sealed/"
+#define SECRET_SERVICE_LOGINS "logins"
+#define SECRET_SERVICE_ENTRANCE "entrance"
 
-typedef struct Sealing Sealing;
+typedef struct SecretService SecretService;
 
 /* All is borrowed, and never changes: threads read it. */
-typedef struct SealingConfig {
+typedef struct SecretServiceConfig {
         const char *machine; /* this one's ID */
         const char *state_dir, *files_dir, *prefix;
         const Url *servers;
@@ -26,17 +26,17 @@ typedef struct SealingConfig {
         const TlsFlags *store_tls, *api_tls;
         const TlsFlagNames *store_tls_names;
         bool is_worker;
-        void (*wake)(void *userdata); /* sealing_is_starting() has changed */
+        void (*wake)(void *userdata); /* secret_service_is_starting() has changed */
         void *userdata;
-} SealingConfig;
+} SecretServiceConfig;
 
-typedef struct SealingJob SealingJob;
+typedef struct SecretJob SecretJob;
 
-struct SealingJob {
-        int (*run)(Vault *vault, SealingJob *job); /* in a thread; fills `error` if it fails */
-        void (*done)(SealingJob *job);             /* on the loop. Set it to NULL to cancel the job */
-        void *userdata;                            /* never for `run` */
-        Usec pause;                                /* before it runs, unless the keys or permissions change earlier */
+struct SecretJob {
+        int (*run)(Vault *vault, SecretJob *job); /* in a thread; fills `error` if it fails */
+        void (*done)(SecretJob *job);             /* on the loop. Set it to NULL to cancel the job */
+        void *userdata;                           /* never for `run` */
+        Usec pause;                               /* before it runs, unless the keys or permissions change earlier */
 
         /* For `run` and `done` to use as they like. They are freed with the job. */
         StringList words;
@@ -47,47 +47,48 @@ struct SealingJob {
         int r;
         Error error;
 
-        const SealingConfig *config;
+        const SecretServiceConfig *config;
         json_t *addresses; /* on a worker: machine ID → where it is asked */
-        Sealing *sealing;
+        SecretService *service;
         ListNode link;
         Usec due;
         uv_work_t work;
 };
 
 /* NULL without memory. */
-Sealing *sealing_new(uv_loop_t *loop, Registry *registry, const SealingConfig *config);
+SecretService *secret_service_new(uv_loop_t *loop, Registry *registry, const SecretServiceConfig *config);
 
 /* Cancels all jobs. Free it once the loop has ended. Both take NULL. */
-void sealing_close(Sealing *sealing);
-Sealing *sealing_free(Sealing *sealing);
+void secret_service_close(SecretService *service);
+SecretService *secret_service_free(SecretService *service);
 
-const SealingConfig *sealing_config(const Sealing *sealing);
+const SecretServiceConfig *secret_service_config(const SecretService *service);
 
 /* On a voter: whether all machines could get what is sealed now. -ENOKEY with `error`. */
-int sealing_check_sharing(const Sealing *sealing, Error *error);
+int secret_service_check_sharing(const SecretService *service, Error *error);
 
 /* Takes a job from calloc(), and frees it after `done`, which is never called from within. */
-void sealing_submit(Sealing *sealing, SealingJob *job);
-SealingJob *sealing_job_free(SealingJob *job);
-CLEANUP_DEFINE(SealingJob, sealing_job_free)
+void secret_service_submit(SecretService *service, SecretJob *job);
+SecretJob *secret_job_free(SecretJob *job);
+CLEANUP_DEFINE(SecretJob, secret_job_free)
 
 /* The pause before the next attempt at something that has failed so many times in a row. */
-Usec sealing_pause(unsigned failures);
+Usec secret_service_pause(unsigned failures);
 
 /* For `run`: appends a packed bundle, the log-ins or the entrance's records. A worker asks the voters for them. */
-int sealing_fetch(Vault *vault, const SealingJob *job, const char *what, Buffer *to, Error *error);
+int secret_service_fetch(Vault *vault, const SecretJob *job, const char *what, Buffer *to, Error *error);
 
 /* For `run`: one request on the vault's loop. `tls` may be NULL; otherwise the server must be a voter. */
-int sealing_call(Vault *vault, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret, Error *error);
+int secret_service_call(Vault *vault, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret, Error *error);
 
-/* ---- sealing-follow.c ---- */
+/* ---- follow.c ---- */
 
-/* `client` is borrowed until sealing_close(). */
-void sealing_registry_changed(Sealing *sealing, StoreClient *client, RegistryChange change, const char *subject);
+/* `client` is borrowed until secret_service_close(). */
+void secret_service_registry_changed(SecretService *service, StoreClient *client, RegistryChange change,
+                                     const char *subject);
 
 /* The log-ins may still be on their way, so units should not pull images yet. */
-bool sealing_is_starting(const Sealing *sealing);
+bool secret_service_is_starting(const SecretService *service);
 
 /* Hands the log-ins to the container engine; an empty text means that there are none. */
-int sealing_put_logins(Sealing *sealing, Slice logins, Error *error);
+int secret_service_put_logins(SecretService *service, Slice logins, Error *error);
