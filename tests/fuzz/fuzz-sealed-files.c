@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
                 check_packed(buffer_text(&packed), true);
         check_packed(input, false);
         (void)keyring_read(input, &ring, NULL);
-        (void)vault_record_opens(input, "1\n", "key");
+        (void)secret_store_record_opens(input, "1\n", "key");
         (void)unseal(&ring, "label", input, &clear, NULL);
         buffer_clear(&clear);
         r = seal(&ring.keys[0], "label", input, &sealed) ?: unseal(&ring, "label", buffer_text(&sealed), &clear, NULL);

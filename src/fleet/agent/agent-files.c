@@ -110,10 +110,10 @@ static int unpack_fetched(const AgentUnit *unit, SecretJob *job) {
 
 /* ---- fetching ---- */
 
-static int fetch_all(Vault *vault, SecretJob *job) {
+static int fetch_all(SecretStore *secrets, SecretJob *job) {
         for (size_t i = 0; i < job->words.length; i++) {
                 _cleanup_secret_ Buffer packed = BUFFER_INIT;
-                const int r = secret_service_fetch(vault, job, job->words.items[i], &packed, &job->error);
+                const int r = secret_service_fetch(secrets, job, job->words.items[i], &packed, &job->error);
 
                 if (r < 0)
                         return r;

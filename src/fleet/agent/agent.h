@@ -14,7 +14,7 @@
 #include "supervisor/supervisor.h"
 
 typedef struct Agent Agent;
-typedef struct SecretService SecretService; /* sealing.h */
+typedef struct SecretService SecretService; /* fleet/secrets/service/service.h */
 
 typedef struct AgentEvents {
         /* What it did or could not do, for the program's log. */

@@ -14,11 +14,11 @@ static json_t *read_body(SecretJob *job) {
         return json_loadb(buffer_text(&job->in).data, buffer_length(&job->in), JSON_REJECT_DUPLICATES, NULL);
 }
 
-/* The first write to the vault must tell the other voters that there is a key. */
-static int change_record(Vault *vault, SecretJob *job, const char *kind, const char *name, VaultChange *change,
-                         void *userdata) {
-        return vault_change_entrance(vault, kind, name, change, userdata, &job->error)
-                       ?: vault_allow_voter(vault, job->config->machine, &job->error);
+/* The first write to the secret store must tell the other voters that there is a key. */
+static int change_record(SecretStore *secrets, SecretJob *job, const char *kind, const char *name,
+                         SecretStoreChange *change, void *userdata) {
+        return secret_store_change_entrance(secrets, kind, name, change, userdata, &job->error)
+                       ?: secret_store_allow_voter(secrets, job->config->machine, &job->error);
 }
 
 static void serve_change(FleetApi *api, HttpRequest *request, const SealedWork *work) {
@@ -28,10 +28,10 @@ static void serve_change(FleetApi *api, HttpRequest *request, const SealedWork *
 
 /* ---- the state ---- */
 
-static int run_show(Vault *vault, SecretJob *job) {
+static int run_show(SecretStore *secrets, SecretJob *job) {
         json_t *reports = NULL;
         const int r =
-                entrance_fetch_state(vault, job, &job->json) ?: entrance_read_reports(vault, &reports, &job->error);
+                entrance_fetch_state(secrets, job, &job->json) ?: entrance_read_reports(secrets, &reports, &job->error);
 
         return r < 0 ? r : json_object_set_new(job->json, "reports", reports) < 0 ? -ENOMEM : 0;
 }
@@ -105,10 +105,10 @@ static int patch_settings(json_t *record, void *patch, Error *error) {
         return entrance_settings_patch(record, patch, error);
 }
 
-static int run_patch(Vault *vault, SecretJob *job) {
+static int run_patch(SecretStore *secrets, SecretJob *job) {
         json_auto_t *patch = read_body(job);
 
-        return change_record(vault, job, "settings", NULL, patch_settings, patch);
+        return change_record(secrets, job, "settings", NULL, patch_settings, patch);
 }
 
 void fleet_entrance_handle(FleetApi *api, HttpRequest *request, const char *path) {
@@ -134,7 +134,7 @@ static int replace_own(json_t *record, void *certificate, Error *error) {
         return certificate && json_object_update(record, certificate) < 0 ? -ENOMEM : 0;
 }
 
-static int run_add(Vault *vault, SecretJob *job) {
+static int run_add(SecretStore *secrets, SecretJob *job) {
         json_auto_t *body = read_body(job), *certificate = NULL;
         const char *chain, *key, *name;
         int r;
@@ -147,11 +147,11 @@ static int run_add(Vault *vault, SecretJob *job) {
         name = json_string_value(json_array_get(json_object_get(certificate, "names"), 0));
         job->json = json_pack("{sO,sO}", "names", json_object_get(certificate, "names"), "expires",
                               json_object_get(certificate, "until"));
-        return job->json ? change_record(vault, job, "own", name, replace_own, certificate) : -ENOMEM;
+        return job->json ? change_record(secrets, job, "own", name, replace_own, certificate) : -ENOMEM;
 }
 
-static int run_remove(Vault *vault, SecretJob *job) {
-        return change_record(vault, job, "own", job->words.items[0], replace_own, NULL);
+static int run_remove(SecretStore *secrets, SecretJob *job) {
+        return change_record(secrets, job, "own", job->words.items[0], replace_own, NULL);
 }
 
 void fleet_entrance_certificates_handle(FleetApi *api, HttpRequest *request, const char *path) {
@@ -182,9 +182,9 @@ static int ask_renewal(json_t *record, void *userdata, Error *error) {
                          host);
 }
 
-static int run_renew(Vault *vault, SecretJob *job) {
-        const int r = entrance_fetch_state(vault, job, &job->json)
-                              ?: change_record(vault, job, "names", job->words.items[0], ask_renewal, job);
+static int run_renew(SecretStore *secrets, SecretJob *job) {
+        const int r = entrance_fetch_state(secrets, job, &job->json)
+                              ?: change_record(secrets, job, "names", job->words.items[0], ask_renewal, job);
 
         json_decref(take_ptr(job->json));
         return r;

@@ -10,8 +10,8 @@ enum { CHECK_SEC = 60, HOST_MAX = 255 };
 
 /* ---- workers ---- */
 
-static int run_allow(Vault *vault, SecretJob *job) {
-        return vault_allow_worker(vault, job->words.items[0], job->flag, &job->error);
+static int run_allow(SecretStore *secrets, SecretJob *job) {
+        return secret_store_allow_worker(secrets, job->words.items[0], job->flag, &job->error);
 }
 
 void fleet_secrets_handle(FleetApi *api, HttpRequest *request, const char *path) {
@@ -27,7 +27,7 @@ void fleet_secrets_handle(FleetApi *api, HttpRequest *request, const char *path)
 /* ---- registries ---- */
 
 /* The engine knows how this machine reaches the registry. A token that it gets takes the place of the password. */
-static int check_login(Vault *vault, json_t *login, Error *error) {
+static int check_login(SecretStore *secrets, json_t *login, Error *error) {
         _cleanup_free_ char *body = json_dumps(login, JSON_COMPACT);
         const HttpCallSpec spec = {.url = &(Url){.scheme = URL_UNIX, .host = ENGINE_SOCKET},
                                    .method = "POST",
@@ -39,7 +39,7 @@ static int check_login(Vault *vault, json_t *login, Error *error) {
         json_auto_t *verdict = NULL;
         json_t *token;
 
-        if (secret_service_call(vault, NULL, &spec, &answer, error) < 0)
+        if (secret_service_call(secrets, NULL, &spec, &answer, error) < 0)
                 return error_prefix(error, -EREMOTEIO, "the container engine of this voter cannot check the log-in");
         verdict = json_loads(answer.body, 0, NULL);
         if (answer.status != 200)
@@ -52,7 +52,7 @@ static int check_login(Vault *vault, json_t *login, Error *error) {
         return json_object_set(login, "identitytoken", token) < 0 ? -ENOMEM : 0;
 }
 
-static int run_login(Vault *vault, SecretJob *job) {
+static int run_login(SecretStore *secrets, SecretJob *job) {
         json_auto_t *sent = json_loadb(buffer_text(&job->in).data, buffer_length(&job->in), 0, NULL), *login = NULL;
         const char *host = job->words.items[0], *user, *password;
 
@@ -61,13 +61,13 @@ static int run_login(Vault *vault, SecretJob *job) {
         login = json_pack("{ss,ss,ss}", "username", user, "password", password, "serveraddress", host);
         if (!login)
                 return -ENOMEM;
-        return check_login(vault, login, &job->error)
-                       ?: vault_change_login(vault, host, login, &job->out, &job->error)
-                       ?: vault_allow_voter(vault, job->config->machine, &job->error);
+        return check_login(secrets, login, &job->error)
+                       ?: secret_store_change_login(secrets, host, login, &job->out, &job->error)
+                       ?: secret_store_allow_voter(secrets, job->config->machine, &job->error);
 }
 
-static int run_logout(Vault *vault, SecretJob *job) {
-        return vault_change_login(vault, job->words.items[0], NULL, &job->out, &job->error);
+static int run_logout(SecretStore *secrets, SecretJob *job) {
+        return secret_store_change_login(secrets, job->words.items[0], NULL, &job->out, &job->error);
 }
 
 /* This machine's engine has the change before the client hears of it. */
@@ -77,9 +77,9 @@ static void finish_change(FleetApi *api, SecretJob *job) {
         secret_deinit(&job->out);
 }
 
-static int run_list(Vault *vault, SecretJob *job) {
+static int run_list(SecretStore *secrets, SecretJob *job) {
         _cleanup_secret_ Buffer text = BUFFER_INIT;
-        const int r = vault_read_logins(vault, true, &text, &job->error);
+        const int r = secret_store_read_logins(secrets, true, &text, &job->error);
         json_auto_t *all = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
         const char *host;
         json_t *login;

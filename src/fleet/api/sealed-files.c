@@ -56,15 +56,15 @@ static json_t *find_users(const Registry *registry) {
 
 /* ---- for people ---- */
 
-static int run_add(Vault *vault, SecretJob *job) {
+static int run_add(SecretStore *secrets, SecretJob *job) {
         _cleanup_secret_ Buffer packed = BUFFER_INIT;
         char version[SEAL_ID_SIZE];
         int r = bundle_pack(buffer_slice(&job->in), &packed, &job->error)
-                        ?: vault_add_bundle(vault, job->words.items[0], buffer_slice(&packed), job->flag, version,
-                                            &job->error);
+                        ?: secret_store_add_bundle(secrets, job->words.items[0], buffer_slice(&packed), job->flag,
+                                                   version, &job->error);
 
         if (r >= 0 && !job->flag) /* at the first use this tells all other machines */
-                r = vault_allow_voter(vault, job->config->machine, &job->error);
+                r = secret_store_allow_voter(secrets, job->config->machine, &job->error);
         if (r < 0)
                 return r;
         job->json = json_pack("{ss}", "version", version);
@@ -84,16 +84,17 @@ static void add(FleetApi *api, HttpRequest *request, const char *name) {
                 sealed_serve(api, request, &(SealedWork){.run = run_add, .words = {name}, .flag = looks});
 }
 
-static int run_show(Vault *vault, SecretJob *job) {
+static int run_show(SecretStore *secrets, SecretJob *job) {
         _cleanup_secret_ Buffer packed = BUFFER_INIT;
 
-        return vault_read_bundle(vault, job->words.items[0], &packed, &job->error)
+        return secret_store_read_bundle(secrets, job->words.items[0], &packed, &job->error)
                        ?: bundle_write_json(buffer_slice(&packed), &job->out, &job->error);
 }
 
-static int run_list(Vault *vault, SecretJob *job) {
+static int run_list(SecretStore *secrets, SecretJob *job) {
         job->json = json_pack("{s[]}", "files");
-        return job->json ? vault_list_bundles(vault, json_object_get(job->json, "files"), &job->error) : -ENOMEM;
+        return job->json ? secret_store_list_bundles(secrets, json_object_get(job->json, "files"), &job->error)
+                         : -ENOMEM;
 }
 
 static void finish_list(FleetApi *api, SecretJob *job) {
@@ -112,8 +113,8 @@ static void finish_list(FleetApi *api, SecretJob *job) {
         }
 }
 
-static int run_remove(Vault *vault, SecretJob *job) {
-        return vault_remove_bundle(vault, job->words.items[0], &job->error);
+static int run_remove(SecretStore *secrets, SecretJob *job) {
+        return secret_store_remove_bundle(secrets, job->words.items[0], &job->error);
 }
 
 static void remove_unused(FleetApi *api, HttpRequest *request, const char *reference) {
@@ -151,10 +152,10 @@ void fleet_files_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 remove_unused(api, request, path);
 }
 
-static int run_replace_key(Vault *vault, SecretJob *job) {
-        const int r = vault_settle_keys(vault, KEYS_REPLACED, &job->error);
+static int run_replace_key(SecretStore *secrets, SecretJob *job) {
+        const int r = secret_store_settle_keys(secrets, KEYS_REPLACED, &job->error);
 
-        return r < 0 ? r : vault_finish_replacing(vault, &job->error);
+        return r < 0 ? r : secret_store_finish_replacing(secrets, &job->error);
 }
 
 void fleet_files_key_handle(FleetApi *api, HttpRequest *request, const char *path) {
@@ -169,11 +170,11 @@ void fleet_files_key_handle(FleetApi *api, HttpRequest *request, const char *pat
 enum { WORD_WHAT, WORD_NAME, WORD_KEY, WORD_MACHINE };
 
 /* The loop knows where units are placed, so it makes the last check. */
-static int run_for_worker(Vault *vault, SecretJob *job) {
+static int run_for_worker(SecretStore *secrets, SecretJob *job) {
         char *id = NULL;
-        const int r = vault_check_worker(vault, job->words.items[WORD_NAME], job->words.items[WORD_KEY], &id, &job->error)
+        const int r = secret_store_check_worker(secrets, job->words.items[WORD_NAME], job->words.items[WORD_KEY], &id, &job->error)
                               ?: string_list_take(&job->words, id)
-                              ?: secret_service_fetch(vault, job, job->words.items[WORD_WHAT], &job->out, &job->error);
+                              ?: secret_service_fetch(secrets, job, job->words.items[WORD_WHAT], &job->out, &job->error);
 
         return r >= 0 && buffer_length(&job->out) == 0 ? buffer_append_string(&job->out, "{}") : r;
 }

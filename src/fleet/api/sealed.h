@@ -19,7 +19,7 @@ bool sealed_admits(const FleetApi *api, HttpRequest *request);
 bool sealed_can_share(const FleetApi *api, HttpRequest *request);
 
 typedef struct SealedWork {
-        int (*run)(Vault *vault, SecretJob *job);
+        int (*run)(SecretStore *secrets, SecretJob *job);
         /* May be NULL. On the loop; it may change job->r and the result. */
         void (*finish)(FleetApi *api, SecretJob *job);
         const char *words[3]; /* become job->words, up to the first NULL */

@@ -29,8 +29,8 @@ void entrance_note(Entrance *entrance, Attempt *attempt, const char *what, const
         entrance->config.wake(entrance->config.userdata);
 }
 
-SecretJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, SecretJob *job), void (*done)(SecretJob *job),
-                           json_t *json) {
+SecretJob *entrance_submit(Entrance *entrance, int (*run)(SecretStore *secrets, SecretJob *job),
+                           void (*done)(SecretJob *job), json_t *json) {
         SecretJob *job = calloc(1, sizeof(*job));
 
         if (!job) {
@@ -57,21 +57,21 @@ int entrance_check(const Entrance *entrance, Error *error) {
 
 /* ---- the records ---- */
 
-int entrance_fetch_state(Vault *vault, SecretJob *job, json_t **ret) {
+int entrance_fetch_state(SecretStore *secrets, SecretJob *job, json_t **ret) {
         _cleanup_secret_ Buffer text = BUFFER_INIT;
         int r;
 
         if (!job->config->is_worker)
-                return vault_read_entrance(vault, ret, &job->error);
-        r = secret_service_fetch(vault, job, SECRET_SERVICE_ENTRANCE, &text, &job->error);
+                return secret_store_read_entrance(secrets, ret, &job->error);
+        r = secret_service_fetch(secrets, job, SECRET_SERVICE_ENTRANCE, &text, &job->error);
         if (r < 0)
                 return r;
         *ret = json_loadb(buffer_text(&text).data, buffer_length(&text), 0, NULL);
         return *ret ? 0 : error_set(&job->error, -EBADMSG, "a voter's answer about the entrance is not JSON");
 }
 
-static int run_read(Vault *vault, SecretJob *job) {
-        return entrance_fetch_state(vault, job, &job->json);
+static int run_read(SecretStore *secrets, SecretJob *job) {
+        return entrance_fetch_state(secrets, job, &job->json);
 }
 
 static void on_read(SecretJob *job) {
@@ -113,7 +113,7 @@ static void on_watch_ended(void *userdata, const StoreReply *reply) {
 
 static void follow(Entrance *entrance) {
         static const StoreStreamEvents events = {on_watch_begun, on_watch_events, on_watch_ended};
-        const StoreRequest request = {.verb = STORE_WATCH, .key = VAULT_ENTRANCE, .recursive = true};
+        const StoreRequest request = {.verb = STORE_WATCH, .key = SECRET_STORE_ENTRANCE, .recursive = true};
 
         if (!entrance->watch && entrance_may(entrance, &entrance->watching))
                 (void)storeclient_stream(entrance->config.store, &request, &events, entrance, &entrance->watch);
@@ -148,11 +148,11 @@ static void make_plan(Entrance *entrance) {
 
 /* ---- reports ---- */
 
-int entrance_read_reports(Vault *vault, json_t **ret, Error *error) {
-        _cleanup_free_ char *key = str_printf("%smachines", vault->prefix);
+int entrance_read_reports(SecretStore *secrets, json_t **ret, Error *error) {
+        _cleanup_free_ char *key = str_printf("%smachines", secrets->prefix);
         _cleanup_store_reply_ StoreReply reply = {0};
-        const int r =
-                vault_ask(vault, &(StoreRequest){.verb = STORE_GET, .key = key, .recursive = true}, &reply, error);
+        const int r = secret_store_ask(secrets, &(StoreRequest){.verb = STORE_GET, .key = key, .recursive = true},
+                                       &reply, error);
 
         if (r < 0)
                 return r;

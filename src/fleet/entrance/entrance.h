@@ -44,7 +44,7 @@ const json_t *entrance_state(const Entrance *entrance);
 int entrance_check(const Entrance *entrance, Error *error);
 
 /* For a job's `run`: the state, which a worker gets from a voter. */
-int entrance_fetch_state(Vault *vault, SecretJob *job, json_t **ret);
+int entrance_fetch_state(SecretStore *secrets, SecretJob *job, json_t **ret);
 
 /* For a job's `run`: an object with each machine's report, by its ID. */
-int entrance_read_reports(Vault *vault, json_t **ret, Error *error);
+int entrance_read_reports(SecretStore *secrets, json_t **ret, Error *error);

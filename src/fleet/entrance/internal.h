@@ -53,8 +53,8 @@ bool entrance_may(Entrance *entrance, const Attempt *attempt);
 void entrance_note(Entrance *entrance, Attempt *attempt, const char *what, const char *failure);
 
 /* A job whose `userdata` is the entrance. It takes `json`, which may be NULL. NULL without memory. */
-SecretJob *entrance_submit(Entrance *entrance, int (*run)(Vault *vault, SecretJob *job), void (*done)(SecretJob *job),
-                           json_t *json);
+SecretJob *entrance_submit(Entrance *entrance, int (*run)(SecretStore *secrets, SecretJob *job),
+                           void (*done)(SecretJob *job), json_t *json);
 
 /* Both are called on the leader while `state` is current. */
 void entrance_lead_certificates(Entrance *entrance);

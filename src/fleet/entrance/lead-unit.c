@@ -56,14 +56,14 @@ static void on_text_put(void *userdata, const StoreReply *reply) {
                 finish(entrance, "out of memory");
 }
 
-static int run_add_bundle(Vault *vault, SecretJob *job) {
+static int run_add_bundle(SecretStore *secrets, SecretJob *job) {
         const char *machines = json_string_value(job->json);
         _cleanup_buffer_ Buffer packed = BUFFER_INIT;
         char version[SEAL_ID_SIZE];
 
         return bundle_pack(slice_from("{\"format\":1,\"files\":[]}"), &packed, &job->error)
-                       ?: vault_add_bundle(vault, BUNDLE, buffer_slice(&packed), false, version, &job->error)
-                       ?: vault_allow_voter(vault, job->config->machine, &job->error)
+                       ?: secret_store_add_bundle(secrets, BUNDLE, buffer_slice(&packed), false, version, &job->error)
+                       ?: secret_store_allow_voter(secrets, job->config->machine, &job->error)
                        ?: buffer_printf(&job->out, UNIT_TEXT, version, machines ? "MachineMetadata=" : "", machines ?: "",
                                         machines ? "\n" : "");
 }
@@ -84,8 +84,8 @@ static void on_bundle_added(SecretJob *job) {
                 finish(entrance, "out of memory");
 }
 
-static int run_remove_bundle(Vault *vault, SecretJob *job) {
-        const int r = vault_remove_bundle(vault, json_as_text(job->json), &job->error);
+static int run_remove_bundle(SecretStore *secrets, SecretJob *job) {
+        const int r = secret_store_remove_bundle(secrets, json_as_text(job->json), &job->error);
 
         return r == -ENOENT ? 0 : r;
 }

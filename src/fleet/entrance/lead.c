@@ -35,24 +35,26 @@ static int forget(json_t *record, void *userdata, Error *error) {
 }
 
 /* job->json has "authority" unless there is none yet, and the hosts of "sign" and "drop". */
-static int run_tend(Vault *vault, SecretJob *job) {
+static int run_tend(SecretStore *secrets, SecretJob *job) {
         const json_t *authority = json_object_get(job->json, "authority"), *item;
         Error *error = &job->error;
         size_t i;
 
         if (!authority)
-                return vault_change_entrance(vault, "authority", NULL, make_authority, NULL, error);
+                return secret_store_change_entrance(secrets, "authority", NULL, make_authority, NULL, error);
         json_array_foreach (json_object_get(job->json, "sign"), i, item) {
                 json_auto_t *certificate = NULL;
                 const char *host = json_string_value(item);
-                const int r = certificate_sign_locally(authority, host, time(NULL), &certificate, error)
-                                      ?: vault_change_entrance(vault, "names", host, set_local, certificate, error);
+                const int r =
+                        certificate_sign_locally(authority, host, time(NULL), &certificate, error)
+                                ?: secret_store_change_entrance(secrets, "names", host, set_local, certificate, error);
 
                 if (r < 0)
                         return r;
         }
         json_array_foreach (json_object_get(job->json, "drop"), i, item) {
-                const int r = vault_change_entrance(vault, "names", json_string_value(item), forget, NULL, error);
+                const int r =
+                        secret_store_change_entrance(secrets, "names", json_string_value(item), forget, NULL, error);
 
                 if (r < 0)
                         return r;
@@ -68,12 +70,13 @@ static int note_order(json_t *record, void *order, Error *error) {
                            : entrance_note_failure(record, acme, json_text(order, "problem"), time(NULL));
 }
 
-static int run_store_order(Vault *vault, SecretJob *job) {
-        return vault_change_entrance(vault, "names", json_text(job->json, "host"), note_order, job->json, &job->error);
+static int run_store_order(SecretStore *secrets, SecretJob *job) {
+        return secret_store_change_entrance(secrets, "names", json_text(job->json, "host"), note_order, job->json,
+                                            &job->error);
 }
 
-static int run_read_reports(Vault *vault, SecretJob *job) {
-        return entrance_read_reports(vault, &job->json, &job->error);
+static int run_read_reports(SecretStore *secrets, SecretJob *job) {
+        return entrance_read_reports(secrets, &job->json, &job->error);
 }
 
 /* ---- on the loop ---- */

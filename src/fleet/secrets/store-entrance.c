@@ -8,11 +8,11 @@
 
 enum { FORMAT = 1, RECORD_BYTES_MAX = 512 << 10 };
 
-static int open_record(Vault *vault, const StoreNode *node, json_t **ret, Error *error) {
+static int open_record(SecretStore *secrets, const StoreNode *node, json_t **ret, Error *error) {
         _cleanup_secret_ Buffer text = BUFFER_INIT;
         json_auto_t *record = NULL;
         json_int_t format;
-        const int r = vault_open(vault, node, &text, error);
+        const int r = secret_store_open(secrets, node, &text, error);
 
         if (r < 0)
                 return error_prefix(error, r, "%s", node->key);
@@ -27,11 +27,12 @@ static int open_record(Vault *vault, const StoreNode *node, json_t **ret, Error 
         return 0;
 }
 
-int vault_read_entrance(Vault *vault, json_t **ret, Error *error) {
-        const StoreRequest request = {.verb = STORE_GET, .key = VAULT_ENTRANCE, .recursive = true, .quorum = true};
+int secret_store_read_entrance(SecretStore *secrets, json_t **ret, Error *error) {
+        const StoreRequest request = {
+                .verb = STORE_GET, .key = SECRET_STORE_ENTRANCE, .recursive = true, .quorum = true};
         _cleanup_store_reply_ StoreReply reply = {0};
         json_auto_t *state = json_pack("{s{},s{}}", "names", "own");
-        int r = state ? vault_ask(vault, &request, &reply, error) : -ENOMEM;
+        int r = state ? secret_store_ask(secrets, &request, &reply, error) : -ENOMEM;
         const StoreNode *node;
         StoreNodeWalk walk;
 
@@ -39,12 +40,12 @@ int vault_read_entrance(Vault *vault, json_t **ret, Error *error) {
                 return r;
         store_node_walk_begin(&walk, r < 0 ? &(StoreNode){0} : reply.node);
         while (reply.node && (node = store_node_walk_next(&walk))) {
-                const char *path = node->key + strlen(VAULT_ENTRANCE "/"), *slash = strchr(path, '/');
+                const char *path = node->key + strlen(SECRET_STORE_ENTRANCE "/"), *slash = strchr(path, '/');
                 json_t *parent = slash ? json_object_getn(state, path, (size_t)(slash - path)) : state, *record = NULL;
 
                 if (!node->value || !parent)
                         continue;
-                r = open_record(vault, node, &record, error);
+                r = open_record(secrets, node, &record, error);
                 if (r < 0)
                         return r;
                 if (json_object_set_new(parent, store_node_name(node), record) < 0)
@@ -54,10 +55,10 @@ int vault_read_entrance(Vault *vault, json_t **ret, Error *error) {
         return 0;
 }
 
-int vault_share_entrance(Vault *vault, Buffer *to, Error *error) {
+int secret_store_share_entrance(SecretStore *secrets, Buffer *to, Error *error) {
         _cleanup_free_ char *text = NULL;
         json_auto_t *state = NULL;
-        const int r = vault_read_entrance(vault, &state, error);
+        const int r = secret_store_read_entrance(secrets, &state, error);
         json_t *authority = json_object_get(state, "authority");
 
         if (r < 0)
@@ -68,25 +69,25 @@ int vault_share_entrance(Vault *vault, Buffer *to, Error *error) {
         return text ? buffer_append_string(to, text) : -ENOMEM;
 }
 
-static int write_record(Vault *vault, const char *key, uint64_t index, json_t *record, Error *error) {
+static int write_record(SecretStore *secrets, const char *key, uint64_t index, json_t *record, Error *error) {
         _cleanup_free_ char *text = NULL;
 
         if (json_object_size(record) == 0)
-                return vault_ask(vault, &(StoreRequest){.verb = STORE_DELETE, .key = key, .prev_index = index}, NULL,
-                                 error);
+                return secret_store_ask(secrets, &(StoreRequest){.verb = STORE_DELETE, .key = key, .prev_index = index},
+                                        NULL, error);
         if (json_object_set_new(record, "format", json_integer(FORMAT)) < 0)
                 return -ENOMEM;
         text = json_dumps(record, JSON_COMPACT);
         if (text && strlen(text) > RECORD_BYTES_MAX)
                 return error_set(error, -EFBIG, "the entrance's settings have at most 512 KiB");
-        return text ? vault_put(vault, key, index, slice_from(text), error) : -ENOMEM;
+        return text ? secret_store_put(secrets, key, index, slice_from(text), error) : -ENOMEM;
 }
 
 /* Without `change` it only seals the record anew. */
-static int try_change(Vault *vault, const char *key, VaultChange *change, void *userdata, Error *error) {
+static int try_change(SecretStore *secrets, const char *key, SecretStoreChange *change, void *userdata, Error *error) {
         _cleanup_store_reply_ StoreReply reply = {0};
         json_auto_t *before = NULL, *record = NULL;
-        int r = vault_get(vault, key, true, &reply, error) ?: open_record(vault, reply.node, &before, error);
+        int r = secret_store_get(secrets, key, true, &reply, error) ?: open_record(secrets, reply.node, &before, error);
 
         if (r < 0 && r != -ENOENT)
                 return r;
@@ -97,31 +98,31 @@ static int try_change(Vault *vault, const char *key, VaultChange *change, void *
         r = change ? change(record, userdata, error) : 0;
         if (r < 0 || (before ? change && json_equal(before, record) : json_object_size(record) == 0))
                 return r;
-        return write_record(vault, key, before ? reply.node->modified : 0, record, error);
+        return write_record(secrets, key, before ? reply.node->modified : 0, record, error);
 }
 
-int vault_change_entrance(Vault *vault, const char *kind, const char *name, VaultChange *change, void *userdata,
-                          Error *error) {
-        _cleanup_free_ char *key = str_printf(VAULT_ENTRANCE "/%s%s%s", kind, name ? "/" : "", name ?: "");
-        int r = vault->ring_index > 0 ? 0 : vault_settle_keys(vault, KEYS_CREATED, error);
+int secret_store_change_entrance(SecretStore *secrets, const char *kind, const char *name, SecretStoreChange *change,
+                                 void *userdata, Error *error) {
+        _cleanup_free_ char *key = str_printf(SECRET_STORE_ENTRANCE "/%s%s%s", kind, name ? "/" : "", name ?: "");
+        int r = secrets->ring_index > 0 ? 0 : secret_store_settle_keys(secrets, KEYS_CREATED, error);
 
         if (r < 0)
                 return r;
-        for (unsigned round = 0; round < VAULT_ROUNDS; round++) {
-                const uint64_t before = vault->ring_index;
-                const int changed = try_change(vault, key, change, userdata, error);
+        for (unsigned round = 0; round < SECRET_STORE_ROUNDS; round++) {
+                const uint64_t before = secrets->ring_index;
+                const int changed = try_change(secrets, key, change, userdata, error);
 
                 if (changed < 0 && changed != -EEXIST && changed != -ENOKEY)
                         return changed;
-                r = vault_settle_keys(vault, KEYS_EXISTING, error);
+                r = secret_store_settle_keys(secrets, KEYS_EXISTING, error);
                 if (r < 0)
                         return r;
-                if (changed >= 0 && vault->ring_index == before)
+                if (changed >= 0 && secrets->ring_index == before)
                         return 0;
-                if (changed == -ENOKEY && vault->ring_index == before)
+                if (changed == -ENOKEY && secrets->ring_index == before)
                         return changed;
                 if (changed >= 0) /* a replacement of the key that began meanwhile may have missed the record */
                         change = NULL;
         }
-        return vault_fail_busy(error);
+        return secret_store_fail_busy(error);
 }

@@ -38,7 +38,7 @@ static int read_authority(const char *ca_file, Local *local, Error *error) {
         static const char mark[] = "-----BEGIN CERTIFICATE-----";
         const char *slash = strrchr(ca_file, '/'), *first;
         _cleanup_free_ char *path =
-                str_printf("%.*s" VAULT_AUTHORITY_KEY, slash ? (int)(slash + 1 - ca_file) : 0, ca_file);
+                str_printf("%.*s" SECRET_STORE_AUTHORITY_KEY, slash ? (int)(slash + 1 - ca_file) : 0, ca_file);
         _cleanup_secret_ Buffer key = BUFFER_INIT, trusted = BUFFER_INIT;
         int r = path ? file_read(path, FILE_SMALL_MAX, &key, error) : -ENOMEM;
 
@@ -53,8 +53,8 @@ static int read_authority(const char *ca_file, Local *local, Error *error) {
         return seal_key_derive(buffer_slice(&key), &local->authority.keys[0]);
 }
 
-static int read_disk(const Vault *vault, Keyring *ring, Error *error) {
-        _cleanup_free_ char *path = str_printf("%s/" VAULT_KEY_FILE, vault->state_dir);
+static int read_disk(const SecretStore *secrets, Keyring *ring, Error *error) {
+        _cleanup_free_ char *path = str_printf("%s/" SECRET_STORE_KEY_FILE, secrets->state_dir);
         _cleanup_secret_ Buffer text = BUFFER_INIT;
         int r = path ? file_read(path, FILE_SMALL_MAX, &text, error) : -ENOMEM;
 
@@ -64,17 +64,17 @@ static int read_disk(const Vault *vault, Keyring *ring, Error *error) {
         return r < 0 ? error_prefix(error, r, "%s", path) : 0;
 }
 
-static int local_open(const Vault *vault, Local *local, Error *error) {
-        int r = file_make_folder(vault->state_dir, 0755, error);
+static int local_open(const SecretStore *secrets, Local *local, Error *error) {
+        int r = file_make_folder(secrets->state_dir, 0755, error);
 
         if (r < 0)
                 return r;
-        local->path = str_printf("%s/" VAULT_KEY_FILE, vault->state_dir);
-        local->lock = open(vault->state_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        local->path = str_printf("%s/" SECRET_STORE_KEY_FILE, secrets->state_dir);
+        local->lock = open(secrets->state_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (!local->path || local->lock < 0 || TEMP_FAILURE_RETRY(flock(local->lock, LOCK_EX)) < 0)
-                return error_set_errno(error, -errno, "cannot lock %s", vault->state_dir);
-        r = read_disk(vault, &local->ring, error);
-        return r < 0 || !vault->ca_file ? r : read_authority(vault->ca_file, local, error);
+                return error_set_errno(error, -errno, "cannot lock %s", secrets->state_dir);
+        r = read_disk(secrets, &local->ring, error);
+        return r < 0 || !secrets->ca_file ? r : read_authority(secrets->ca_file, local, error);
 }
 
 static int local_save(Local *local, const Keyring *ring, Error *error) {
@@ -101,14 +101,15 @@ static int open_record(const Local *local, Slice value, Keyring *ring, Error *er
         size_t i;
 
         if (format > FORMAT)
-                return error_set(error, -ENOTSUP, VAULT_KEYS " has format %lld, and this release knows only format %d",
+                return error_set(error, -ENOTSUP,
+                                 SECRET_STORE_KEYS " has format %lld, and this release knows only format %d",
                                  (long long)format, FORMAT);
         if (format != FORMAT || json_array_size(ids) == 0)
-                return error_set(error, -EBADMSG, VAULT_KEYS " is damaged");
-        if (sealed && unseal(&local->authority, VAULT_KEYS, slice_from(sealed), &text, NULL) >= 0)
+                return error_set(error, -EBADMSG, SECRET_STORE_KEYS " is damaged");
+        if (sealed && unseal(&local->authority, SECRET_STORE_KEYS, slice_from(sealed), &text, NULL) >= 0)
                 return keyring_read(buffer_text(&text), ring, error)
                                ?: ring->count > 0 ? FROM_RECORD
-                                                  : error_set(error, -EBADMSG, VAULT_KEYS " is damaged");
+                                                  : error_set(error, -EBADMSG, SECRET_STORE_KEYS " is damaged");
         json_array_foreach (ids, i, id) {
                 const SealKey *key = keyring_find(&local->ring, slice_from(json_as_text(id)));
 
@@ -125,7 +126,7 @@ static int open_record(const Local *local, Slice value, Keyring *ring, Error *er
         return FROM_DISK;
 }
 
-bool vault_record_opens(Slice record, const char *keys, const char *authority_key) {
+bool secret_store_record_opens(Slice record, const char *keys, const char *authority_key) {
         _cleanup_(local_deinit) Local local = {.lock = -1};
         Keyring ring = {0};
 
@@ -134,83 +135,85 @@ bool vault_record_opens(Slice record, const char *keys, const char *authority_ke
         return open_record(&local, record, &ring, NULL) != -ENOKEY;
 }
 
-static int write_record(Vault *vault, const Local *local, Error *error) {
+static int write_record(SecretStore *secrets, const Local *local, Error *error) {
         json_auto_t *record = json_pack("{si,s[]}", "format", FORMAT, "keys");
         _cleanup_secret_ Buffer text = BUFFER_INIT, sealed = BUFFER_INIT;
         _cleanup_free_ char *value = NULL;
 
-        for (size_t i = 0; i < vault->ring.count; i++)
-                if (json_array_append_new(json_object_get(record, "keys"), json_string(vault->ring.keys[i].id)) < 0)
+        for (size_t i = 0; i < secrets->ring.count; i++)
+                if (json_array_append_new(json_object_get(record, "keys"), json_string(secrets->ring.keys[i].id)) < 0)
                         return -ENOMEM;
         if (local->authority.count > 0 &&
-            (keyring_write(&vault->ring, &text) < 0 ||
-             seal(&local->authority.keys[0], VAULT_KEYS, buffer_slice(&text), &sealed) < 0 ||
+            (keyring_write(&secrets->ring, &text) < 0 ||
+             seal(&local->authority.keys[0], SECRET_STORE_KEYS, buffer_slice(&text), &sealed) < 0 ||
              json_object_set_new(record, "sealed", json_string(buffer_string(&sealed))) < 0))
                 return -ENOMEM;
         value = json_dumps(record, JSON_COMPACT);
-        return vault_swap(vault, VAULT_KEYS, vault->ring_index, value, error);
+        return secret_store_swap(secrets, SECRET_STORE_KEYS, secrets->ring_index, value, error);
 }
 
 /* ---- reading ---- */
 
-int vault_learn_keys(Vault *vault, Error *error) {
+int secret_store_learn_keys(SecretStore *secrets, Error *error) {
         _cleanup_(local_deinit) Local local = {.lock = -1};
         _cleanup_store_reply_ StoreReply reply = {0};
-        int r = vault_get(vault, VAULT_KEYS, false, &reply, error) ?: local_open(vault, &local, error);
+        int r = secret_store_get(secrets, SECRET_STORE_KEYS, false, &reply, error)
+                        ?: local_open(secrets, &local, error);
 
         if (r < 0)
                 return r;
-        vault->ring.count = vault->ring_index = 0;
-        r = open_record(&local, slice_from(reply.node->value), &vault->ring, error);
+        secrets->ring.count = secrets->ring_index = 0;
+        r = open_record(&local, slice_from(reply.node->value), &secrets->ring, error);
         for (size_t i = 0; r >= 0 && i < local.ring.count; i++) /* the store may be behind the disk */
-                r = keyring_add(&vault->ring, &local.ring.keys[i], error);
-        return r < 0 ? r : local_save(&local, &vault->ring, error);
+                r = keyring_add(&secrets->ring, &local.ring.keys[i], error);
+        return r < 0 ? r : local_save(&local, &secrets->ring, error);
 }
 
-int vault_open(Vault *vault, const StoreNode *node, Buffer *to, Error *error) {
+int secret_store_open(SecretStore *secrets, const StoreNode *node, Buffer *to, Error *error) {
         const Slice sealed = slice_from(node->value ?: "");
-        int r = vault->ring.count == 0 ? read_disk(vault, &vault->ring, error) : 0;
+        int r = secrets->ring.count == 0 ? read_disk(secrets, &secrets->ring, error) : 0;
 
         if (r < 0)
                 return r;
-        r = unseal(&vault->ring, node->key, sealed, to, error);
-        if (r != -ENOKEY || vault->ring_index > 0) /* a settled ring must keep its order */
+        r = unseal(&secrets->ring, node->key, sealed, to, error);
+        if (r != -ENOKEY || secrets->ring_index > 0) /* a settled ring must keep its order */
                 return r;
-        r = vault_learn_keys(vault, error);
+        r = secret_store_learn_keys(secrets, error);
         if (r == -ENOENT)
-                return error_set(error, -ENOKEY, "the key of the sealed files is gone: " VAULT_KEYS " was deleted");
-        return r < 0 ? r : unseal(&vault->ring, node->key, sealed, to, error);
+                return error_set(error, -ENOKEY,
+                                 "the key of the sealed files is gone: " SECRET_STORE_KEYS " was deleted");
+        return r < 0 ? r : unseal(&secrets->ring, node->key, sealed, to, error);
 }
 
 /* ---- making and replacing ---- */
 
 /* The disk comes first: without a CA it has the only copy. */
-static int add_key(Vault *vault, Local *local, Error *error) {
-        Keyring *ring = &vault->ring;
+static int add_key(SecretStore *secrets, Local *local, Error *error) {
+        Keyring *ring = &secrets->ring;
 
         if (ring->count == KEYRING_MAX)
                 return error_set(error, -E2BIG, "%d replacements of the key are unfinished", KEYRING_MAX);
         memmove(ring->keys + 1, ring->keys, ring->count++ * sizeof(SealKey));
         ring->keys[0] = seal_key_make();
-        return local_save(local, ring, error) ?: write_record(vault, local, error);
+        return local_save(local, ring, error) ?: write_record(secrets, local, error);
 }
 
 /* Returns whether a key has to be added. */
-static int read_ring(Vault *vault, const Local *local, KeysWanted wanted, Error *error) {
+static int read_ring(SecretStore *secrets, const Local *local, KeysWanted wanted, Error *error) {
         _cleanup_store_reply_ StoreReply reply = {0};
-        int r = vault_get(vault, VAULT_KEYS, true, &reply, error);
+        int r = secret_store_get(secrets, SECRET_STORE_KEYS, true, &reply, error);
 
-        vault->ring.count = vault->ring_index = 0;
+        secrets->ring.count = secrets->ring_index = 0;
         if (r == -ENOENT && wanted != KEYS_CREATED)
                 return error_set(error, r, "the cluster has no sealed files, and so no key for them");
         if (r == -ENOENT) { /* if the record was deleted, the keys on the disk still open the bundles */
-                vault->ring = local->ring;
+                secrets->ring = local->ring;
                 return true;
         }
         if (r < 0)
                 return r;
-        vault->ring_index = reply.node->modified;
-        r = open_record(local, slice_from(reply.node->value), &vault->ring, error);
+        secrets->ring_index = reply.node->modified;
+        r = open_record(local, slice_from(reply.node->value), &secrets->ring, error);
         if (r < 0)
                 return r;
         if (wanted == KEYS_REPLACED && local->is_renewing)
@@ -219,59 +222,59 @@ static int read_ring(Vault *vault, const Local *local, KeysWanted wanted, Error 
         return wanted == KEYS_REPLACED || (r == FROM_DISK && local->authority.count > 0 && !local->is_renewing);
 }
 
-int vault_settle_keys(Vault *vault, KeysWanted wanted, Error *error) {
+int secret_store_settle_keys(SecretStore *secrets, KeysWanted wanted, Error *error) {
         _cleanup_(local_deinit) Local local = {.lock = -1};
         bool has_added = false;
-        int r = local_open(vault, &local, error);
+        int r = local_open(secrets, &local, error);
 
         if (r < 0)
                 return r;
-        for (unsigned round = 0; round < VAULT_ROUNDS; round++) {
-                r = read_ring(vault, &local, has_added ? KEYS_EXISTING : wanted, error);
+        for (unsigned round = 0; round < SECRET_STORE_ROUNDS; round++) {
+                r = read_ring(secrets, &local, has_added ? KEYS_EXISTING : wanted, error);
                 if (r <= 0)
-                        return r ?: local_save(&local, &vault->ring, error) ?: has_added;
-                r = add_key(vault, &local, error);
+                        return r ?: local_save(&local, &secrets->ring, error) ?: has_added;
+                r = add_key(secrets, &local, error);
                 if (r < 0 && r != -EEXIST)
                         return r;
                 has_added = r >= 0;
         }
-        return vault_fail_busy(error);
+        return secret_store_fail_busy(error);
 }
 
 /* -EEXIST: the record has changed meanwhile. */
-static int drop_old_keys(Vault *vault, Error *error) {
+static int drop_old_keys(SecretStore *secrets, Error *error) {
         _cleanup_(local_deinit) Local local = {.lock = -1};
-        const uint64_t index = vault->ring_index;
+        const uint64_t index = secrets->ring_index;
         _cleanup_store_reply_ StoreReply reply = {0};
-        int r = local_open(vault, &local, error) ?: vault_get(vault, VAULT_KEYS, true, &reply, error);
+        int r = local_open(secrets, &local, error) ?: secret_store_get(secrets, SECRET_STORE_KEYS, true, &reply, error);
 
         if (r != 0)
                 return r;
         if (reply.node->modified != index)
                 return -EEXIST;
-        vault->ring.count = 0;
-        r = open_record(&local, slice_from(reply.node->value), &vault->ring, error);
+        secrets->ring.count = 0;
+        r = open_record(&local, slice_from(reply.node->value), &secrets->ring, error);
         if (r < 0)
                 return r;
         if (r == FROM_DISK && local.authority.count > 0) /* the first key must not be sealed for a second CA */
                 return error_set(error, -EBUSY,
                                  "the cluster's CA is being replaced; the key follows when that is done");
-        vault->ring.count = 1;
-        return write_record(vault, &local, error);
+        secrets->ring.count = 1;
+        return write_record(secrets, &local, error);
 }
 
-int vault_finish_replacing(Vault *vault, Error *error) {
-        for (unsigned round = 0; round < VAULT_ROUNDS; round++) {
+int secret_store_finish_replacing(SecretStore *secrets, Error *error) {
+        for (unsigned round = 0; round < SECRET_STORE_ROUNDS; round++) {
                 int r;
 
-                if (vault->ring.count == 1)
+                if (secrets->ring.count == 1)
                         return 0;
-                r = vault_reseal_all(vault, error) ?: drop_old_keys(vault, error);
+                r = secret_store_reseal_all(secrets, error) ?: drop_old_keys(secrets, error);
                 if (r < 0 && r != -EEXIST)
                         return r;
-                r = vault_settle_keys(vault, KEYS_EXISTING, error);
+                r = secret_store_settle_keys(secrets, KEYS_EXISTING, error);
                 if (r < 0)
                         return r;
         }
-        return vault_fail_busy(error);
+        return secret_store_fail_busy(error);
 }

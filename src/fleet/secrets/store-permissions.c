@@ -11,13 +11,14 @@
 #define VOTER "voter"
 
 /* `id` "" gives the directory. */
-static char *permission_key(const Vault *vault, Slice id) {
-        return str_printf("%ssecrets/%.*s", vault->prefix, (int)id.length, id.data);
+static char *permission_key(const SecretStore *secrets, Slice id) {
+        return str_printf("%ssecrets/%.*s", secrets->prefix, (int)id.length, id.data);
 }
 
 /* A directory that is not there gives no node. */
-static int read_folder(Vault *vault, const char *key, bool quorum, StoreReply *ret, Error *error) {
-        const int r = vault_ask(vault, &(StoreRequest){.verb = STORE_GET, .key = key, .quorum = quorum}, ret, error);
+static int read_folder(SecretStore *secrets, const char *key, bool quorum, StoreReply *ret, Error *error) {
+        const int r =
+                secret_store_ask(secrets, &(StoreRequest){.verb = STORE_GET, .key = key, .quorum = quorum}, ret, error);
 
         return r == -ENOENT ? 0 : r;
 }
@@ -38,31 +39,31 @@ static int permission_of_worker(const StoreReply *workers, const char *id, Buffe
         return 0;
 }
 
-int vault_allow_voter(Vault *vault, const char *id, Error *error) {
-        _cleanup_free_ char *key = permission_key(vault, slice_from(id));
+int secret_store_allow_voter(SecretStore *secrets, const char *id, Error *error) {
+        _cleanup_free_ char *key = permission_key(secrets, slice_from(id));
         _cleanup_store_reply_ StoreReply reply = {0};
-        const int r = vault_get(vault, key, false, &reply, error);
+        const int r = secret_store_get(secrets, key, false, &reply, error);
 
         if (r >= 0 && str_equals(reply.node->value, VOTER))
                 return 0;
-        return r < 0 && r != -ENOENT ? r : vault_swap(vault, key, VAULT_ANY_INDEX, VOTER, error);
+        return r < 0 && r != -ENOENT ? r : secret_store_swap(secrets, key, SECRET_STORE_ANY_INDEX, VOTER, error);
 }
 
-static int set_permission(Vault *vault, const StoreReply *workers, Slice machine, bool allowed, Error *error) {
-        _cleanup_free_ char *key = permission_key(vault, machine), *id = slice_dup(machine);
+static int set_permission(SecretStore *secrets, const StoreReply *workers, Slice machine, bool allowed, Error *error) {
+        _cleanup_free_ char *key = permission_key(secrets, machine), *id = slice_dup(machine);
         _cleanup_buffer_ Buffer value = BUFFER_INIT;
         int r;
 
         if (!id || permission_of_worker(workers, id, &value) < 0)
                 return -ENOMEM;
-        r = allowed ? vault_swap(vault, key, VAULT_ANY_INDEX, buffer_string(&value), error)
-                    : vault_ask(vault, &(StoreRequest){.verb = STORE_DELETE, .key = key}, NULL, error);
+        r = allowed ? secret_store_swap(secrets, key, SECRET_STORE_ANY_INDEX, buffer_string(&value), error)
+                    : secret_store_ask(secrets, &(StoreRequest){.verb = STORE_DELETE, .key = key}, NULL, error);
         return r == -ENOENT ? 0 : r;
 }
 
-int vault_allow_worker(Vault *vault, const char *worker, bool allowed, Error *error) {
+int secret_store_allow_worker(SecretStore *secrets, const char *worker, bool allowed, Error *error) {
         _cleanup_store_reply_ StoreReply workers = {0};
-        const int r = read_folder(vault, WORKERS_KEY, true, &workers, error);
+        const int r = read_folder(secrets, WORKERS_KEY, true, &workers, error);
 
         if (r < 0)
                 return r;
@@ -70,22 +71,22 @@ int vault_allow_worker(Vault *vault, const char *worker, bool allowed, Error *er
                 const Slice id = {one->value, strcspn(one->value ?: "", " ")};
 
                 if (id.length > 0 && strcasecmp(store_node_name(one), worker) == 0)
-                        return set_permission(vault, &workers, id, allowed, error);
+                        return set_permission(secrets, &workers, id, allowed, error);
         }
         return error_set(error, -ENOENT,
                          "%s is not a worker; see \"faering machine list\". Voters always have the secrets", worker);
 }
 
-int vault_check_worker(Vault *vault, const char *name, const char *key, char **ret_id, Error *error) {
+int secret_store_check_worker(SecretStore *secrets, const char *name, const char *key, char **ret_id, Error *error) {
         _cleanup_free_ char *listed = str_printf(WORKERS_KEY "/%s", name), *permitted = NULL;
         _cleanup_store_reply_ StoreReply record = {0}, permission = {0};
-        int r = vault_get(vault, listed, false, &record, error);
+        int r = secret_store_get(secrets, listed, false, &record, error);
         Slice id = {"", 0};
 
         if (r >= 0) {
                 id = (Slice){record.node->value, strcspn(record.node->value, " ")};
-                permitted = permission_key(vault, id);
-                r = vault_get(vault, permitted, false, &permission, error);
+                permitted = permission_key(secrets, id);
+                r = secret_store_get(secrets, permitted, false, &permission, error);
         }
         if (r < 0 && r != -ENOENT)
                 return r;
@@ -98,10 +99,10 @@ int vault_check_worker(Vault *vault, const char *name, const char *key, char **r
         return *ret_id ? 0 : -ENOMEM;
 }
 
-int vault_list_voters(Vault *vault, StringList *ids, Error *error) {
-        _cleanup_free_ char *key = permission_key(vault, slice_from(""));
+int secret_store_list_voters(SecretStore *secrets, StringList *ids, Error *error) {
+        _cleanup_free_ char *key = permission_key(secrets, slice_from(""));
         _cleanup_store_reply_ StoreReply permissions = {0};
-        const int r = read_folder(vault, key, false, &permissions, error);
+        const int r = read_folder(secrets, key, false, &permissions, error);
 
         children_foreach(one, permissions) if (str_equals(one->value ?: "", VOTER) &&
                                                string_list_add(ids, store_node_name(one)) < 0) return -ENOMEM;
@@ -109,11 +110,11 @@ int vault_list_voters(Vault *vault, StringList *ids, Error *error) {
 }
 
 /* The permissions are read first: each of them was written after the record of its worker. */
-int vault_sweep_permissions(Vault *vault, Error *error) {
-        _cleanup_free_ char *key = permission_key(vault, slice_from(""));
+int secret_store_sweep_permissions(SecretStore *secrets, Error *error) {
+        _cleanup_free_ char *key = permission_key(secrets, slice_from(""));
         _cleanup_store_reply_ StoreReply permissions = {0}, workers = {0};
-        int r = read_folder(vault, key, true, &permissions, error)
-                        ?: read_folder(vault, WORKERS_KEY, true, &workers, error);
+        int r = read_folder(secrets, key, true, &permissions, error)
+                        ?: read_folder(secrets, WORKERS_KEY, true, &workers, error);
 
         if (r < 0)
                 return r;
@@ -126,7 +127,7 @@ int vault_sweep_permissions(Vault *vault, Error *error) {
                         return -ENOMEM;
                 if (one->dir || str_equals(one->value ?: "", r > 0 ? buffer_string(&value) : VOTER))
                         continue;
-                r = vault_ask(vault, &removal, NULL, error);
+                r = secret_store_ask(secrets, &removal, NULL, error);
                 if (r < 0 && r != -ENOENT && r != -EEXIST)
                         return r;
         }

@@ -53,11 +53,11 @@ static void test_sealed_values_show_neither_equality_nor_exact_length(void **sta
 
 static void test_the_record_opens_with_the_ca_or_with_a_disk(void **state) {
         (void)state;
-        assert_true(vault_record_opens(slice_from(sample_record), "", "the CAs\r\nkey\n"));
-        assert_true(vault_record_opens(slice_from(sample_record), "", "\xef\xbb\xbftheCAskey"));
-        assert_true(vault_record_opens(slice_from(sample_record), SAMPLE_KEYS, "another CA"));
-        assert_false(vault_record_opens(slice_from(sample_record), "", "another CA"));
-        assert_false(vault_record_opens(slice_from(sample_record), "1\n", ""));
+        assert_true(secret_store_record_opens(slice_from(sample_record), "", "the CAs\r\nkey\n"));
+        assert_true(secret_store_record_opens(slice_from(sample_record), "", "\xef\xbb\xbftheCAskey"));
+        assert_true(secret_store_record_opens(slice_from(sample_record), SAMPLE_KEYS, "another CA"));
+        assert_false(secret_store_record_opens(slice_from(sample_record), "", "another CA"));
+        assert_false(secret_store_record_opens(slice_from(sample_record), "1\n", ""));
 }
 
 static void test_later_formats_are_refused_by_name(void **state) {

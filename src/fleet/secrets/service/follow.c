@@ -30,30 +30,30 @@ int secret_service_put_logins(SecretService *service, Slice logins, Error *error
 /* ---- in a thread. Both return -ENOENT if there is nothing to follow ---- */
 
 /* job->flag: it may have secrets. */
-static int look_as_worker(Vault *vault, SecretJob *job) {
+static int look_as_worker(SecretStore *secrets, SecretJob *job) {
         _cleanup_store_reply_ StoreReply reply = {0};
-        const int r = job->flag ? vault_get(vault, VAULT_LOGINS, false, &reply, &job->error) : -ENOENT;
+        const int r = job->flag ? secret_store_get(secrets, SECRET_STORE_LOGINS, false, &reply, &job->error) : -ENOENT;
 
         if (r < 0)
                 return r == -ENOENT && job->flag ? 0 : r;
-        return secret_service_fetch(vault, job, SECRET_SERVICE_LOGINS, &job->out, &job->error);
+        return secret_service_fetch(secrets, job, SECRET_SERVICE_LOGINS, &job->out, &job->error);
 }
 
 /* job->flag: it has waited long enough for others to finish a replacement. -EINPROGRESS: it waits on. */
-static int look_as_voter(Vault *vault, SecretJob *job) {
+static int look_as_voter(SecretStore *secrets, SecretJob *job) {
         Error *error = &job->error;
-        int r = vault_learn_keys(vault, error), has_added;
+        int r = secret_store_learn_keys(secrets, error), has_added;
 
         if (r < 0 && r != -ENOKEY)
                 return r;
-        has_added = vault_settle_keys(vault, KEYS_EXISTING, error);
+        has_added = secret_store_settle_keys(secrets, KEYS_EXISTING, error);
         if (has_added < 0)
                 return has_added;
-        r = vault_allow_voter(vault, job->config->machine, error)
-                    ?: vault_read_logins(vault, true, &job->out, error) ?: vault_sweep_permissions(vault, error);
-        if (r < 0 || vault->ring.count == 1)
+        r = secret_store_allow_voter(secrets, job->config->machine, error)
+                    ?: secret_store_read_logins(secrets, true, &job->out, error) ?: secret_store_sweep_permissions(secrets, error);
+        if (r < 0 || secrets->ring.count == 1)
                 return r;
-        return has_added || job->flag ? vault_finish_replacing(vault, error) : -EINPROGRESS;
+        return has_added || job->flag ? secret_store_finish_replacing(secrets, error) : -EINPROGRESS;
 }
 
 /* ---- watching ---- */
@@ -97,7 +97,7 @@ static void on_certificates_changed(uv_fs_event_t *handle, const char *name, int
 
 static void follow(SecretService *service) {
         static const StoreStreamEvents events = {.begun = on_begun, .events = on_events, .ended = on_ended};
-        static const char *const keys[] = {VAULT_SHARED, WORKERS_KEY};
+        static const char *const keys[] = {SECRET_STORE_SHARED, WORKERS_KEY};
         const char *ca_file = service->config.api_tls->ca_file;
         const bool is_voter = !service->config.is_worker;
         _cleanup_free_ char *folder = is_voter && flag_is_given(ca_file) ? strdup(ca_file) : NULL;
@@ -161,7 +161,7 @@ static void look(SecretService *service, Usec pause) {
 
 /* After a restore no machine has a permission, but the disk has the keys. */
 static bool may_be_in_use(const SecretService *service) {
-        _cleanup_free_ char *keys = str_printf("%s/" VAULT_KEY_FILE, service->config.state_dir);
+        _cleanup_free_ char *keys = str_printf("%s/" SECRET_STORE_KEY_FILE, service->config.state_dir);
 
         map_foreach (registry_machines(service->registry), entry)
                 if (((const RegistryMachine *)entry->value)->secrets_allowed)

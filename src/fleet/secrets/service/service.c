@@ -1,4 +1,4 @@
-/* The queue of jobs, what each gets in its thread, and how a worker asks the voters; see sealing.h. */
+/* The queue of jobs, what each gets in its thread, and how a worker asks the voters; see service.h. */
 #include <errno.h>
 #include <libgen.h>
 
@@ -49,32 +49,34 @@ static void run_job(uv_work_t *work) {
         SecretJob *job = container_of(work, SecretJob, work);
         const SecretServiceConfig *config = job->config;
         _cleanup_(tls_context_freep) TlsContext *tls = NULL;
-        _cleanup_vault_ Vault vault = {.state_dir = config->state_dir,
-                                       .ca_file = flag_is_given(config->api_tls->ca_file) ? config->api_tls->ca_file
-                                                                                          : NULL,
-                                       .prefix = config->prefix,
-                                       .stop = &job->service->closed};
+        _cleanup_secret_store_ SecretStore secrets = {
+                .state_dir = config->state_dir,
+                .ca_file = flag_is_given(config->api_tls->ca_file) ? config->api_tls->ca_file : NULL,
+                .prefix = config->prefix,
+                .stop = &job->service->closed};
 
-        job->r = open_store(config, &tls, &vault.store, &job->error) ?: job->run(&vault, job);
+        job->r = open_store(config, &tls, &secrets.store, &job->error) ?: job->run(&secrets, job);
         if (job->r == -ENOMEM)
                 (void)error_set(&job->error, job->r, "out of memory");
 }
 
-int secret_service_call(Vault *vault, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret, Error *error) {
+int secret_service_call(SecretStore *secrets, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret,
+                        Error *error) {
         HttpClient *http =
-                http_client_new(&vault->store.loop, &(HttpClientConfig){.tls = tls, .server_name = VOTER_HOST});
+                http_client_new(&secrets->store.loop, &(HttpClientConfig){.tls = tls, .server_name = VOTER_HOST});
         int r;
 
         if (!http)
                 return -ENOMEM;
-        r = http_client_wait(&vault->store.loop, http, spec, ret, error);
+        r = http_client_wait(&secrets->store.loop, http, spec, ret, error);
         http_client_close(http);
-        (void)uv_run(&vault->store.loop, UV_RUN_NOWAIT);
+        (void)uv_run(&secrets->store.loop, UV_RUN_NOWAIT);
         return r;
 }
 
 /* -EREMOTEIO: the voter has refused. */
-static int ask_voter(Vault *vault, TlsContext *tls, const char *address, const char *what, Buffer *to, Error *error) {
+static int ask_voter(SecretStore *secrets, TlsContext *tls, const char *address, const char *what, Buffer *to,
+                     Error *error) {
         _cleanup_free_ char *target = str_printf(SECRET_SERVICE_ROUTE "%s", what);
         _cleanup_http_answer_ HttpAnswer answer = {0};
         json_auto_t *refusal = NULL;
@@ -89,7 +91,7 @@ static int ask_voter(Vault *vault, TlsContext *tls, const char *address, const c
         if (r < 0)
                 return r;
         url.scheme = URL_HTTPS; /* a daemon with certificates also takes TLS where it serves logs without */
-        r = secret_service_call(vault, tls, &spec, &answer, error);
+        r = secret_service_call(secrets, tls, &spec, &answer, error);
         if (r < 0)
                 return error_prefix(error, -EHOSTUNREACH, "the voter at %s does not respond", url.host);
         if (answer.status == 200)
@@ -100,20 +102,20 @@ static int ask_voter(Vault *vault, TlsContext *tls, const char *address, const c
                                  ?: "a voter refuses the request");
 }
 
-static int ask_voters(Vault *vault, const SecretJob *job, const char *what, Buffer *to, Error *error) {
+static int ask_voters(SecretStore *secrets, const SecretJob *job, const char *what, Buffer *to, Error *error) {
         const TlsFlags *own = job->config->api_tls;
         const TlsSettings settings = {.cert_file = own->cert_file, .key_file = own->key_file, .ca_file = own->ca_file};
         _cleanup_(tls_context_freep) TlsContext *tls = NULL;
         _cleanup_string_list_ StringList voters = {0};
-        int r = vault_list_voters(vault, &voters, error) ?: tls_context_new(&settings, &tls, error);
+        int r = secret_store_list_voters(secrets, &voters, error) ?: tls_context_new(&settings, &tls, error);
 
         if (r < 0)
                 return r;
         r = error_set(error, -EHOSTUNREACH, "no voter that has the key of the sealed files is running");
-        for (size_t i = 0; r < 0 && i < voters.length && !*vault->stop; i++) {
+        for (size_t i = 0; r < 0 && i < voters.length && !*secrets->stop; i++) {
                 const char *address = json_string_value(json_object_get(job->addresses, voters.items[i]));
                 Error why = ERROR_NONE;
-                const int answer = address ? ask_voter(vault, tls, address, what, to, &why) : r;
+                const int answer = address ? ask_voter(secrets, tls, address, what, to, &why) : r;
 
                 if (address && (answer >= 0 || r != -EREMOTEIO)) /* a refusal says more than another voter's silence */
                         r = error_set(error, answer, "%s", why.text);
@@ -121,14 +123,14 @@ static int ask_voters(Vault *vault, const SecretJob *job, const char *what, Buff
         return r;
 }
 
-int secret_service_fetch(Vault *vault, const SecretJob *job, const char *what, Buffer *to, Error *error) {
+int secret_service_fetch(SecretStore *secrets, const SecretJob *job, const char *what, Buffer *to, Error *error) {
         if (job->config->is_worker)
-                return ask_voters(vault, job, what, to, error);
+                return ask_voters(secrets, job, what, to, error);
         if (str_equals(what, SECRET_SERVICE_LOGINS))
-                return vault_read_logins(vault, false, to, error);
+                return secret_store_read_logins(secrets, false, to, error);
         if (str_equals(what, SECRET_SERVICE_ENTRANCE))
-                return vault_share_entrance(vault, to, error);
-        return vault_read_bundle(vault, what, to, error);
+                return secret_store_share_entrance(secrets, to, error);
+        return secret_store_read_bundle(secrets, what, to, error);
 }
 
 /* ---- on the loop ---- */
@@ -231,7 +233,7 @@ const SecretServiceConfig *secret_service_config(const SecretService *service) {
 int secret_service_check_sharing(const SecretService *service, Error *error) {
         const char *ca_file = service->config.api_tls->ca_file;
         _cleanup_free_ char *folder = flag_is_given(ca_file) ? strdup(ca_file) : NULL;
-        _cleanup_free_ char *key = folder ? str_printf("%s/" VAULT_AUTHORITY_KEY, dirname(folder)) : NULL;
+        _cleanup_free_ char *key = folder ? str_printf("%s/" SECRET_STORE_AUTHORITY_KEY, dirname(folder)) : NULL;
         size_t machines = 0;
 
         map_foreach (registry_machines(service->registry), entry)

@@ -1,8 +1,8 @@
 #pragma once
 /*
- * Sealed files in the daemon. Work on the vault (fleet/secrets/store.h) waits for the store and handles megabytes, so it
- * runs as jobs in worker threads. Once the cluster has sealed something, the daemon also follows the store: a voter keeps
- * the keys on its disk, and every machine that may have secrets gives the log-ins for registries to its container engine.
+ * The secrets in the daemon. Work on them (fleet/secrets/store.h) waits for the store and handles megabytes, so it runs
+ * as jobs in worker threads. Once the cluster has sealed something, the daemon also follows the store: a voter keeps the
+ * keys on its disk, and every machine that may have secrets gives the log-ins for registries to its container engine.
  */
 #include "daemon/tls-flags.h"
 #include "fleet/registry/registry.h"
@@ -33,10 +33,10 @@ typedef struct SecretServiceConfig {
 typedef struct SecretJob SecretJob;
 
 struct SecretJob {
-        int (*run)(Vault *vault, SecretJob *job); /* in a thread; fills `error` if it fails */
-        void (*done)(SecretJob *job);             /* on the loop. Set it to NULL to cancel the job */
-        void *userdata;                           /* never for `run` */
-        Usec pause;                               /* before it runs, unless the keys or permissions change earlier */
+        int (*run)(SecretStore *secrets, SecretJob *job); /* in a thread; fills `error` if it fails */
+        void (*done)(SecretJob *job);                     /* on the loop. Set it to NULL to cancel the job */
+        void *userdata;                                   /* never for `run` */
+        Usec pause; /* before it runs, unless the keys or permissions change earlier */
 
         /* For `run` and `done` to use as they like. They are freed with the job. */
         StringList words;
@@ -76,10 +76,10 @@ CLEANUP_DEFINE(SecretJob, secret_job_free)
 Usec secret_service_pause(unsigned failures);
 
 /* For `run`: appends a packed bundle, the log-ins or the entrance's records. A worker asks the voters for them. */
-int secret_service_fetch(Vault *vault, const SecretJob *job, const char *what, Buffer *to, Error *error);
+int secret_service_fetch(SecretStore *secrets, const SecretJob *job, const char *what, Buffer *to, Error *error);
 
-/* For `run`: one request on the vault's loop. `tls` may be NULL; otherwise the server must be a voter. */
-int secret_service_call(Vault *vault, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret, Error *error);
+/* For `run`: one request on the secret store's loop. `tls` may be NULL; otherwise the server must be a voter. */
+int secret_service_call(SecretStore *secrets, TlsContext *tls, const HttpCallSpec *spec, HttpAnswer *ret, Error *error);
 
 /* ---- follow.c ---- */
 
