@@ -10,7 +10,7 @@
 
 enum { QUOTE_MAX = 300 };
 
-bool entrance_failure_is_passing(const char *output) {
+bool acme_failure_is_passing(const char *output) {
         return strstr(output, TYPE_START "badNonce");
 }
 
@@ -59,7 +59,7 @@ static void explain_type(const char *type, const char *own, Buffer *to) {
                 (void)buffer_append_string(to, "the CA has refused");
 }
 
-void entrance_explain_failure(const char *output, const StringList *addresses, Buffer *to) {
+void acme_explain_failure(const char *output, const StringList *addresses, Buffer *to) {
         const char *type = strstr(output, TYPE_START), *curl = strstr(output, "curl returned with ");
         const char *message = strstr(output, "ERROR: ");
         json_auto_t *detail = find_detail(output);

@@ -3,7 +3,7 @@
 #include "base/buffer.h"
 
 /* Whether the server has only refused a nonce, so that the next attempt may follow at once (RFC 8555, section 6.5). */
-bool entrance_failure_is_passing(const char *output);
+bool acme_failure_is_passing(const char *output);
 
 /* Appends one line of ASCII, without a full stop. `addresses` are those of the entrance's machines. */
-void entrance_explain_failure(const char *output, const StringList *addresses, Buffer *to);
+void acme_explain_failure(const char *output, const StringList *addresses, Buffer *to);

@@ -98,7 +98,7 @@ static void test_a_failure_is_put_into_words(void **state) {
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-                entrance_explain_failure(cases[i][0], &addresses, &text);
+                acme_explain_failure(cases[i][0], &addresses, &text);
                 if (!strstr(text_of(&text), cases[i][1]))
                         fail_msg("%s", text_of(&text));
         }

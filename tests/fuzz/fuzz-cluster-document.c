@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         if (!slice_split(&rest, '\0', &text) || cluster_document_parse(text, &document, NULL) < 0)
                 return 0;
         check_rules(document);
-        (void)tunnel_plan_peers(document, "M", rest, &arguments, &arguments);
+        (void)wireguard_plan_peers(document, "M", rest, &arguments, &arguments);
         for (size_t i = 0; i < document->n_members; i++) {
                 assert(cluster_document_keeps(document, &document->members[i]));
                 (void)cluster_document_resolve(document, &document->members[i], &(StringList){0}, "db.shop", &address);

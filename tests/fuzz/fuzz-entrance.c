@@ -18,7 +18,7 @@ static void check_failure(const char *output) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
         assert(string_list_add(&addresses, "192.0.2.1") == 0);
-        entrance_explain_failure(output, &addresses, &text);
+        acme_explain_failure(output, &addresses, &text);
         for (const char *at = text_of(&text); *at; at++)
                 assert(*at >= ' ' && *at <= '~');
 }

@@ -8,11 +8,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length);
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t length) {
         const ContainerUse use = {.pulls = true};
         Slice rest = {(const char *)bytes, length}, line;
-        Setback setback = {0};
+        Transient transient = {0};
 
         while (slice_split(&rest, '\n', &line))
-                setback_read(&setback, &use, line);
-        assert(strlen(setback.detail) < sizeof(setback.detail));
-        assert(setback_judge(&setback, &use, &(SupervisorState){0}) == setback.kind);
+                transient_read(&transient, &use, line);
+        assert(strlen(transient.detail) < sizeof(transient.detail));
+        assert(transient_judge(&transient, &use, &(SupervisorState){0}) == transient.kind);
         return 0;
 }

@@ -46,7 +46,7 @@ void api_cluster_network_put(ContainersApi *api, HttpRequest *request, const cha
                          error.text[0] ? error.text : strerror(-r));
                 return;
         }
-        answer = json_pack("{s:s}", "key", tunnel_key(cluster_network_tunnel(cluster)));
+        answer = json_pack("{s:s}", "key", wireguard_key(cluster_network_tunnel(cluster)));
         respond(request, answer);
 }
 
@@ -79,7 +79,7 @@ static void on_gone(HttpRequest *request) {
 
 static int inquire(Engine *engine, HttpRequest *request, Error *error) {
         const ClusterDocument *document = cluster_network_document(engine->cluster);
-        const Tunnel *tunnel = cluster_network_tunnel(engine->cluster);
+        const WireGuard *tunnel = cluster_network_tunnel(engine->cluster);
         _cleanup_(inquiry_freep) Inquiry *inquiry = calloc(1, sizeof(*inquiry));
         _cleanup_free_ uint32_t *addresses = calloc(document->n_peers + 1, sizeof(*addresses));
         Error problem = ERROR_NONE;
@@ -90,8 +90,8 @@ static int inquire(Engine *engine, HttpRequest *request, Error *error) {
         (void)cluster_network_check(engine->cluster, &problem);
         inquiry->request = request;
         inquiry->peers = json_incref(json_object_get(document->json, "peers"));
-        inquiry->answer = json_pack("{s:s, s:s, s:[], s:s*}", "key", tunnel_key(tunnel), "tunnel", tunnel_kind(tunnel),
-                                    "silent", "problem", problem.text[0] ? problem.text : NULL);
+        inquiry->answer = json_pack("{s:s, s:s, s:[], s:s*}", "key", wireguard_key(tunnel), "tunnel",
+                                    wireguard_kind(tunnel), "silent", "problem", problem.text[0] ? problem.text : NULL);
         for (size_t i = 0; i < document->n_peers; i++)
                 addresses[i] = document->peers[i].own;
         r = echo_start(engine->loop, addresses, document->n_peers, on_answers, inquiry, &inquiry->echo, error);

@@ -14,13 +14,13 @@ enum { RESTART_MSEC = 100, RETRY_MSEC = 5000 };
 
 struct ClusterNetwork {
         ClusterSettings settings;
-        TunnelSettings tunnel_settings;
+        WireGuardSettings tunnel_settings;
         char *path, *key_file;
         ClusterDocument *document; /* NULL: none is in force */
         bool is_saved;
         ClusterRules rules; /* as the kernel has them; zeroed if that is not known */
         ContainerNetwork *routed;
-        Tunnel *tunnel;
+        WireGuard *tunnel;
         uv_timer_t timer; /* until the next repair */
         Error trouble;    /* with tunnel or rules, until they are repaired */
 };
@@ -33,7 +33,7 @@ ContainerNetwork *cluster_network_routed(const ClusterNetwork *cluster) {
         return cluster ? cluster->routed : NULL;
 }
 
-const Tunnel *cluster_network_tunnel(const ClusterNetwork *cluster) {
+const WireGuard *cluster_network_tunnel(const ClusterNetwork *cluster) {
         return cluster_network_document(cluster) ? cluster->tunnel : NULL;
 }
 
@@ -117,7 +117,7 @@ static void on_timer(uv_timer_t *timer);
 static void repair(ClusterNetwork *cluster) {
         Error error = ERROR_NONE;
         int r = write_rules(cluster, cluster->document, &error)
-                        ?: tunnel_apply(cluster->tunnel, cluster->document, &error);
+                        ?: wireguard_apply(cluster->tunnel, cluster->document, &error);
 
         (void)uv_timer_stop(&cluster->timer);
         if (r >= 0) {
@@ -151,10 +151,10 @@ static void on_rules_lost(void *userdata) {
 }
 
 int cluster_network_check(ClusterNetwork *cluster, Error *error) {
-        if (!tunnel_is_routed(cluster->tunnel, cluster->document))
+        if (!wireguard_is_routed(cluster->tunnel, cluster->document))
                 repair(cluster);
         return cluster->trouble.text[0] ? error_set(error, -EIO, "%s", cluster->trouble.text)
-                                        : tunnel_check_range(cluster->document, error);
+                                        : wireguard_check_range(cluster->document, error);
 }
 
 /* ---- a new document ---- */
@@ -202,7 +202,7 @@ static int set_up(ClusterNetwork *cluster, const ClusterDocument *document, Erro
 
         if (r < 0 || (has_same_tunnel(cluster->document, document) && !uv_is_active((uv_handle_t *)&cluster->timer)))
                 return r;
-        r = tunnel_apply(cluster->tunnel, document, error);
+        r = wireguard_apply(cluster->tunnel, document, error);
         if (r < 0)
                 return r;
         (void)uv_timer_stop(&cluster->timer);
@@ -215,7 +215,7 @@ static void undo(ClusterNetwork *cluster) {
                 repair(cluster);
                 return;
         }
-        tunnel_remove(cluster->tunnel);
+        wireguard_remove(cluster->tunnel);
         remove_rules(cluster);
 }
 
@@ -230,7 +230,7 @@ int cluster_network_put(ClusterNetwork *cluster, Slice text, Error *error) {
                 return 0;
         /* A route that appears later is only reported: services must still be able to move. */
         if (!has_same(cluster->document, document, "range"))
-                r = tunnel_check_range(document, error) ?: make_routed(cluster, document, &routed, error);
+                r = wireguard_check_range(document, error) ?: make_routed(cluster, document, &routed, error);
         if (r < 0)
                 return r;
         r = set_up(cluster, document, error);
@@ -281,7 +281,7 @@ static int load(ClusterNetwork *cluster, Error *error) {
         if (r < 0)
                 return r;
         /* After a boot the machine may be in another network, which our route would cut off. */
-        r = tunnel_is_routed(cluster->tunnel, document) ? 0 : tunnel_check_range(document, error);
+        r = wireguard_is_routed(cluster->tunnel, document) ? 0 : wireguard_check_range(document, error);
         if (r < 0)
                 return r;
         r = make_routed(cluster, document, &routed, error);
@@ -309,14 +309,14 @@ int cluster_network_new(const ClusterSettings *settings, ClusterNetwork **ret, E
         cluster->settings = *settings;
         cluster->path = str_printf("%s/cluster-network.json", settings->state_dir);
         cluster->key_file = str_printf("%s/cluster-network.key", settings->state_dir);
-        cluster->tunnel_settings = (TunnelSettings){.loop = settings->loop,
-                                                    .key_file = cluster->key_file,
-                                                    .find_group = find_group,
-                                                    .lost = on_tunnel_lost,
-                                                    .userdata = cluster};
+        cluster->tunnel_settings = (WireGuardSettings){.loop = settings->loop,
+                                                       .key_file = cluster->key_file,
+                                                       .find_group = find_group,
+                                                       .lost = on_tunnel_lost,
+                                                       .userdata = cluster};
         (void)uv_timer_init(settings->loop, &cluster->timer);
         cluster->timer.data = cluster;
-        r = cluster->path && cluster->key_file ? tunnel_new(&cluster->tunnel_settings, &cluster->tunnel, error)
+        r = cluster->path && cluster->key_file ? wireguard_new(&cluster->tunnel_settings, &cluster->tunnel, error)
                                                : -ENOMEM;
         if (r < 0) {
                 cluster_network_free(cluster);
@@ -338,7 +338,7 @@ static void on_closed(uv_handle_t *handle) {
 ClusterNetwork *cluster_network_free(ClusterNetwork *cluster) {
         if (!cluster)
                 return NULL;
-        tunnel_free(cluster->tunnel);
+        wireguard_free(cluster->tunnel);
         container_network_free(cluster->routed, false);
         cluster_rules_deinit(&cluster->rules);
         cluster_document_free(cluster->document);

@@ -13,7 +13,7 @@ typedef struct ClusterSettings {
         ContainerNetwork *first;
         const char *state_dir;
         void (*note)(const char *text);
-        /* As that of TunnelSettings. */
+        /* As that of WireGuardSettings. */
         int (*find_group)(void *userdata, const int **ret_fds, size_t *ret_n, Error *error);
         /* `document` is about to come into force; NULL: none is. Containers that it has no room for must part. With `all` that is every
          * container, because the routed network is replaced. */
@@ -40,7 +40,7 @@ int cluster_network_clear(ClusterNetwork *cluster, Error *error);
 /* These three return NULL while no document is in force. */
 const ClusterDocument *cluster_network_document(const ClusterNetwork *cluster);
 ContainerNetwork *cluster_network_routed(const ClusterNetwork *cluster);
-const Tunnel *cluster_network_tunnel(const ClusterNetwork *cluster);
+const WireGuard *cluster_network_tunnel(const ClusterNetwork *cluster);
 
 /* Repairs the tunnel if it needs that. Fails with the reason why the network does not work as the document says. */
 int cluster_network_check(ClusterNetwork *cluster, Error *error);

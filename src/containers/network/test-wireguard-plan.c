@@ -15,7 +15,7 @@ static void expect(const char *changes, const char *dump, const char *words) {
         _cleanup_string_list_ StringList arguments = {0}, later = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        assert_int_equal(tunnel_plan_peers(document, KEY_OWN, slice_from(dump), &arguments, &later), 0);
+        assert_int_equal(wireguard_plan_peers(document, KEY_OWN, slice_from(dump), &arguments, &later), 0);
         for (size_t i = 0; i < arguments.length; i++)
                 (void)buffer_printf(&text, "%s%s", i > 0 ? " " : "", arguments.items[i]);
         for (size_t i = 0; i < later.length; i++)

@@ -86,8 +86,8 @@ static bool begins_handshake(const char *own_key, const ClusterPeer *peer) {
         return strcmp(own_key, peer->key) < 0;
 }
 
-int tunnel_plan_peers(const ClusterDocument *document, const char *own_key, Slice dump, StringList *arguments,
-                      StringList *later) {
+int wireguard_plan_peers(const ClusterDocument *document, const char *own_key, Slice dump, StringList *arguments,
+                         StringList *later) {
         _cleanup_free_ char *port = str_printf("%u", document->port);
         _cleanup_free_ Slice *lines = calloc(document->n_peers + 1, sizeof(*lines));
         _cleanup_map_ Map by_key = {0}; /* the element of `lines` for the first peer with that key */

@@ -31,8 +31,8 @@ typedef struct Watch {
         int fd;
 } Watch;
 
-struct Tunnel {
-        const TunnelSettings *settings;
+struct WireGuard {
+        const WireGuardSettings *settings;
         char link[LINK_NAME_MAX + 1];
         char key[CLUSTER_KEY_LENGTH + 1];
         Watch *watch;     /* NULL: there is no wireguard-go */
@@ -40,31 +40,31 @@ struct Tunnel {
         uv_timer_t timer;
 };
 
-int tunnel_new(const TunnelSettings *settings, Tunnel **ret, Error *error) {
+int wireguard_new(const WireGuardSettings *settings, WireGuard **ret, Error *error) {
         struct stat namespace;
-        Tunnel *tunnel;
+        WireGuard *wireguard;
 
         if (stat("/proc/thread-self/ns/net", &namespace) < 0)
                 return error_set_errno(error, -errno, "cannot look at the engine's network namespace");
-        tunnel = calloc(1, sizeof(*tunnel));
-        if (!tunnel)
+        wireguard = calloc(1, sizeof(*wireguard));
+        if (!wireguard)
                 return -ENOMEM;
-        tunnel->settings = settings;
-        (void)uv_timer_init(settings->loop, &tunnel->timer);
-        tunnel->timer.data = tunnel;
+        wireguard->settings = settings;
+        (void)uv_timer_init(settings->loop, &wireguard->timer);
+        wireguard->timer.data = wireguard;
         /* The control socket is named after the link, and engines in different network namespaces may share its folder. */
-        (void)snprintf(tunnel->link, sizeof(tunnel->link), RULES_CLUSTER_TUNNEL "%05x",
+        (void)snprintf(wireguard->link, sizeof(wireguard->link), RULES_CLUSTER_TUNNEL "%05x",
                        (unsigned)(namespace.st_ino & 0xfffff));
-        *ret = tunnel;
+        *ret = wireguard;
         return 0;
 }
 
-const char *tunnel_key(const Tunnel *tunnel) {
-        return tunnel->key;
+const char *wireguard_key(const WireGuard *wireguard) {
+        return wireguard->key;
 }
 
-const char *tunnel_kind(const Tunnel *tunnel) {
-        return tunnel->watch ? "wireguard-go" : "kernel";
+const char *wireguard_kind(const WireGuard *wireguard) {
+        return wireguard->watch ? "wireguard-go" : "kernel";
 }
 
 static int run_wg(const char *const *argv, Slice input, Buffer *output, Error *error) {
@@ -74,12 +74,12 @@ static int run_wg(const char *const *argv, Slice input, Buffer *output, Error *e
         return r == -ENOENT ? error_set(error, r, "the program wg is missing: install the package wireguard-tools") : r;
 }
 
-static int load_key(Tunnel *tunnel, Error *error) {
-        const char *path = tunnel->settings->key_file;
+static int load_key(WireGuard *wireguard, Error *error) {
+        const char *path = wireguard->settings->key_file;
         _cleanup_buffer_ Buffer private = BUFFER_INIT, public = BUFFER_INIT;
         int r;
 
-        if (tunnel->key[0])
+        if (wireguard->key[0])
                 return 0;
         r = file_read(path, FILE_SMALL_MAX, &private, NULL);
         if (r == -ENOENT)
@@ -94,7 +94,7 @@ static int load_key(Tunnel *tunnel, Error *error) {
                 return r == -EIO ? error_prefix(error, r,
                                                 "cannot use the key in %s (if you remove it, a new one is made)", path)
                                  : r;
-        (void)snprintf(tunnel->key, sizeof(tunnel->key), "%s", buffer_string(&public) ?: "");
+        (void)snprintf(wireguard->key, sizeof(wireguard->key), "%s", buffer_string(&public) ?: "");
         return 0;
 }
 
@@ -107,41 +107,42 @@ static void on_watch_closed(uv_handle_t *handle) {
         free(watch);
 }
 
-static void stop_watching(Tunnel *tunnel) {
-        if (tunnel->watch)
-                uv_close((uv_handle_t *)&take_ptr(tunnel->watch)->poll, on_watch_closed);
+static void stop_watching(WireGuard *wireguard) {
+        if (wireguard->watch)
+                uv_close((uv_handle_t *)&take_ptr(wireguard->watch)->poll, on_watch_closed);
 }
 
 /* We ask nothing, so only the end of the connection can be read. */
 static void on_program_ended(uv_poll_t *poll, int status, int events) {
-        Tunnel *tunnel = poll->data;
+        WireGuard *wireguard = poll->data;
 
         (void)status;
         (void)events;
-        stop_watching(tunnel);
-        tunnel->settings->lost(tunnel->settings->userdata);
+        stop_watching(wireguard);
+        wireguard->settings->lost(wireguard->settings->userdata);
 }
 
 /* Does nothing if no wireguard-go serves the link. */
-static void watch_program(Tunnel *tunnel) {
+static void watch_program(WireGuard *wireguard) {
         _cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         _cleanup_free_ Watch *watch = calloc(1, sizeof(*watch));
         struct sockaddr_un address = {.sun_family = AF_UNIX};
 
-        (void)snprintf(address.sun_path, sizeof(address.sun_path), CONTROL_FOLDER "/%s.sock", tunnel->link);
-        if (tunnel->watch || fd < 0 || !watch || connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-            uv_poll_init(tunnel->settings->loop, &watch->poll, fd) < 0)
+        (void)snprintf(address.sun_path, sizeof(address.sun_path), CONTROL_FOLDER "/%s.sock", wireguard->link);
+        if (wireguard->watch || fd < 0 || !watch ||
+            connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
+            uv_poll_init(wireguard->settings->loop, &watch->poll, fd) < 0)
                 return;
         watch->fd = take_fd(fd);
-        watch->poll.data = tunnel;
+        watch->poll.data = wireguard;
         (void)uv_poll_start(&watch->poll, UV_READABLE, on_program_ended);
-        tunnel->watch = take_ptr(watch);
+        wireguard->watch = take_ptr(watch);
 }
 
 /* It returns once the link and the control socket are there. */
-static int start_program(Tunnel *tunnel, Error *error) {
+static int start_program(WireGuard *wireguard, Error *error) {
         static const char *const environment[] = {"WG_I_PREFER_BUGGY_USERSPACE_TO_POLISHED_KMOD=1", NULL};
-        RunProgram program = {.argv = (const char *[]){"wireguard-go", tunnel->link, NULL},
+        RunProgram program = {.argv = (const char *[]){"wireguard-go", wireguard->link, NULL},
                               .environment = environment,
                               .seconds = PROGRAM_SEC,
                               .new_session = true};
@@ -154,7 +155,8 @@ static int start_program(Tunnel *tunnel, Error *error) {
         if (access("/dev/net/tun", R_OK | W_OK) < 0)
                 return error_set_errno(error, -errno,
                                        "this kernel has no WireGuard, and wireguard-go needs /dev/net/tun");
-        r = tunnel->settings->find_group(tunnel->settings->userdata, &program.cgroup_fds, &program.n_cgroup_fds, error);
+        r = wireguard->settings->find_group(wireguard->settings->userdata, &program.cgroup_fds, &program.n_cgroup_fds,
+                                            error);
         if (r < 0)
                 return r;
         r = run_program_with(&program, &said, error);
@@ -178,14 +180,14 @@ static int check_port(unsigned port, Error *error) {
         return 0;
 }
 
-static int make_link(Tunnel *tunnel, Error *error) {
+static int make_link(WireGuard *wireguard, Error *error) {
         int r;
 
-        stop_watching(tunnel);
-        r = link_add_wireguard(tunnel->link, NULL);
+        stop_watching(wireguard);
+        r = link_add_wireguard(wireguard->link, NULL);
         if (r == -EOPNOTSUPP)
-                return start_program(tunnel, error);
-        return r < 0 ? error_set_errno(error, r, "cannot create the WireGuard link %s", tunnel->link) : 0;
+                return start_program(wireguard, error);
+        return r < 0 ? error_set_errno(error, r, "cannot create the WireGuard link %s", wireguard->link) : 0;
 }
 
 static void free_addresses(struct ifaddrs **list) {
@@ -204,65 +206,66 @@ static uint32_t address_of(const struct ifaddrs *one) {
 }
 
 /* A new address comes before the old one goes, because a link without addresses loses its routes. */
-static int set_route(const Tunnel *tunnel, const ClusterDocument *document, Error *error) {
+static int set_route(const WireGuard *wireguard, const ClusterDocument *document, Error *error) {
         _cleanup_(free_addresses) struct ifaddrs *addresses = NULL;
         char own[ADDRESS_TEXT], room[ADDRESS_TEXT];
         int r;
 
         (void)cluster_address_format(document->own, own);
-        r = link_add_address(tunnel->link, own, error)
-                    ?: link_add_route(tunnel->link, document->range, NULL, own, error);
+        r = link_add_address(wireguard->link, own, error)
+                    ?: link_add_route(wireguard->link, document->range, NULL, own, error);
         if (r < 0 || getifaddrs(&addresses) < 0)
                 return r;
         for (const struct ifaddrs *one = addresses; one; one = one->ifa_next)
-                if (str_equals(one->ifa_name, tunnel->link) && address_of(one) != 0 && address_of(one) != document->own)
-                        (void)link_remove_address(tunnel->link, cluster_address_format(address_of(one), room));
+                if (str_equals(one->ifa_name, wireguard->link) && address_of(one) != 0 &&
+                    address_of(one) != document->own)
+                        (void)link_remove_address(wireguard->link, cluster_address_format(address_of(one), room));
         return 0;
 }
 
-static int begin_wg_set(const Tunnel *tunnel, StringList *argv) {
-        return string_list_add(argv, "wg") ?: string_list_add(argv, "set") ?: string_list_add(argv, tunnel->link);
+static int begin_wg_set(const WireGuard *wireguard, StringList *argv) {
+        return string_list_add(argv, "wg") ?: string_list_add(argv, "set") ?: string_list_add(argv, wireguard->link);
 }
 
 /* A failure only delays the handshake, since the other machine repeats its own. */
 static void on_our_turn(uv_timer_t *timer) {
-        const Tunnel *tunnel = timer->data;
+        const WireGuard *wireguard = timer->data;
 
-        (void)run_wg((const char *const *)tunnel->later.items, (Slice){0}, NULL, NULL);
+        (void)run_wg((const char *const *)wireguard->later.items, (Slice){0}, NULL, NULL);
 }
 
 /* Takes the words of `argv`. It replaces a call that still waits, which might bring back a peer that is removed by now. */
-static void set_later(Tunnel *tunnel, StringList *argv) {
-        string_list_deinit(&tunnel->later);
-        tunnel->later = *argv;
+static void set_later(WireGuard *wireguard, StringList *argv) {
+        string_list_deinit(&wireguard->later);
+        wireguard->later = *argv;
         *argv = (StringList){0};
-        (void)uv_timer_stop(&tunnel->timer);
-        if (tunnel->later.length == WG_SET_WORDS)
+        (void)uv_timer_stop(&wireguard->timer);
+        if (wireguard->later.length == WG_SET_WORDS)
                 return;
-        uv_update_time(tunnel->settings->loop); /* the programs that we have run took time */
-        (void)uv_timer_start(&tunnel->timer, on_our_turn, PEERS_TURN_MSEC, 0);
+        uv_update_time(wireguard->settings->loop); /* the programs that we have run took time */
+        (void)uv_timer_start(&wireguard->timer, on_our_turn, PEERS_TURN_MSEC, 0);
 }
 
-static int set_peers(Tunnel *tunnel, const ClusterDocument *document, Error *error) {
+static int set_peers(WireGuard *wireguard, const ClusterDocument *document, Error *error) {
         _cleanup_string_list_ StringList argv = {0}, later = {0};
         _cleanup_buffer_ Buffer dump = BUFFER_INIT, private = BUFFER_INIT;
-        int r = run_wg((const char *[]){"wg", "show", tunnel->link, "dump", NULL}, (Slice){0}, &dump, error);
+        int r = run_wg((const char *[]){"wg", "show", wireguard->link, "dump", NULL}, (Slice){0}, &dump, error);
 
         if (r < 0)
                 return r;
-        if (begin_wg_set(tunnel, &argv) < 0 || begin_wg_set(tunnel, &later) < 0 || !buffer_string(&dump))
+        if (begin_wg_set(wireguard, &argv) < 0 || begin_wg_set(wireguard, &later) < 0 || !buffer_string(&dump))
                 return -ENOMEM;
         /* The key is passed as input: some distributions let wg read files only in /etc/wireguard. */
-        if (!memmem(buffer_string(&dump), strcspn(buffer_string(&dump), "\n"), tunnel->key, CLUSTER_KEY_LENGTH)) {
-                r = file_read(tunnel->settings->key_file, FILE_SMALL_MAX, &private, error)
+        if (!memmem(buffer_string(&dump), strcspn(buffer_string(&dump), "\n"), wireguard->key, CLUSTER_KEY_LENGTH)) {
+                r = file_read(wireguard->settings->key_file, FILE_SMALL_MAX, &private, error)
                             ?: string_list_add(&argv, "private-key") ?: string_list_add(&argv, "/proc/self/fd/0");
                 if (r < 0)
                         return r;
         }
-        r = tunnel_plan_peers(document, tunnel->key, buffer_text(&dump), &argv, &later);
+        r = wireguard_plan_peers(document, wireguard->key, buffer_text(&dump), &argv, &later);
         if (r < 0)
                 return r;
-        set_later(tunnel, &later);
+        set_later(wireguard, &later);
         if (argv.length == WG_SET_WORDS)
                 return 0;
         r = string_list_contains(&argv, "listen-port") ? check_port(document->port, error) : 0;
@@ -270,46 +273,46 @@ static int set_peers(Tunnel *tunnel, const ClusterDocument *document, Error *err
 }
 
 /* The link has only one route. False: it has none. */
-static bool find_route(const Tunnel *tunnel, char ret[static SUBNET_TEXT]) {
+static bool find_route(const WireGuard *wireguard, char ret[static SUBNET_TEXT]) {
         _cleanup_buffer_ Buffer routes = BUFFER_INIT;
 
         return file_read(ROUTES, ROUTES_MAX, &routes, NULL) >= 0 &&
-               subnet_find_route(buffer_slice(&routes), tunnel->link, ret);
+               subnet_find_route(buffer_slice(&routes), wireguard->link, ret);
 }
 
-bool tunnel_is_routed(const Tunnel *tunnel, const ClusterDocument *document) {
+bool wireguard_is_routed(const WireGuard *wireguard, const ClusterDocument *document) {
         char range[SUBNET_TEXT];
 
-        return find_route(tunnel, range) && str_equals(range, document->range);
+        return find_route(wireguard, range) && str_equals(range, document->range);
 }
 
-int tunnel_apply(Tunnel *tunnel, const ClusterDocument *document, Error *error) {
+int wireguard_apply(WireGuard *wireguard, const ClusterDocument *document, Error *error) {
         char range[SUBNET_TEXT];
-        int r = load_key(tunnel, error);
+        int r = load_key(wireguard, error);
 
         if (r < 0)
                 return r;
-        if (!link_exists(tunnel->link))
-                r = make_link(tunnel, error);
-        else if (find_route(tunnel, range) && !str_equals(range, document->range))
-                r = link_remove_route(tunnel->link, range, error);
+        if (!link_exists(wireguard->link))
+                r = make_link(wireguard, error);
+        else if (find_route(wireguard, range) && !str_equals(range, document->range))
+                r = link_remove_route(wireguard->link, range, error);
         if (r < 0)
                 return r;
-        watch_program(tunnel);
-        link_disable_ipv6(tunnel->link);
-        return link_set_mtu(tunnel->link, document->mtu, error)
-                       ?: link_set_up(tunnel->link, error)
-                       ?: set_route(tunnel, document, error)
-                       ?: set_peers(tunnel, document, error);
+        watch_program(wireguard);
+        link_disable_ipv6(wireguard->link);
+        return link_set_mtu(wireguard->link, document->mtu, error)
+                       ?: link_set_up(wireguard->link, error)
+                       ?: set_route(wireguard, document, error)
+                       ?: set_peers(wireguard, document, error);
 }
 
-void tunnel_remove(Tunnel *tunnel) {
+void wireguard_remove(WireGuard *wireguard) {
         char path[sizeof(CONTROL_FOLDER "/.sock") + LINK_NAME_MAX];
 
-        stop_watching(tunnel);
-        (void)uv_timer_stop(&tunnel->timer);
-        (void)link_remove(tunnel->link, NULL);
-        (void)snprintf(path, sizeof(path), CONTROL_FOLDER "/%s.sock", tunnel->link);
+        stop_watching(wireguard);
+        (void)uv_timer_stop(&wireguard->timer);
+        (void)link_remove(wireguard->link, NULL);
+        (void)snprintf(path, sizeof(path), CONTROL_FOLDER "/%s.sock", wireguard->link);
         (void)unlink(path);
 }
 
@@ -317,12 +320,12 @@ static void on_timer_closed(uv_handle_t *handle) {
         free(handle->data);
 }
 
-Tunnel *tunnel_free(Tunnel *tunnel) {
-        if (!tunnel)
+WireGuard *wireguard_free(WireGuard *wireguard) {
+        if (!wireguard)
                 return NULL;
-        stop_watching(tunnel);
-        string_list_deinit(&tunnel->later);
-        uv_close((uv_handle_t *)&tunnel->timer, on_timer_closed);
+        stop_watching(wireguard);
+        string_list_deinit(&wireguard->later);
+        uv_close((uv_handle_t *)&wireguard->timer, on_timer_closed);
         return NULL;
 }
 
@@ -336,7 +339,7 @@ static int refuse_range(const ClusterDocument *document, const char *what, const
                 document->range, what, text, (int)link.length, link.data);
 }
 
-int tunnel_check_range(const ClusterDocument *document, Error *error) {
+int wireguard_check_range(const ClusterDocument *document, Error *error) {
         _cleanup_(free_addresses) struct ifaddrs *addresses = NULL;
         _cleanup_buffer_ Buffer routes = BUFFER_INIT;
         char text[SUBNET_TEXT];

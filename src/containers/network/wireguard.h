@@ -7,39 +7,39 @@
 
 #include "containers/network/cluster-document.h"
 
-/* All is borrowed for the tunnel's life. */
-typedef struct TunnelSettings {
+/* All is borrowed for the link's life. */
+typedef struct WireGuardSettings {
         uv_loop_t *loop;
         const char *key_file; /* is made when it is first needed */
         /* Gives the open cgroup.procs files of a group that stays when the engine's is ended. */
         int (*find_group)(void *userdata, const int **ret_fds, size_t *ret_n, Error *error);
-        /* wireguard-go has ended, and the link with it. tunnel_apply() makes both again. */
+        /* wireguard-go has ended, and the link with it. wireguard_apply() makes both again. */
         void (*lost)(void *userdata);
         void *userdata;
-} TunnelSettings;
+} WireGuardSettings;
 
-typedef struct Tunnel Tunnel;
+typedef struct WireGuard WireGuard;
 
 /* Changes nothing yet. */
-int tunnel_new(const TunnelSettings *settings, Tunnel **ret, Error *error);
+int wireguard_new(const WireGuardSettings *settings, WireGuard **ret, Error *error);
 
 /* The link stays. */
-Tunnel *tunnel_free(Tunnel *tunnel);
+WireGuard *wireguard_free(WireGuard *wireguard);
 
 /* Takes the link away, which also ends wireguard-go. */
-void tunnel_remove(Tunnel *tunnel);
+void wireguard_remove(WireGuard *wireguard);
 
 /* Makes the link or takes over the one that is there, and sets what differs from the document. Other peers are not disturbed. */
-int tunnel_apply(Tunnel *tunnel, const ClusterDocument *document, Error *error);
+int wireguard_apply(WireGuard *wireguard, const ClusterDocument *document, Error *error);
 
 /* Whether the link is there and up, with the route for the document's range. */
-bool tunnel_is_routed(const Tunnel *tunnel, const ClusterDocument *document);
+bool wireguard_is_routed(const WireGuard *wireguard, const ClusterDocument *document);
 
 /* -EADDRINUSE with `error`: the machine has a route or an address in the document's range that is not ours. */
-int tunnel_check_range(const ClusterDocument *document, Error *error);
+int wireguard_check_range(const ClusterDocument *document, Error *error);
 
-/* The public key; "" until tunnel_apply() has read or made it. */
-const char *tunnel_key(const Tunnel *tunnel);
+/* The public key; "" until wireguard_apply() has read or made it. */
+const char *wireguard_key(const WireGuard *wireguard);
 
 /* "kernel" or "wireguard-go". */
-const char *tunnel_kind(const Tunnel *tunnel);
+const char *wireguard_kind(const WireGuard *wireguard);

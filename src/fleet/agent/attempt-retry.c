@@ -65,7 +65,7 @@ static void end_readings(Attempt *attempt) {
         attempt->deferred = 0;
 }
 
-static void forget_setbacks(Attempt *attempt) {
+static void forget_transients(Attempt *attempt) {
         attempt->failed = 0;
         attempt->phase = RETRY_NONE;
         free(take_ptr(attempt->cause));
@@ -79,7 +79,7 @@ void agent_drop_attempt(AgentUnit *unit) {
                 return;
         attempt_end_watch(attempt);
         end_readings(attempt);
-        forget_setbacks(attempt);
+        forget_transients(attempt);
         container_use_deinit(&attempt->use);
         list_unlink(&attempt->link);
         free(attempt);
@@ -138,16 +138,16 @@ void attempt_succeed(Attempt *attempt) {
                            attempt->failed + 1);
                 revive_dependents(attempt->unit);
         }
-        forget_setbacks(attempt);
+        forget_transients(attempt);
         agent_touch_state(attempt->unit);
 }
 
-/* ---- setbacks ---- */
+/* ---- transient failures ---- */
 
-static void wait_and_retry(Attempt *attempt, SetbackKind kind, const char *detail) {
+static void wait_and_retry(Attempt *attempt, TransientKind kind, const char *detail) {
         AgentUnit *unit = attempt->unit;
         Agent *agent = unit->agent;
-        Usec delay = setback_delay(++attempt->failed);
+        Usec delay = transient_delay(++attempt->failed);
         time_t seconds = (time_t)((agent->host->wall(agent->host) + (WallUsec)delay) / (WallUsec)USEC_PER_SEC);
         struct tm parts;
         char at[16] = "";
@@ -157,7 +157,7 @@ static void wait_and_retry(Attempt *attempt, SetbackKind kind, const char *detai
         if (gmtime_r(&seconds, &parts))
                 (void)strftime(at, sizeof(at), "%H:%M:%S", &parts);
         free(attempt->cause);
-        attempt->cause = kind == SETBACK_ENGINE
+        attempt->cause = kind == TRANSIENT_ENGINE
                                  ? strdup("the container engine is not running")
                                  : str_printf("its image could not be pulled%s%s", *detail ? ": " : "", detail);
         free(attempt->text);
@@ -173,7 +173,7 @@ static void wait_and_retry(Attempt *attempt, SetbackKind kind, const char *detai
 
 void attempt_miss_engine(Attempt *attempt) {
         agent_count_failure(attempt->unit);
-        wait_and_retry(attempt, SETBACK_ENGINE, "");
+        wait_and_retry(attempt, TRANSIENT_ENGINE, "");
 }
 
 static void on_line(void *userdata, const SupervisorLogLine *line) {
@@ -181,7 +181,7 @@ static void on_line(void *userdata, const SupervisorLogLine *line) {
 
         if (line->stream != SUPERVISOR_STREAM_NOTE && line->at >= attempt->read.from &&
             (attempt->read.until == 0 || line->at < attempt->read.until))
-                setback_read(&attempt->setback, &attempt->use, line->text);
+                transient_read(&attempt->transient, &attempt->use, line->text);
 }
 
 /* The journal dates a line when it stores it. After quick restarts the words may therefore lie in any later attempt, up to
@@ -199,13 +199,13 @@ static bool defer_verdict(Attempt *attempt) {
 
 static void on_log_end(void *userdata, int r, const Error *error) {
         Attempt *attempt = userdata;
-        SetbackKind kind = setback_judge(&attempt->setback, &attempt->use, &attempt->read.state);
+        TransientKind kind = transient_judge(&attempt->transient, &attempt->use, &attempt->read.state);
 
         close_log(attempt);
-        if (kind != SETBACK_NONE) {
+        if (kind != TRANSIENT_NONE) {
                 /* the call may be in a script, where the unit file does not show it */
                 attempt->use.attaches |= docker_run_has_failed(&attempt->read.state);
-                wait_and_retry(attempt, kind, attempt->setback.detail);
+                wait_and_retry(attempt, kind, attempt->transient.detail);
                 return;
         }
         if (r < 0)
@@ -218,7 +218,7 @@ static void on_log_end(void *userdata, int r, const Error *error) {
                 return;
         attempt->deferred = 0;
         attempt->undecided = false;
-        forget_setbacks(attempt);
+        forget_transients(attempt);
         agent_touch_state(attempt->unit);
 }
 
@@ -231,7 +231,7 @@ static void read_log(Attempt *attempt) {
         assert(!attempt->log);
         attempt->read_at = 0;
         attempt->read = attempt->latest;
-        attempt->setback = (Setback){0};
+        attempt->transient = (Transient){0};
         r = supervisor_log_open(unit->agent->supervisor, unit->name, LOG_LINES, false, &events, attempt, &attempt->log,
                                 &error);
         if (r < 0)
@@ -368,7 +368,7 @@ void agent_attempt_started(AgentUnit *unit, int r) {
                 agent_record_failure(unit, unit->failure);
         }
         if (attempt)
-                forget_setbacks(attempt);
+                forget_transients(attempt);
 }
 
 void agent_attempt_adopt(AgentUnit *unit) {

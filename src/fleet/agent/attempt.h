@@ -42,11 +42,11 @@ struct Attempt {
         AttemptEnd read;   /* of the attempt whose log is being read */
         bool undecided;    /* the reason for the failure is not known yet */
         WallUsec deferred; /* the verdict waits for the end of the attempt that was under way then; 0: it does not */
-        Setback setback;
+        Transient transient;
         SupervisorLog *log; /* being read */
 
         RetryPhase phase;
-        unsigned failed; /* attempts in a row that ended in a setback */
+        unsigned failed; /* attempts in a row that ended in a transient failure */
         Usec again;
         char *cause; /* of the last of them */
         char *text;  /* the cause and what comes next, for the unit's state */

@@ -33,14 +33,14 @@ static bool says_no_engine(Slice line) {
                begins(line, "failed to connect to the docker API") || begins(line, "error during connect");
 }
 
-static void keep_detail(Setback *setback, Slice line) {
+static void keep_detail(Transient *transient, Slice line) {
         line = without(line, DAEMON_ERROR);
         line.length -= line.length > 0 && line.data[line.length - 1] == '.';
-        (void)snprintf(setback->detail, sizeof(setback->detail), "%.*s",
-                       (int)min_of(line.length, sizeof(setback->detail)), line.data);
+        (void)snprintf(transient->detail, sizeof(transient->detail), "%.*s",
+                       (int)min_of(line.length, sizeof(transient->detail)), line.data);
 }
 
-void setback_read(Setback *setback, const ContainerUse *use, Slice line) {
+void transient_read(Transient *transient, const ContainerUse *use, Slice line) {
         Slice whole = slice_trim(line);
         bool by_client;
 
@@ -48,32 +48,32 @@ void setback_read(Setback *setback, const ContainerUse *use, Slice line) {
         if (is_noise(line))
                 return;
         by_client = line.length < whole.length || begins(line, DAEMON_ERROR);
-        setback->waiting = begins(line, UNIT_CLIENT_WAITS);
-        if (setback->waiting)
+        transient->waiting = begins(line, UNIT_CLIENT_WAITS);
+        if (transient->waiting)
                 return;
         if (says_no_engine(line)) {
-                *setback = (Setback){.kind = SETBACK_ENGINE};
+                *transient = (Transient){.kind = TRANSIENT_ENGINE};
         } else if (begins(line, UNIT_CLIENT_PULL_FAILED)) { /* the line before had the reason */
-                setback->kind = SETBACK_PULL;
-                setback->pulling = setback->followed = false;
+                transient->kind = TRANSIENT_PULL;
+                transient->pulling = transient->followed = false;
         } else if (begins(line, "Unable to find image '") || begins(line, "Using default tag: ") ||
                    has(line, ": Pulling from ")) {
-                *setback = (Setback){.kind = SETBACK_PULL, .pulling = true};
+                *transient = (Transient){.kind = TRANSIENT_PULL, .pulling = true};
         } else if (begins(line, "Status: Downloaded newer image") || begins(line, "Status: Image is up to date")) {
-                *setback = (Setback){0};
-        } else if (setback->pulling) { /* progress, until the last line says what went wrong */
+                *transient = (Transient){0};
+        } else if (transient->pulling) { /* progress, until the last line says what went wrong */
                 if (by_client ||
                     use->pulls) /* other lines may be the program's own, and the detail goes to the store */
-                        keep_detail(setback, line);
-                setback->pulling = !by_client;
+                        keep_detail(transient, line);
+                transient->pulling = !by_client;
         } else if (by_client) {
                 /* Docker's "pull" of a tag prints nothing before its error. Other errors are about containers. */
                 bool of_pull = use->pulls && begins(whole, DAEMON_ERROR) && !has(line, " container ");
 
-                *setback = (Setback){.kind = of_pull ? SETBACK_PULL : SETBACK_NONE};
-                keep_detail(setback, line);
+                *transient = (Transient){.kind = of_pull ? TRANSIENT_PULL : TRANSIENT_NONE};
+                keep_detail(transient, line);
         } else {
-                setback->followed = true;
+                transient->followed = true;
         }
 }
 
@@ -81,21 +81,21 @@ bool docker_run_has_failed(const SupervisorState *state) {
         return state->exit_code == CLD_EXITED && state->exit_status == DOCKER_RUN_FAILED;
 }
 
-SetbackKind setback_judge(const Setback *setback, const ContainerUse *use, const SupervisorState *end) {
-        if (setback->waiting && str_equals(end->result, "timeout"))
-                return SETBACK_ENGINE;
+TransientKind transient_judge(const Transient *transient, const ContainerUse *use, const SupervisorState *end) {
+        if (transient->waiting && str_equals(end->result, "timeout"))
+                return TRANSIENT_ENGINE;
         if (docker_run_has_failed(end))
-                return setback->kind;
-        if (setback->kind == SETBACK_PULL && use->ignores_pull)
-                return SETBACK_NONE;
+                return transient->kind;
+        if (transient->kind == TRANSIENT_PULL && use->ignores_pull)
+                return TRANSIENT_NONE;
         if (end->exit_code == 0) /* the main program never ran */
-                return setback->kind;
-        if (setback->pulling && !use->pulls) /* the program itself pulls images, as a runner of jobs does */
-                return SETBACK_NONE;
-        return setback->followed ? SETBACK_NONE : setback->kind;
+                return transient->kind;
+        if (transient->pulling && !use->pulls) /* the program itself pulls images, as a runner of jobs does */
+                return TRANSIENT_NONE;
+        return transient->followed ? TRANSIENT_NONE : transient->kind;
 }
 
-Usec setback_delay(unsigned attempts) {
+Usec transient_delay(unsigned attempts) {
         unsigned doublings = min_of(attempts - 1, (unsigned)DOUBLINGS_MAX);
 
         return min_of((Usec)DELAY_SEC_FIRST << doublings, (Usec)DELAY_SEC_MAX) * USEC_PER_SEC;

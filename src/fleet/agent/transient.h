@@ -6,31 +6,31 @@
 #include "fleet/unit/container-use.h"
 #include "supervisor/supervisor.h"
 
-typedef enum SetbackKind {
-        SETBACK_NONE,
-        SETBACK_PULL,   /* an image could not be pulled */
-        SETBACK_ENGINE, /* the container engine did not answer */
-} SetbackKind;
+typedef enum TransientKind {
+        TRANSIENT_NONE,
+        TRANSIENT_PULL,   /* an image could not be pulled */
+        TRANSIENT_ENGINE, /* the container engine did not answer */
+} TransientKind;
 
-enum { SETBACK_DETAIL_MAX = 400, DOCKER_RUN_FAILED = 125 /* an exit status */ };
+enum { TRANSIENT_DETAIL_MAX = 400, DOCKER_RUN_FAILED = 125 /* an exit status */ };
 
 /* Zeroed: nothing was read. */
-typedef struct Setback {
-        SetbackKind kind;
-        bool pulling;                    /* a pull has begun, and has not succeeded */
-        bool waiting;                    /* the last line says that the client waits for the engine */
-        bool followed;                   /* other output came after the lines that `kind` rests on */
-        char detail[SETBACK_DETAIL_MAX]; /* the client's reason; may be empty */
-} Setback;
+typedef struct Transient {
+        TransientKind kind;
+        bool pulling;                      /* a pull has begun, and has not succeeded */
+        bool waiting;                      /* the last line says that the client waits for the engine */
+        bool followed;                     /* other output came after the lines that `kind` rests on */
+        char detail[TRANSIENT_DETAIL_MAX]; /* the client's reason; may be empty */
+} Transient;
 
 /* Takes the next line of output. */
-void setback_read(Setback *setback, const ContainerUse *use, Slice line);
+void transient_read(Transient *transient, const ContainerUse *use, Slice line);
 
 /* The main program has ended with the status by which "docker run" reports a failure of its own. */
 bool docker_run_has_failed(const SupervisorState *state);
 
 /* What ended the attempt, given the state in which it ended. */
-SetbackKind setback_judge(const Setback *setback, const ContainerUse *use, const SupervisorState *end);
+TransientKind transient_judge(const Transient *transient, const ContainerUse *use, const SupervisorState *end);
 
 /* How long to wait after so many attempts in a row have failed, counted from 1. */
-Usec setback_delay(unsigned attempts);
+Usec transient_delay(unsigned attempts);

@@ -68,7 +68,7 @@ static int run_dehydrated(const char *verb, const char *argument, Buffer *output
                 if (r != -EIO)
                         return r;
                 (void)file_read(FOLDER "/log", FILE_SMALL_MAX, log, NULL);
-                if (attempt == NONCE_ATTEMPTS || !entrance_failure_is_passing(text_of(log)))
+                if (attempt == NONCE_ATTEMPTS || !acme_failure_is_passing(text_of(log)))
                         return r;
         }
 }
@@ -81,7 +81,7 @@ static int explain(const json_t *input, const char *log, Error *error) {
 
         json_array_foreach (json_object_get(input, "addresses"), i, address)
                 (void)string_list_add(&addresses, json_as_text(address));
-        entrance_explain_failure(log, &addresses, &reason);
+        acme_explain_failure(log, &addresses, &reason);
         return error_set(error, -EREMOTEIO, "%s", text_of(&reason));
 }
 
@@ -107,7 +107,7 @@ static int order(const json_t *input, json_t **ret, Error *error) {
         return r < 0 ? error_prefix(error, r, "the CA's answer cannot be used") : 0;
 }
 
-int entrance_task_order(const json_t *input, json_t *result, Error *error) {
+int entrance_task_acme(const json_t *input, json_t *result, Error *error) {
         json_t *certificate = NULL;
         const int r = order(input, &certificate, error);
 

@@ -88,7 +88,7 @@ int entrance_task_main(const char *name) {
         else if (str_equals(name, "steer"))
                 r = entrance_task_steer(input, result, &error);
         else
-                r = entrance_task_order(input, result, &error);
+                r = entrance_task_acme(input, result, &error);
         if (r < 0 && json_object_set_new(result, "problem", json_string(error.text)) < 0)
                 return EXIT_FAILURE;
         return write_json(STDOUT_FILENO, result) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;

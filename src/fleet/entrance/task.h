@@ -37,4 +37,4 @@ int entrance_task_load(const json_t *input, json_t *result, Error *error);
 int entrance_task_steer(const json_t *input, json_t *result, Error *error);
 
 /* "order" gets "host", "acme", "account" and "addresses", and gives "certificate". */
-int entrance_task_order(const json_t *input, json_t *result, Error *error);
+int entrance_task_acme(const json_t *input, json_t *result, Error *error);
