@@ -57,18 +57,18 @@ static void observe_network(const UpdateSettings *settings, const Baseline *base
 }
 
 static Verdict watch(const UpdateSettings *settings, const Baseline *baseline, Error *why) {
-        Trial trial = {.stable_time = settings->stable_time, .timeout = settings->check_timeout};
+        BootCheck check = {.stable_time = settings->stable_time, .timeout = settings->check_timeout};
         Usec begin = clock_monotonic();
 
-        memcpy(trial.before, baseline->daemons, sizeof(trial.before));
+        memcpy(check.before, baseline->daemons, sizeof(check.before));
         for (;;) {
                 Observation seen = {0};
                 Verdict verdict = VERDICT_OPEN;
 
                 observe_network(settings, baseline, &seen);
                 if (units_read_daemons(daemon_units, DAEMONS, seen.daemons, why) >= 0)
-                        verdict = trial_observe(&trial, &seen, clock_monotonic() - begin, why);
-                else if (clock_monotonic() - begin > trial.timeout + trial.stable_time)
+                        verdict = boot_check_observe(&check, &seen, clock_monotonic() - begin, why);
+                else if (clock_monotonic() - begin > check.timeout + check.stable_time)
                         verdict = VERDICT_BAD;
                 if (verdict != VERDICT_OPEN)
                         return verdict;

@@ -11,7 +11,7 @@ static bool copy_text(const char *text, char to[static UPDATE_HISTORY_TEXT_MAX])
         return text && snprintf(to, UPDATE_HISTORY_TEXT_MAX, "%s", text) < UPDATE_HISTORY_TEXT_MAX;
 }
 
-static bool read_setback(json_t *json, Setback *setback) {
+static bool read_rollback(json_t *json, Rollback *rollback) {
         const char *outcome, *reason;
         json_int_t version, time;
         int reported;
@@ -20,10 +20,10 @@ static bool read_setback(json_t *json, Setback *setback) {
                         "time", &time, "reported", &reported) < 0 ||
             version <= 0 || time < 0)
                 return false;
-        *setback = (Setback){.version = (uint64_t)version, .time = time, .reported = reported};
-        while (setback->outcome < OUTCOMES && !str_equals(outcome, outcome_names[setback->outcome]))
-                setback->outcome++;
-        return setback->outcome < OUTCOMES && copy_text(reason, setback->reason);
+        *rollback = (Rollback){.version = (uint64_t)version, .time = time, .reported = reported};
+        while (rollback->outcome < OUTCOMES && !str_equals(outcome, outcome_names[rollback->outcome]))
+                rollback->outcome++;
+        return rollback->outcome < OUTCOMES && copy_text(reason, rollback->reason);
 }
 
 static bool read_history(json_t *json, UpdateHistory *history) {
@@ -37,13 +37,13 @@ static bool read_history(json_t *json, UpdateHistory *history) {
             !json_is_array(versions) || rebooted_for < 0)
                 return false;
         history->rebooted_for = (uint64_t)rebooted_for;
-        history->n_setbacks = json_array_size(versions);
+        history->n_rollbacks = json_array_size(versions);
         baseline->votes = votes;
         baseline->n_peers = json_array_size(peers);
-        if (history->n_setbacks > UPDATE_HISTORY_SETBACKS_MAX || baseline->n_peers > UPDATE_HISTORY_PEERS_MAX)
+        if (history->n_rollbacks > UPDATE_HISTORY_ROLLBACKS_MAX || baseline->n_peers > UPDATE_HISTORY_PEERS_MAX)
                 return false;
-        for (size_t i = 0; i < history->n_setbacks; i++)
-                if (!read_setback(json_array_get(versions, i), &history->setbacks[i]))
+        for (size_t i = 0; i < history->n_rollbacks; i++)
+                if (!read_rollback(json_array_get(versions, i), &history->rollbacks[i]))
                         return false;
         for (size_t i = 0; i < baseline->n_peers; i++)
                 if (!copy_text(json_string_value(json_array_get(peers, i)), baseline->peers[i]))
@@ -78,13 +78,13 @@ json_t *update_history_to_json(const UpdateHistory *history) {
         const Baseline *baseline = &history->baseline;
         int failed = 0;
 
-        for (size_t i = 0; i < history->n_setbacks; i++) {
-                const Setback *setback = &history->setbacks[i];
+        for (size_t i = 0; i < history->n_rollbacks; i++) {
+                const Rollback *rollback = &history->rollbacks[i];
 
                 failed |= json_array_append_new(
-                        versions, json_pack("{s:I,s:s,s:s,s:I,s:b}", "version", (json_int_t)setback->version, "outcome",
-                                            outcome_names[setback->outcome], "reason", setback->reason, "time",
-                                            (json_int_t)setback->time, "reported", setback->reported));
+                        versions, json_pack("{s:I,s:s,s:s,s:I,s:b}", "version", (json_int_t)rollback->version,
+                                            "outcome", outcome_names[rollback->outcome], "reason", rollback->reason,
+                                            "time", (json_int_t)rollback->time, "reported", rollback->reported));
         }
         for (size_t i = 0; i < DAEMONS; i++)
                 if (baseline->daemons[i] == DAEMON_UP || baseline->daemons[i] == DAEMON_FAILING)
@@ -98,31 +98,31 @@ json_t *update_history_to_json(const UpdateHistory *history) {
                          peers, "votes", baseline->votes, "rebootedFor", (json_int_t)history->rebooted_for);
 }
 
-Setback *update_history_find(UpdateHistory *history, uint64_t version) {
-        for (size_t i = 0; i < history->n_setbacks; i++)
-                if (history->setbacks[i].version == version)
-                        return &history->setbacks[i];
+Rollback *update_history_find(UpdateHistory *history, uint64_t version) {
+        for (size_t i = 0; i < history->n_rollbacks; i++)
+                if (history->rollbacks[i].version == version)
+                        return &history->rollbacks[i];
         return NULL;
 }
 
 void update_history_add(UpdateHistory *history, uint64_t version, Outcome outcome, const char *reason, WallUsec now) {
-        Setback *setback = update_history_find(history, version);
+        Rollback *rollback = update_history_find(history, version);
 
-        if (!setback && history->n_setbacks < UPDATE_HISTORY_SETBACKS_MAX)
-                setback = &history->setbacks[history->n_setbacks++];
-        if (!setback) {
-                setback = history->setbacks;
-                for (size_t i = 1; i < history->n_setbacks; i++)
-                        if (history->setbacks[i].version < setback->version)
-                                setback = &history->setbacks[i];
+        if (!rollback && history->n_rollbacks < UPDATE_HISTORY_ROLLBACKS_MAX)
+                rollback = &history->rollbacks[history->n_rollbacks++];
+        if (!rollback) {
+                rollback = history->rollbacks;
+                for (size_t i = 1; i < history->n_rollbacks; i++)
+                        if (history->rollbacks[i].version < rollback->version)
+                                rollback = &history->rollbacks[i];
         }
-        *setback = (Setback){.version = version, .outcome = outcome, .time = now};
-        (void)copy_text(reason, setback->reason);
+        *rollback = (Rollback){.version = version, .outcome = outcome, .time = now};
+        (void)copy_text(reason, rollback->reason);
 }
 
 void update_history_forget(UpdateHistory *history, uint64_t version) {
-        Setback *setback = update_history_find(history, version);
+        Rollback *rollback = update_history_find(history, version);
 
-        if (setback)
-                *setback = history->setbacks[--history->n_setbacks];
+        if (rollback)
+                *rollback = history->rollbacks[--history->n_rollbacks];
 }

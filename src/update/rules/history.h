@@ -5,20 +5,20 @@
 #include "base/str.h"
 #include "update/rules/verdict.h"
 
-enum { UPDATE_HISTORY_SETBACKS_MAX = 32, UPDATE_HISTORY_PEERS_MAX = 16, UPDATE_HISTORY_TEXT_MAX = 280 };
+enum { UPDATE_HISTORY_ROLLBACKS_MAX = 32, UPDATE_HISTORY_PEERS_MAX = 16, UPDATE_HISTORY_TEXT_MAX = 280 };
 
 typedef enum Outcome { OUTCOME_BAD, OUTCOME_UNTRIED, OUTCOME_ROLLED_BACK, OUTCOMES } Outcome;
 
 extern const char *const outcome_names[OUTCOMES];
 
 /* A version that the machine has left again. */
-typedef struct Setback {
+typedef struct Rollback {
         uint64_t version;
         Outcome outcome;
         WallUsec time;
         bool reported; /* the cluster was told that it is bad */
         char reason[UPDATE_HISTORY_TEXT_MAX];
-} Setback;
+} Rollback;
 
 /* The machine before its reboot, for the verdict after it. */
 typedef struct Baseline {
@@ -29,8 +29,8 @@ typedef struct Baseline {
 } Baseline;
 
 typedef struct UpdateHistory {
-        Setback setbacks[UPDATE_HISTORY_SETBACKS_MAX];
-        size_t n_setbacks;
+        Rollback rollbacks[UPDATE_HISTORY_ROLLBACKS_MAX];
+        size_t n_rollbacks;
         Baseline baseline;
         uint64_t rebooted_for; /* the version that the last reboot was meant to start; 0 once that was looked at */
 } UpdateHistory;
@@ -42,7 +42,7 @@ int update_history_parse(Slice text, UpdateHistory *ret, Error *error);
 json_t *update_history_to_json(const UpdateHistory *history);
 
 /* NULL: none. */
-Setback *update_history_find(UpdateHistory *history, uint64_t version);
+Rollback *update_history_find(UpdateHistory *history, uint64_t version);
 
 /* Replaces what is known of that version. When the list is full, the lowest version makes room. */
 void update_history_add(UpdateHistory *history, uint64_t version, Outcome outcome, const char *reason, WallUsec now);

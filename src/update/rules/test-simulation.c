@@ -22,7 +22,7 @@ typedef struct Node {
         size_t group;
         TurnPolicy policy;
         Turn turn;
-        Trial trial;
+        BootCheck check;
         Usec booted;
         uint64_t untried; /* the version whose last boot was recorded as that */
         bool no_network;  /* during this boot */
@@ -65,7 +65,7 @@ static void boot(Simulation *sim, Node *node) {
         machine->movable = draw(sim, 6);
         machine->stubborn = draw(sim, 2);
         node->turn = (Turn){0};
-        node->trial = (Trial){.stable_time = 2 * TICK, .timeout = 4 * TICK};
+        node->check = (BootCheck){.stable_time = 2 * TICK, .timeout = 4 * TICK};
         node->booted = sim->now;
         if (node->untried == machine->system.version)
                 node->untried = 0;
@@ -81,9 +81,9 @@ static void check_boot(Simulation *sim, Node *node) {
 
         seen.daemons[DAEMON_STORE] =
                 (Daemon){crashes && draw(sim, 2) ? DAEMON_FAILING : DAEMON_UP, 7, crashes ? sim->now : 0};
-        verdict = trial_observe(&node->trial, &seen, sim->now - node->booted, &why);
+        verdict = boot_check_observe(&node->check, &seen, sim->now - node->booted, &why);
         if (verdict == VERDICT_OPEN) {
-                require(sim->now - node->booted < node->trial.timeout + node->trial.stable_time);
+                require(sim->now - node->booted < node->check.timeout + node->check.stable_time);
                 return;
         }
         require(verdict == (node->no_network ? VERDICT_UNTRIED : broken ? VERDICT_BAD : VERDICT_GOOD));
@@ -142,10 +142,10 @@ static void take_turn(Simulation *sim, Node *node) {
 
 static void run(Simulation *sim, Node *node) {
         FakeMachine *machine = node->machine;
-        const Setback *setback = update_history_find(&machine->history, node->untried);
+        const Rollback *rollback = update_history_find(&machine->history, node->untried);
         uint64_t earlier;
 
-        require(!setback || setback->outcome != OUTCOME_BAD);
+        require(!rollback || rollback->outcome != OUTCOME_BAD);
         if (entries_on_trial(&machine->entries, machine->system.version))
                 check_boot(sim, node);
         if (!entries_on_trial(&machine->entries, machine->system.version) && machine->phase != PHASE_REBOOT)

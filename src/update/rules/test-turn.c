@@ -71,7 +71,7 @@ static void test_a_loader_that_ignores_the_new_version_makes_no_reboot_loop(_unu
         machine->phase = PHASE_WAIT;
         machine->reboot_ordered = false;
         assert_false(reboots(machine, STRATEGY_ETCD_LOCK, 30));
-        assert_int_equal(machine->history.setbacks[0].outcome, OUTCOME_UNTRIED);
+        assert_int_equal(machine->history.rollbacks[0].outcome, OUTCOME_UNTRIED);
 }
 
 static void test_a_rollback_can_be_taken_back_before_and_after_its_reboot(_unused_ void **state) {

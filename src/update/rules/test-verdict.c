@@ -9,7 +9,7 @@
 
 /* `course`: the store at each second: off, starting, up, failing, or up again after a restart. */
 static Verdict judge(DaemonState before, const char *course, bool contact, bool majority) {
-        Trial trial = {.stable_time = 2, .timeout = 5, .before = {before}};
+        BootCheck check = {.stable_time = 2, .timeout = 5, .before = {before}};
         Observation seen = {.contact = contact, .majority = majority};
         Verdict verdict = VERDICT_OPEN;
 
@@ -22,7 +22,7 @@ static Verdict judge(DaemonState before, const char *course, bool contact, bool 
                                                    : c == 'f' ? DAEMON_FAILING
                                                               : DAEMON_UP;
                 seen.daemons[DAEMON_STORE].restarts += c == 'r';
-                verdict = trial_observe(&trial, &seen, i, NULL);
+                verdict = boot_check_observe(&check, &seen, i, NULL);
         }
         return verdict;
 }

@@ -6,24 +6,24 @@ const char *const daemon_units[DAEMONS] = {
 };
 
 /* What the verdict would be by this daemon alone, if the time were up. OPEN: it is up, but not for long enough. */
-static Verdict judge_daemon(const Trial *trial, size_t i, Usec elapsed, const char **ret_why) {
-        const Daemon *daemon = &trial->last[i];
-        bool steady = elapsed - trial->changed[i] >= trial->stable_time;
+static Verdict judge_daemon(const BootCheck *check, size_t i, Usec elapsed, const char **ret_why) {
+        const Daemon *daemon = &check->last[i];
+        bool steady = elapsed - check->changed[i] >= check->stable_time;
 
-        if (trial->before[i] == DAEMON_FAILING) /* not this version's fault, which may even be the cure */
+        if (check->before[i] == DAEMON_FAILING) /* not this version's fault, which may even be the cure */
                 return VERDICT_GOOD;
         switch (daemon->state) {
         case DAEMON_OFF: /* it may have been started by hand, or the cloud-config could not be fetched */
                 *ret_why = "ran before the reboot and was not started";
-                return i < DAEMONS_OF_CLUSTER && trial->before[i] == DAEMON_UP ? VERDICT_UNTRIED : VERDICT_GOOD;
+                return i < DAEMONS_OF_CLUSTER && check->before[i] == DAEMON_UP ? VERDICT_UNTRIED : VERDICT_GOOD;
         case DAEMON_UP:
                 if (steady)
                         return VERDICT_GOOD;
-                if (trial->changed[i] <= trial->timeout)
+                if (check->changed[i] <= check->timeout)
                         return VERDICT_OPEN;
                 break;
         case DAEMON_STARTING:
-                if (elapsed - trial->no_majority <= trial->stable_time && (steady || daemon->restarts == 0)) {
+                if (elapsed - check->no_majority <= check->stable_time && (steady || daemon->restarts == 0)) {
                         *ret_why = "waits for a majority of the cluster";
                         return VERDICT_UNTRIED;
                 }
@@ -40,32 +40,32 @@ static Verdict judge_daemon(const Trial *trial, size_t i, Usec elapsed, const ch
         return VERDICT_BAD;
 }
 
-Verdict trial_observe(Trial *trial, const Observation *seen, Usec elapsed, Error *why) {
+Verdict boot_check_observe(BootCheck *check, const Observation *seen, Usec elapsed, Error *why) {
         static const int weight[] = {[VERDICT_GOOD] = 0, [VERDICT_OPEN] = 1, [VERDICT_UNTRIED] = 2, [VERDICT_BAD] = 3};
-        Verdict worst = elapsed < trial->stable_time ? VERDICT_OPEN : VERDICT_GOOD;
+        Verdict worst = elapsed < check->stable_time ? VERDICT_OPEN : VERDICT_GOOD;
 
-        trial->contact |= seen->contact;
+        check->contact |= seen->contact;
         if (!seen->majority)
-                trial->no_majority = elapsed;
+                check->no_majority = elapsed;
         for (size_t i = 0; i < DAEMONS; i++) {
-                const Daemon *now = &seen->daemons[i], *last = &trial->last[i];
+                const Daemon *now = &seen->daemons[i], *last = &check->last[i];
                 const char *reason = "";
                 Verdict verdict;
 
                 /* The daemons restart without limit, so systemd never calls them failed. */
                 if (now->state != last->state || now->pid != last->pid || now->restarts != last->restarts)
-                        trial->changed[i] = elapsed;
-                trial->last[i] = *now;
-                verdict = judge_daemon(trial, i, elapsed, &reason);
+                        check->changed[i] = elapsed;
+                check->last[i] = *now;
+                verdict = judge_daemon(check, i, elapsed, &reason);
                 if (weight[verdict] > weight[worst])
                         worst = error_set(why, verdict, "%s %s", daemon_units[i], reason);
         }
-        if (worst == VERDICT_GOOD && trial->contact)
+        if (worst == VERDICT_GOOD && check->contact)
                 return VERDICT_GOOD;
-        if (elapsed < trial->timeout)
+        if (elapsed < check->timeout)
                 return VERDICT_OPEN;
         /* Without a network, sound daemons fail too: they cannot listen at their addresses. */
-        if (!trial->contact)
+        if (!check->contact)
                 return error_set(why, VERDICT_UNTRIED, "neither the gateway nor another member answered");
         return worst;
 }

@@ -28,7 +28,7 @@ typedef struct Observation {
 
 typedef enum Verdict { VERDICT_OPEN, VERDICT_GOOD, VERDICT_BAD, VERDICT_UNTRIED } Verdict;
 
-typedef struct Trial {
+typedef struct BootCheck {
         Usec stable_time, timeout;
         DaemonState before[DAEMONS]; /* under the previous version */
 
@@ -37,7 +37,7 @@ typedef struct Trial {
         Usec changed[DAEMONS];
         Usec no_majority; /* when that was seen last */
         bool contact;
-} Trial;
+} BootCheck;
 
 /* `elapsed`: since the trial began. Never OPEN from timeout + stable_time on. `why` is set for BAD and UNTRIED. */
-Verdict trial_observe(Trial *trial, const Observation *seen, Usec elapsed, Error *why);
+Verdict boot_check_observe(BootCheck *check, const Observation *seen, Usec elapsed, Error *why);

@@ -28,19 +28,19 @@ static int find_failure(System *system, uint64_t version, uint64_t *ret_index, E
 
 /* Each failure is reported once, so that a person can lift the bar. */
 static int report_failures(System *system, UpdateHistory *history, bool *changed, Error *error) {
-        for (size_t i = 0; system->has_cluster && i < history->n_setbacks; i++) {
-                Setback *setback = &history->setbacks[i];
+        for (size_t i = 0; system->has_cluster && i < history->n_rollbacks; i++) {
+                Rollback *rollback = &history->rollbacks[i];
                 char text[sizeof(system->name) + sizeof(": ") + UPDATE_HISTORY_TEXT_MAX];
-                FailedKey key = failed_key(setback->version);
+                FailedKey key = failed_key(rollback->version);
                 int r;
 
-                if (setback->outcome != OUTCOME_BAD || setback->reported)
+                if (rollback->outcome != OUTCOME_BAD || rollback->reported)
                         continue;
-                (void)snprintf(text, sizeof(text), "%s: %s", system->name, setback->reason);
+                (void)snprintf(text, sizeof(text), "%s: %s", system->name, rollback->reason);
                 r = system->ops->swap_key(system, key.text, text, 0, error);
                 if (r < 0)
                         return r;
-                setback->reported = *changed = true;
+                rollback->reported = *changed = true;
         }
         return 0;
 }
@@ -92,16 +92,16 @@ static bool note_boots(System *system, Versions *versions, WallUsec now) {
 
 static int settle_entry(System *system, UpdateHistory *history, Entry *entry, WallUsec now, Usec retry_time,
                         Error *error) {
-        const Setback *setback = update_history_find(history, entry->version);
+        const Rollback *rollback = update_history_find(history, entry->version);
         uint64_t failure;
         int r;
 
-        if (setback && setback->outcome == OUTCOME_BAD) /* its name stays as evidence, should the history be lost */
+        if (rollback && rollback->outcome == OUTCOME_BAD) /* its name stays as evidence, should the history be lost */
                 return entry_is_bootable(entry) ? hold(system, entry, error) : 0;
-        if (setback) {
+        if (rollback) {
                 /* First the name: spent tries without a record would mean that it is bad. */
                 r = hold(system, entry, error);
-                if (r < 0 || setback->outcome != OUTCOME_UNTRIED || (Usec)imaxabs(now - setback->time) < retry_time)
+                if (r < 0 || rollback->outcome != OUTCOME_UNTRIED || (Usec)imaxabs(now - rollback->time) < retry_time)
                         return r;
                 update_history_forget(history, entry->version);
                 r = system->ops->write_history(system, history, error);
@@ -157,21 +157,21 @@ static int check_at_rest(System *system, Entries *entries, Error *error) {
 }
 
 int versions_admit(System *system, Versions *versions, uint64_t version, bool allowed, Error *error) {
-        const Setback *setback = update_history_find(&versions->history, version);
+        const Rollback *rollback = update_history_find(&versions->history, version);
         uint64_t failure = 0;
         int r;
 
-        if (setback && setback->outcome == OUTCOME_BAD)
+        if (rollback && rollback->outcome == OUTCOME_BAD)
                 return error_set(error, -EPERM,
                                  "version %" PRIu64
                                  " failed on this machine (%s) and is not installed again; publish a newer one",
-                                 version, setback->reason);
-        if (setback && (setback->outcome == OUTCOME_ROLLED_BACK || entries_find(&versions->entries, version)))
+                                 version, rollback->reason);
+        if (rollback && (rollback->outcome == OUTCOME_ROLLED_BACK || entries_find(&versions->entries, version)))
                 return error_set(error, -EPERM,
                                  "version %" PRIu64
                                  " is held back on this machine (%s); \"faering host update --allow %" PRIu64
                                  "\" tries it again",
-                                 version, setback->reason, version);
+                                 version, rollback->reason, version);
         r = allowed ? 0 : find_failure(system, version, &failure, error);
         if (r < 0)
                 return error_prefix(error, r,
@@ -237,15 +237,15 @@ int versions_roll_back(System *system, WallUsec now, uint64_t *ret_version, Erro
 
 int versions_allow(System *system, uint64_t version, Error *error) {
         FailedKey key = failed_key(version);
-        const Setback *setback;
+        const Rollback *rollback;
         Versions versions;
         uint64_t failure;
         int r = load(system, &versions, error);
 
         if (r < 0)
                 return r;
-        setback = update_history_find(&versions.history, version);
-        if (setback && setback->outcome != OUTCOME_BAD) {
+        rollback = update_history_find(&versions.history, version);
+        if (rollback && rollback->outcome != OUTCOME_BAD) {
                 Entry *entry = entries_find(&versions.entries, version);
 
                 r = check_at_rest(system, &versions.entries, error);
