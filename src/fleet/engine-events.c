@@ -111,7 +111,7 @@ static void record_place(Engine *engine, const RegistryUnit *unit, const json_t 
         const char *from = json_text(expected, "from"), *why = json_text(expected, "why");
         const char *source = json_text(expected, "source"), *here = unit->machine;
         const PictureUnit *pictured = picture_unit(&engine->cluster->picture, unit->name);
-        const EventShelf shelf = str_starts_with(why, "it failed") ? SHELF_FAILURES : SHELF_UNITS;
+        const EventClass class = str_starts_with(why, "it failed") ? EVENT_CLASS_FAILURES : EVENT_CLASS_UNITS;
         Event event = {.time = (WallUsec)json_amount(expected, "time"),
                        .type = "unit",
                        .subject = unit->name,
@@ -125,21 +125,21 @@ static void record_place(Engine *engine, const RegistryUnit *unit, const json_t 
         if (!here) {
                 event.action = "stopped";
                 if (pictured && pictured->desired != UNIT_INACTIVE && !pictured->requirements->global)
-                        recorder_commit(registry, recorder_draft(registry, shelf, &event,
+                        recorder_commit(registry, recorder_draft(registry, class, &event,
                                                                  "was taken off %s, and waits for a machine", from));
         } else if (!*from) {
                 event.action = "placed";
                 event.reason = unit->reason;
-                recorder_commit(registry, recorder_draft(registry, shelf, &event, "was placed on %s", here));
+                recorder_commit(registry, recorder_draft(registry, class, &event, "was placed on %s", here));
         } else if (str_equals(here, source)) {
                 event.action = "failed";
-                recorder_commit(registry,
-                                recorder_draft(registry, SHELF_FAILURES, &event, "could not be moved to %s", from));
+                recorder_commit(registry, recorder_draft(registry, EVENT_CLASS_FAILURES, &event,
+                                                         "could not be moved to %s", from));
         } else {
                 event.action = "moved";
                 event.reason = str_equals(from, source) ? unit->reason : why;
                 recorder_commit(registry,
-                                recorder_draft(registry, shelf, &event, "was moved from %s to %s", from, here));
+                                recorder_draft(registry, class, &event, "was moved from %s to %s", from, here));
         }
 }
 
@@ -158,7 +158,7 @@ static void record_undo(Engine *engine, const RegistryUnit *unit, const json_t *
                 return;
         event.reason = trial->why;
         event.machine = trial->machine;
-        recorder_commit(engine->registry, recorder_draft(engine->registry, SHELF_UNITS, &event,
+        recorder_commit(engine->registry, recorder_draft(engine->registry, EVENT_CLASS_UNITS, &event,
                                                          "was rolled back to its earlier unit file"));
 }
 
@@ -178,22 +178,22 @@ static json_t *draft_transfer(Registry *registry, const Transfer *transfer, Even
         if (transfer->step == STEP_FAILED) {
                 event->action = "failed";
                 event->reason = transfer->problem;
-                return recorder_draft(registry, SHELF_FAILURES, event, "was not %s", participles[transfer->kind]);
+                return recorder_draft(registry, EVENT_CLASS_FAILURES, event, "was not %s", participles[transfer->kind]);
         }
         event->action = transfer->kind == TRANSFER_REWIND ? "rolled-back" : participles[transfer->kind];
         if (transfer->kind == TRANSFER_MOVE)
-                return recorder_draft(registry, SHELF_CHANGES, event, "was moved from %s to %s", transfer->from,
+                return recorder_draft(registry, EVENT_CLASS_CHANGES, event, "was moved from %s to %s", transfer->from,
                                       transfer->to);
         if (transfer->kind != TRANSFER_COPY)
-                return recorder_draft(registry, SHELF_CHANGES, event, "was %s on %s from copy %s",
+                return recorder_draft(registry, EVENT_CLASS_CHANGES, event, "was %s on %s from copy %s",
                                       participles[transfer->kind], transfer->to, transfer->copy);
         event->machine = transfer->from;
         event->other = transfer->to;
         event->reason = transfer->reason == COPY_DEPLOY   ? "its application is about to change"
                         : transfer->reason == COPY_EXPORT ? "it is being exported"
                                                           : NULL;
-        return recorder_draft(registry, transfer->reason == COPY_EXPORT ? SHELF_COPIES : SHELF_CHANGES, event,
-                              "was copied from %s to %s as %s", transfer->from, transfer->to, transfer->copy);
+        return recorder_draft(registry, transfer->reason == COPY_EXPORT ? EVENT_CLASS_COPIES : EVENT_CLASS_CHANGES,
+                              event, "was copied from %s to %s as %s", transfer->from, transfer->to, transfer->copy);
 }
 
 static void record_transfer(Engine *engine, const Transfer *transfer, TransferStep before) {

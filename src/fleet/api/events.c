@@ -123,7 +123,7 @@ static void add_event(FleetApi *api, HttpRequest *request) {
                 fleet_fail(request, 400, error.text);
         } else {
                 recorder_commit(api->registry,
-                                recorder_draft(api->registry, SHELF_CHANGES, &event, "%s", event.phrase));
+                                recorder_draft(api->registry, EVENT_CLASS_CHANGES, &event, "%s", event.phrase));
                 fleet_respond_empty(request, 204);
         }
 }

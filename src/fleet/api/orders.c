@@ -186,7 +186,7 @@ static void describe_cordon(Orders *orders, const char *id, PictureCordon cordon
         const Asker asker = fleet_asker(orders->request);
         const Event event = {.type = "machine", .subject = id, .action = actions[cordon], .reason = reason, .by = asker.text, .machine = id};
 
-        (void)json_array_append_new(orders->events, recorder_draft(orders->api->registry, SHELF_CHANGES, &event, "was %s", event.action));
+        (void)json_array_append_new(orders->events, recorder_draft(orders->api->registry, EVENT_CLASS_CHANGES, &event, "was %s", event.action));
 }
 
 /* People set "state". A machine's update agent sets "rebooting", so it never removes a cordon of theirs. */
@@ -290,7 +290,7 @@ static void order_moves(FleetApi *api, HttpRequest *request, const Moves *moves)
                 const Event event = {.type = "unit", .subject = moves->items[i].unit, .action = "rebalanced", .by = asker.text,
                                      .machine = record.from, .other = record.to};
 
-                (void)json_array_append_new(orders->events, recorder_draft(api->registry, SHELF_UNITS, &event, "is to move from %s to %s",
+                (void)json_array_append_new(orders->events, recorder_draft(api->registry, EVENT_CLASS_UNITS, &event, "is to move from %s to %s",
                                                                            record.from, record.to));
                 orders_count(orders, registry_put_move(api->registry, moves->items[i].unit, &record, on_order_written, orders));
         }

@@ -136,7 +136,7 @@ static void describe_order(FleetWrite *write, VolumeOrder order, const char *mac
                              .application = application.text};
 
         if (event.action)
-                write->event = recorder_draft(api->registry, SHELF_CHANGES, &event, "was %s", event.action);
+                write->event = recorder_draft(api->registry, EVENT_CLASS_CHANGES, &event, "was %s", event.action);
 }
 
 static void give_order(FleetApi *api, HttpRequest *request, VolumeOrder order, const json_t *body) {

@@ -28,7 +28,7 @@ void fleet_write_describe(FleetWrite *write, Event event, const char *unit_text)
         event.by = asker.text;
         event.machine = unit ? unit->machine : NULL;
         event.application = unit_text ? application.text : NULL;
-        write->event = recorder_draft(write->api->registry, SHELF_UNITS, &event, "%s", event.phrase);
+        write->event = recorder_draft(write->api->registry, EVENT_CLASS_UNITS, &event, "%s", event.phrase);
 }
 
 void fleet_write_note(FleetWrite *write, const StoreReply *reply) {

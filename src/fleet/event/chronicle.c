@@ -12,10 +12,10 @@
 #define KIB ((size_t)1024)
 #define UNESCAPED "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-"
 
-const ShelfRule chronicle_shelves[EVENT_SHELVES] = {
-        [SHELF_UNITS] = {"units", 512 * KIB},       [SHELF_CHANGES] = {"changes", 128 * KIB},
-        [SHELF_FAILURES] = {"failures", 128 * KIB}, [SHELF_COPIES] = {"copies", 128 * KIB},
-        [SHELF_PRESENCE] = {"presence", 128 * KIB},
+const EventClassRule chronicle_classes[EVENT_CLASSES] = {
+        [EVENT_CLASS_UNITS] = {"units", 512 * KIB},       [EVENT_CLASS_CHANGES] = {"changes", 128 * KIB},
+        [EVENT_CLASS_FAILURES] = {"failures", 128 * KIB}, [EVENT_CLASS_COPIES] = {"copies", 128 * KIB},
+        [EVENT_CLASS_PRESENCE] = {"presence", 128 * KIB},
 };
 
 static ChronicleBatch *batch_of(ListNode *node) {
@@ -55,8 +55,8 @@ void chronicle_remove(Chronicle *chronicle, const char *name) {
 
         if (!batch)
                 return;
-        assert(chronicle->bytes[batch->shelf] >= batch_size(batch));
-        chronicle->bytes[batch->shelf] -= batch_size(batch);
+        assert(chronicle->bytes[batch->class] >= batch_size(batch));
+        chronicle->bytes[batch->class] -= batch_size(batch);
         list_unlink(&batch->link);
         if (is_latest(chronicle, batch)) {
                 (void)map_remove(&chronicle->latest, slice_from(batch->machine));
@@ -75,7 +75,7 @@ void chronicle_remove(Chronicle *chronicle, const char *name) {
 
 /* `rest` is "NUMBER-ID". */
 static void read_presence(ChronicleBatch *batch, Slice rest) {
-        json_auto_t *json = batch->shelf == SHELF_PRESENCE ? json_loads(batch->value, 0, NULL) : NULL;
+        json_auto_t *json = batch->class == EVENT_CLASS_PRESENCE ? json_loads(batch->value, 0, NULL) : NULL;
         Slice number;
         Event event;
 
@@ -94,13 +94,13 @@ static void read_presence(ChronicleBatch *batch, Slice rest) {
 
 static void classify(ChronicleBatch *batch) {
         Slice rest = slice_from(batch->name), word;
-        EventShelf shelf = 0;
+        EventClass class = 0;
 
         (void)slice_split(&rest, '-', &word);
-        while (shelf < EVENT_SHELVES && !slice_equals(word, slice_from(chronicle_shelves[shelf].name)))
-                shelf++;
-        batch->shelf = str_starts_with(batch->value, CHRONICLE_BATCH_START) ? shelf : EVENT_SHELVES;
-        if (shelf == SHELF_PRESENCE)
+        while (class < EVENT_CLASSES && !slice_equals(word, slice_from(chronicle_classes[class].name)))
+                class ++;
+        batch->class = str_starts_with(batch->value, CHRONICLE_BATCH_START) ? class : EVENT_CLASSES;
+        if (class == EVENT_CLASS_PRESENCE)
                 read_presence(batch, rest);
 }
 
@@ -118,7 +118,7 @@ int chronicle_put(Chronicle *chronicle, const char *name, const char *value, uin
                 return -ENOMEM;
         }
         classify(batch);
-        chronicle->bytes[batch->shelf] += batch_size(batch);
+        chronicle->bytes[batch->class] += batch_size(batch);
         while (later->previous != &chronicle->batches && batch_of(later->previous)->index > index)
                 later = later->previous;
         list_init(&batch->link);
@@ -134,10 +134,10 @@ const ChronicleBatch *chronicle_surplus(const Chronicle *chronicle, WallUsec now
         for (ListNode *node = chronicle->batches.next; node != &chronicle->batches; node = node->next) {
                 const ChronicleBatch *batch = batch_of(node);
 
-                if (batch->shelf == EVENT_SHELVES ||
+                if (batch->class == EVENT_CLASSES ||
                     (batch->whereabouts != WHEREABOUTS_REMOVED && is_latest(chronicle, batch)))
                         continue;
-                if (chronicle->bytes[batch->shelf] > chronicle_shelves[batch->shelf].bytes ||
+                if (chronicle->bytes[batch->class] > chronicle_classes[batch->class].bytes ||
                     (batch->machine && batch->time < now - CHRONICLE_AGE_SEC * (WallUsec)USEC_PER_SEC))
                         return batch;
         }
@@ -224,7 +224,7 @@ int chronicle_answer(const Chronicle *chronicle, const ChronicleQuery *query, Js
                 cursor = max_of(cursor, batch->index);
                 if (batch->index <= query->after || matches.length == query->limit)
                         break;
-                if (batch->shelf == EVENT_SHELVES || (query->without_routine && batch->shelf == SHELF_COPIES) ||
+                if (batch->class == EVENT_CLASSES || (query->without_routine && batch->class == EVENT_CLASS_COPIES) ||
                     (query->name && !may_mention(batch, query->name)))
                         continue;
                 if (search_batch(batch, query, &matches) < 0)
@@ -245,6 +245,6 @@ int chronicle_answer(const Chronicle *chronicle, const ChronicleQuery *query, Js
         }
         json_end_array(json);
         json_field_u64(json, "cursor", cursor);
-        json_field_bool(json, "unreadable", matches.damaged || chronicle->bytes[EVENT_SHELVES] > 0);
+        json_field_bool(json, "unreadable", matches.damaged || chronicle->bytes[EVENT_CLASSES] > 0);
         return 0;
 }

@@ -13,12 +13,12 @@
 
 enum { CHRONICLE_AGE_SEC = 30 * 24 * 3600 };
 
-typedef struct ShelfRule {
+typedef struct EventClassRule {
         const char *name;
         size_t bytes;
-} ShelfRule;
+} EventClassRule;
 
-extern const ShelfRule chronicle_shelves[EVENT_SHELVES];
+extern const EventClassRule chronicle_classes[EVENT_CLASSES];
 
 typedef enum Whereabouts {
         WHEREABOUTS_UNKNOWN, /* the batch cannot be read */
@@ -31,7 +31,7 @@ typedef struct ChronicleBatch {
         ListNode link;
         char *name, *value;
         uint64_t index;   /* of the store, at which it was created */
-        EventShelf shelf; /* EVENT_SHELVES: a later release wrote it, and it is left alone */
+        EventClass class; /* EVENT_CLASSES: a later release wrote it, and it is left alone */
         /* Only of a machine's presence: */
         const char *machine; /* its ID, within `name` */
         char *hostname;
@@ -44,7 +44,7 @@ typedef struct Chronicle {
         List batches; /* by index */
         Map by_name;
         Map latest; /* a machine's ID → its ChronicleBatch with the highest number */
-        size_t bytes[EVENT_SHELVES + 1];
+        size_t bytes[EVENT_CLASSES + 1];
 } Chronicle;
 
 void chronicle_init(Chronicle *chronicle);

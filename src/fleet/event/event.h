@@ -8,15 +8,15 @@
 #define EVENT_BY_FLEET "fleet"
 #define EVENT_ON_REQUEST "on request" /* the reason of what a person has ordered */
 
-/* Each shelf has its own limit, so that frequent events push out only their own kind. */
-typedef enum EventShelf {
-        SHELF_UNITS,
-        SHELF_CHANGES, /* of applications, machines and volumes */
-        SHELF_FAILURES,
-        SHELF_COPIES, /* those of a schedule */
-        SHELF_PRESENCE,
-        EVENT_SHELVES,
-} EventShelf;
+/* Each class has its own limit, so that frequent events push out only their own kind. */
+typedef enum EventClass {
+        EVENT_CLASS_UNITS,
+        EVENT_CLASS_CHANGES, /* of applications, machines and volumes */
+        EVENT_CLASS_FAILURES,
+        EVENT_CLASS_COPIES, /* those of a schedule */
+        EVENT_CLASS_PRESENCE,
+        EVENT_CLASSES,
+} EventClass;
 
 /* All is borrowed. A writer may leave texts NULL, and names machines by their IDs. */
 typedef struct Event {

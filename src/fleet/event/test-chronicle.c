@@ -76,8 +76,8 @@ static void test_names_select_events(void **state) {
         assert_int_equal(count(&chronicle, (ChronicleQuery){.since = 2 * USEC_PER_SEC}), 1);
 }
 
-static void test_floods_stay_on_their_shelves_and_a_follower_sees_each_event_once(void **state) {
-        static const EventShelf busy[] = {SHELF_FAILURES, SHELF_COPIES};
+static void test_floods_stay_on_their_classes_and_a_follower_sees_each_event_once(void **state) {
+        static const EventClass busy[] = {EVENT_CLASS_FAILURES, EVENT_CLASS_COPIES};
         _cleanup_(chronicle_clear) Chronicle chronicle;
         uint64_t cursor = 1;
         Random random;
@@ -87,16 +87,16 @@ static void test_floods_stay_on_their_shelves_and_a_follower_sees_each_event_onc
         chronicle_init(&chronicle);
         put(&chronicle, "units-a", 1, "rare.service", "started");
         for (uint64_t index = 2; index < 3000; index++) {
-                const EventShelf shelf = busy[random_below(&random, ARRAY_SIZE(busy))];
+                const EventClass class = busy[random_below(&random, ARRAY_SIZE(busy))];
                 _cleanup_free_ char *name =
-                        str_printf("%s-%llu", chronicle_shelves[shelf].name, (unsigned long long)index);
+                        str_printf("%s-%llu", chronicle_classes[class].name, (unsigned long long)index);
                 json_auto_t *answer = NULL;
 
                 put(&chronicle, name, index, "busy.service", "failed");
                 if (!random_chance(&random, 1, 20))
                         continue;
                 prune(&chronicle, 0);
-                assert_true(chronicle.bytes[shelf] <= chronicle_shelves[shelf].bytes);
+                assert_true(chronicle.bytes[class] <= chronicle_classes[class].bytes);
                 answer = ask(&chronicle, (ChronicleQuery){.after = cursor});
                 assert_int_equal(json_array_size(json_object_get(answer, "events")), index - cursor);
                 cursor = (uint64_t)json_integer_value(json_object_get(answer, "cursor"));
@@ -148,7 +148,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_texts_become_one_harmless_line),
                 cmocka_unit_test(test_names_select_events),
-                cmocka_unit_test(test_floods_stay_on_their_shelves_and_a_follower_sees_each_event_once),
+                cmocka_unit_test(test_floods_stay_on_their_classes_and_a_follower_sees_each_event_once),
                 cmocka_unit_test(test_age_spares_the_last_word_on_a_member_and_later_formats),
                 cmocka_unit_test(test_a_day_of_crashes_makes_few_events_that_count_them),
         };

@@ -17,7 +17,7 @@ typedef struct Recorder {
         json_t *inboxes; /* a worker's ID → name → value; may be NULL */
         RecorderLane writing, tidying, presence;
 
-        json_t *queue;     /* drafts, each [shelf, row]; may be NULL */
+        json_t *queue;     /* drafts, each [class, row]; may be NULL */
         size_t ripe;       /* so many at its front wait no longer */
         Usec due;          /* when the others are ripe; 0: there are none */
         Usec written;      /* when the last batch was made */

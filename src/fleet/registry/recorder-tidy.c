@@ -110,10 +110,11 @@ static char *vet_batch(Registry *registry, const char *machine, const char *valu
 /* The first call creates the batch in the chronicle, and the second deletes it from the inbox. */
 static void move_batch(Registry *registry, const char *machine, const char *name, const char *value) {
         Recorder *recorder = &registry->recorder;
-        const EventShelf shelf =
-                str_starts_with(name, chronicle_shelves[SHELF_COPIES].name) ? SHELF_COPIES : SHELF_FAILURES;
+        const EventClass class = str_starts_with(name, chronicle_classes[EVENT_CLASS_COPIES].name)
+                                         ? EVENT_CLASS_COPIES
+                                         : EVENT_CLASS_FAILURES;
         _cleanup_free_ char *key =
-                str_printf(REGISTRY_EVENTS_KEY "/%s-%s-%s", chronicle_shelves[shelf].name, machine, name);
+                str_printf(REGISTRY_EVENTS_KEY "/%s-%s-%s", chronicle_classes[class].name, machine, name);
         _cleanup_free_ char *source = NULL, *vetted = NULL;
 
         if (key && map_get(&recorder->chronicle.by_name, slice_from(key + strlen(REGISTRY_EVENTS_KEY "/")))) {

@@ -161,7 +161,7 @@ WallUsec recorder_time(const Registry *registry) {
         return config->machine ? config->wall(config->userdata) : 0;
 }
 
-json_t *recorder_draft(Registry *registry, EventShelf shelf, const Event *event, const char *phrase, ...) {
+json_t *recorder_draft(Registry *registry, EventClass class, const Event *event, const char *phrase, ...) {
         const RecorderConfig *config = &registry->recorder.config;
         const RegistryUnit *unit = str_equals(event->type, "unit") ? registry_unit(registry, event->subject) : NULL;
         const ApplicationName application = recorder_application_of(unit ? unit->text : NULL);
@@ -177,7 +177,7 @@ json_t *recorder_draft(Registry *registry, EventShelf shelf, const Event *event,
         whole.time = event->time ?: recorder_time(registry);
         whole.phrase = text;
         whole.application = event->application ?: application.text;
-        return json_pack("[io]", (int)shelf, event_to_row(&whole, NULL));
+        return json_pack("[io]", (int)class, event_to_row(&whole, NULL));
 }
 
 void recorder_commit(Registry *registry, json_t *draft) {
@@ -212,11 +212,12 @@ void recorder_add_failure(Registry *registry, const Event *event) {
         whole.machine = recorder->config.machine;
         count = repeats_count(&recorder->repeats, event->subject, round, now_of(recorder));
         if (count == 1)
-                recorder_commit(registry, recorder_draft(registry, SHELF_FAILURES, &whole, "%s on %s", event->phrase,
-                                                         whole.machine));
+                recorder_commit(registry, recorder_draft(registry, EVENT_CLASS_FAILURES, &whole, "%s on %s",
+                                                         event->phrase, whole.machine));
         else if (count > 1)
-                recorder_commit(registry, recorder_draft(registry, SHELF_FAILURES, &whole, "%s %llu more times on %s",
-                                                         event->phrase, (unsigned long long)count, whole.machine));
+                recorder_commit(registry,
+                                recorder_draft(registry, EVENT_CLASS_FAILURES, &whole, "%s %llu more times on %s",
+                                               event->phrase, (unsigned long long)count, whole.machine));
 }
 
 bool recorder_takes_presence(Registry *registry) {
@@ -249,21 +250,21 @@ void recorder_add_presence(Registry *registry, const Event *event) {
             whole.time - latest->time < ARRIVAL_SEC * (WallUsec)USEC_PER_SEC)
                 (void)json_object_set(more, "quiet", json_true());
         value = more ? chronicle_format_batch(rows, more) : NULL;
-        key = str_printf(REGISTRY_EVENTS_KEY "/%s-%llu-%s", chronicle_shelves[SHELF_PRESENCE].name,
+        key = str_printf(REGISTRY_EVENTS_KEY "/%s-%llu-%s", chronicle_classes[EVENT_CLASS_PRESENCE].name,
                          (unsigned long long)(latest ? latest->number + 1 : 1), id);
         recorder_lane_send(&recorder->presence, value ? key : NULL, value);
 }
 
 /* ---- batches ---- */
 
-static EventShelf shelf_at(const Recorder *recorder, size_t position) {
-        return (EventShelf)json_integer_value(json_array_get(json_array_get(recorder->queue, position), 0));
+static EventClass class_at(const Recorder *recorder, size_t position) {
+        return (EventClass)json_integer_value(json_array_get(json_array_get(recorder->queue, position), 0));
 }
 
-/* Takes the drafts at the front that are of one shelf. Without memory nothing changes. */
+/* Takes the drafts at the front that are of one class. Without memory nothing changes. */
 static void make_batch(Registry *registry) {
         Recorder *recorder = &registry->recorder;
-        const EventShelf shelf = shelf_at(recorder, 0);
+        const EventClass class = class_at(recorder, 0);
         const bool is_worker = recorder->config.is_worker;
         _cleanup_machine_names_ MachineNames names = {0};
         _cleanup_free_ char *key = NULL, *value = NULL;
@@ -272,7 +273,7 @@ static void make_batch(Registry *registry) {
 
         if (recorder_add_names(registry, &names) < 0)
                 return;
-        for (size_t bytes = 0; count < recorder->ripe && shelf_at(recorder, count) == shelf && bytes < BATCH_BYTES;
+        for (size_t bytes = 0; count < recorder->ripe && class_at(recorder, count) == class && bytes < BATCH_BYTES;
              count++) {
                 Event event;
 
@@ -283,7 +284,7 @@ static void make_batch(Registry *registry) {
         }
         value = chronicle_format_batch(rows, NULL);
         key = str_printf("%s%s%s" REGISTRY_EVENTS_KEY "/%s-%llx-%08llx", is_worker ? "machines/" : "",
-                         is_worker ? recorder->config.machine : "", is_worker ? "/" : "", chronicle_shelves[shelf].name,
+                         is_worker ? recorder->config.machine : "", is_worker ? "/" : "", chronicle_classes[class].name,
                          (unsigned long long)registry->life, (unsigned long long)++recorder->batches);
         if (!key || !value)
                 return;
@@ -311,7 +312,7 @@ static void admit_skipped(Registry *registry) {
 
         recorder->skipped = 0;
         recorder_commit(registry,
-                        recorder_draft(registry, SHELF_FAILURES, &event, "did not record %llu events", count));
+                        recorder_draft(registry, EVENT_CLASS_FAILURES, &event, "did not record %llu events", count));
 }
 
 void recorder_run(Registry *registry, bool leads) {

@@ -37,7 +37,7 @@ WallUsec recorder_time(const Registry *registry);
  * Prepares an event, with the present time unless it has one, the formatted phrase, and the application of a unit. The caller releases the
  * draft. It is NULL without memory, which recorder_commit() takes.
  */
-json_t *recorder_draft(Registry *registry, EventShelf shelf, const Event *event, const char *phrase, ...)
+json_t *recorder_draft(Registry *registry, EventClass class, const Event *event, const char *phrase, ...)
         _printf_(4, 5);
 
 /* The event has happened. Takes the draft. */

@@ -61,7 +61,8 @@ static void add(Desk *desk, const char *action, size_t count) {
                 .type = "unit", .subject = "web.service", .action = action, .by = "alice", .machine = "other"};
 
         while (count-- > 0)
-                recorder_commit(desk->bench.registry, recorder_draft(desk->bench.registry, SHELF_UNITS, &event, "did"));
+                recorder_commit(desk->bench.registry,
+                                recorder_draft(desk->bench.registry, EVENT_CLASS_UNITS, &event, "did"));
 }
 
 static bool has(const Desk *desk, const char *text) {
@@ -98,8 +99,8 @@ static void test_events_outlast_an_outage_and_those_beyond_the_queue_are_counted
         bench_fire_timer(&desk.bench);
         pass(&desk);
         assert_true(has(&desk, "did not record 7 events"));
-        assert_in_range(recorder_chronicle(desk.bench.registry)->bytes[SHELF_UNITS],
-                        chronicle_shelves[SHELF_UNITS].bytes / 2, chronicle_shelves[SHELF_UNITS].bytes);
+        assert_in_range(recorder_chronicle(desk.bench.registry)->bytes[EVENT_CLASS_UNITS],
+                        chronicle_classes[EVENT_CLASS_UNITS].bytes / 2, chronicle_classes[EVENT_CLASS_UNITS].bytes);
 }
 
 static void test_a_worker_speaks_only_of_itself(void **state) {

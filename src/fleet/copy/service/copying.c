@@ -189,7 +189,7 @@ static void record_scheduled(const Task *task) {
                         event.reason = "its scheduled copy was due";
                         event.machine = copying->machine;
                         event.other = json_text(task->news, "holder");
-                        recorder_commit(copying->registry, recorder_draft(copying->registry, SHELF_COPIES, &event,
+                        recorder_commit(copying->registry, recorder_draft(copying->registry, EVENT_CLASS_COPIES, &event,
                                                                           "was copied from %s to %s as %s",
                                                                           event.machine, event.other, copy));
                 }
