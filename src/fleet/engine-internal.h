@@ -2,6 +2,7 @@
 /* What the engine's files share. */
 #include "fleet/copy/transfer.h"
 #include "fleet/engine.h"
+#include "fleet/registry/runs.h"
 
 enum {
         WRITES_AT_ONCE = 64,
@@ -83,6 +84,7 @@ static inline int engine_count_write(Engine *engine, int r) {
 
 /* engine-runs.c: records what has finished, and judges trials. -ENOMEM. */
 int engine_tend_runs(Engine *engine, const Picture *picture);
+int engine_tend_trial(Engine *engine, const Picture *picture, RegistryRuns *runs); /* engine-rollback.c */
 /* The state of the unit has changed. */
 void engine_note_run(Engine *engine, const char *name);
 /* Whether the cluster uses what only releases of APPLICATIONS_KEYS know. */

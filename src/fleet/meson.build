@@ -19,6 +19,7 @@ fleet_sources = files(
   'engine-metrics.c',
   'engine-move.c',
   'engine-network.c',
+  'engine-rollback.c',
   'engine-runs.c',
   'engine-transfers.c',
         'engine-volumes.c',
