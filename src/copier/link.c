@@ -21,6 +21,7 @@ typedef struct Link {
         bool over;
         int r;
         Error *error;
+        bool wants_voter; /* the holder must show a voter's certificate */
 } Link;
 
 bool link_is_local(const Job *job, const json_t *holder) {
@@ -106,7 +107,7 @@ static void on_refused(HttpCall *call, int r, const Error *error) {
         Link *link = http_call_userdata(call);
 
         link->over = true;
-        if (r == -EPROTO && strstr(error->text, VOTER_HOST))
+        if (link->wants_voter && http_call_tls_failure(call) == TLS_FAILURE_WRONG_HOST)
                 link->r = error_set(link->error, -EPERM, "it is a worker, and CopyTo= does not name it");
         else
                 link->r = error_set(link->error, JOB_TEMPORARY, "%s",
@@ -124,6 +125,7 @@ static int call_holder(Link *link, TlsContext *tls, const json_t *holder, const 
         Url url;
         int r = http && name ? url_parse(json_text(holder, "url"), 0, &url, NULL) : -ENOMEM;
 
+        link->wants_voter = !json_flag(holder, "named");
         url.scheme = URL_HTTPS; /* a daemon with certificates also takes TLS where it serves logs without */
         r = r < 0 ? r
                   : http_client_call(http,

@@ -62,6 +62,7 @@ struct HttpCall {
         bool is_head, safe, want_upgrade, stream_body, finished;
         bool head_seen;
         bool may_have_arrived;
+        TlsFailure tls_failure;
 };
 
 static int call_start(HttpCall *call);
@@ -120,6 +121,7 @@ static void link_fail(HttpLink *link, int r, const char *what) {
         HttpCall *call = link->call;
         bool again = call && link->used && (call->safe || !link->sent) && !call->head_seen && r != -ETIMEDOUT;
         const char *problem = link->stream ? stream_problem(link->stream) : NULL;
+        const TlsFailure tls_failure = problem ? link->stream->filter->failure : TLS_FAILURE_OTHER;
         char text[URL_TEXT_MAX];
         Error error = ERROR_NONE;
 
@@ -130,6 +132,7 @@ static void link_fail(HttpLink *link, int r, const char *what) {
                 return;
         if (r == -EPROTO) /* in TLS 1.3, the server refuses a certificate only after the request has gone out */
                 call->may_have_arrived = false;
+        call->tls_failure = tls_failure;
         url_format(&call->url, text);
         if (r == -ETIMEDOUT)
                 (void)error_set(&error, r, "%s: timed out %s", text, what);
@@ -630,6 +633,10 @@ void http_call_cancel(HttpCall *call) {
 
 void *http_call_userdata(const HttpCall *call) {
         return call->userdata;
+}
+
+TlsFailure http_call_tls_failure(const HttpCall *call) {
+        return call->tls_failure;
 }
 
 bool http_call_may_have_arrived(const HttpCall *call) {

@@ -84,6 +84,9 @@ void http_call_cancel(HttpCall *call);
  * time out or lose its route both before and after. */
 bool http_call_may_have_arrived(const HttpCall *call);
 
+/* Within `done`: the reason for -EPROTO. */
+TlsFailure http_call_tls_failure(const HttpCall *call);
+
 void *http_call_userdata(const HttpCall *call);
 unsigned http_call_status(const HttpCall *call);
 Slice http_call_header(const HttpCall *call, const char *name); /* data NULL: absent */

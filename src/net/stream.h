@@ -50,10 +50,21 @@ typedef struct StreamFilterOps {
         void (*free)(StreamFilter *filter);
 } StreamFilterOps;
 
+/* Why TLS did not come about, as far as callers tell the reasons apart. */
+typedef enum TlsFailure {
+        TLS_FAILURE_OTHER,       /* also: it has not failed */
+        TLS_FAILURE_UNKNOWN_CA,  /* this side does not know who has signed the peer's certificate */
+        TLS_FAILURE_WRONG_HOST,  /* the server's certificate is for another name */
+        TLS_FAILURE_OWN_EXPIRED, /* says the peer of this side's certificate */
+        TLS_FAILURE_OWN_REVOKED,
+        TLS_FAILURE_OWN_REFUSED, /* the peer knows its CA, and does not accept it for another reason */
+} TlsFailure;
+
 struct StreamFilter {
         const StreamFilterOps *ops;
         bool shakes;         /* a handshake is under way: cleared by the filter */
         const char *problem; /* what broke it, for people; NULL: nothing said */
+        TlsFailure failure;  /* the same for programs */
         bool verified;       /* the peer has shown a certificate that an authority of ours signed */
         bool voter;          /* that certificate is a voter's (net/worker.h) */
         const char *peer;    /* its name there; NULL: none */

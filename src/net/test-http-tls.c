@@ -11,6 +11,7 @@ typedef struct Result {
         bool done;
         int r;
         unsigned status;
+        TlsFailure failure;
         Error error;
         Buffer body;
 } Result;
@@ -24,6 +25,7 @@ static void on_done(HttpCall *call, int r, const Error *error) {
         result->done = true;
         result->r = r;
         result->status = http_call_status(call);
+        result->failure = http_call_tls_failure(call);
         result->error = *error;
         assert_int_equal(buffer_append(&result->body, body.data, body.length), 0);
 }
@@ -159,6 +161,7 @@ static void test_both_sides_say_why_it_did_not_come_about(void **state) {
         get(&bench, client, "/hello", &result);
         assert_int_equal(result.r, -EPROTO);
         assert_non_null(strstr(result.error.text, "other-ca.pem does not know"));
+        assert_int_equal(result.failure, TLS_FAILURE_UNKNOWN_CA);
         assert_int_equal(bench.handled, 0);
         http_client_close(client);
         bench_end(&bench);

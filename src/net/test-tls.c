@@ -234,7 +234,7 @@ static void test_a_session_is_taken_up_again_with_its_name(void **state) {
 
 /* ---- who is refused ---- */
 
-static void assert_server_refused(TlsSettings client, const char *host, const char *text) {
+static void assert_server_refused(TlsSettings client, const char *host, TlsFailure failure, const char *text) {
         Pair pair;
 
         pair_init(&pair, client, server_settings());
@@ -243,15 +243,16 @@ static void assert_server_refused(TlsSettings client, const char *host, const ch
         say(&pair.client, "secret", 6);
         carry_all(&pair.client, &pair.server, 65536);
         assert_refused(&pair.client, -EPROTO, text);
+        assert_int_equal(pair.client.filter->failure, failure);
         assert_refused(&pair.server, pair.server.r, "does not");
         pair_deinit(&pair);
 }
 
 static void test_a_server_with_another_name_is_refused(void **state) {
         (void)state;
-        assert_server_refused(client_settings(), "10.0.0.1",
+        assert_server_refused(client_settings(), "10.0.0.1", TLS_FAILURE_WRONG_HOST,
                               "the server's certificate is for localhost, 127.0.0.1, not for 10.0.0.1");
-        assert_server_refused(client_settings(), "example.com", "not for example.com");
+        assert_server_refused(client_settings(), "example.com", TLS_FAILURE_WRONG_HOST, "not for example.com");
 }
 
 static void test_a_server_of_an_unknown_authority_is_refused(void **state) {
@@ -259,10 +260,10 @@ static void test_a_server_of_an_unknown_authority_is_refused(void **state) {
 
         (void)state;
         client.ca_file = certificates_path(&certificates, "other-ca.pem");
-        assert_server_refused(client, "127.0.0.1", "other-ca.pem does not know");
-        assert_server_refused(client, "127.0.0.1", "--ca-file");
+        assert_server_refused(client, "127.0.0.1", TLS_FAILURE_UNKNOWN_CA, "other-ca.pem does not know");
+        assert_server_refused(client, "127.0.0.1", TLS_FAILURE_UNKNOWN_CA, "--ca-file");
         client.ca_file = NULL;
-        assert_server_refused(client, "127.0.0.1", "this system does not know: --ca-file names");
+        assert_server_refused(client, "127.0.0.1", TLS_FAILURE_UNKNOWN_CA, "this system does not know: --ca-file names");
 }
 
 static void test_trust_without_knowledge_must_be_asked_for(void **state) {
@@ -283,7 +284,8 @@ static void test_trust_without_knowledge_must_be_asked_for(void **state) {
 }
 
 /* Who the client is, and what the server says of it. */
-static void assert_client_refused(TlsSettings client, TlsSettings server, const char *text) {
+static TlsFailure assert_client_refused(TlsSettings client, TlsSettings server, const char *text) {
+        TlsFailure heard;
         Pair pair;
 
         pair_init(&pair, client, server);
@@ -292,7 +294,9 @@ static void assert_client_refused(TlsSettings client, TlsSettings server, const 
         assert_refused(&pair.server, -EPROTO, text);
         assert_null(pair.server.filter->peer);
         assert_int_equal(pair.client.r, -EPROTO); /* it hears why */
+        heard = pair.client.filter->failure;
         pair_deinit(&pair);
+        return heard;
 }
 
 static TlsSettings client_of(const char *name) {
@@ -323,7 +327,7 @@ static void test_clients_that_may_not_in_are_refused(void **state) {
         server.ca_file = certificates_path(&certificates, "ca.pem");
         assert_client_refused(client_of("stranger"), server,
                               "is signed by a CA (CN=other authority) that --trusted-ca-file");
-        assert_client_refused(client_of("not-client"), server, "is not for clients");
+        assert_int_equal(assert_client_refused(client_of("not-client"), server, "is not for clients"), TLS_FAILURE_OWN_REFUSED);
         server = server_settings();
         server.ca_file = certificates_path(&certificates, "ca.pem");
         server.need_client_cert = true;
@@ -393,7 +397,7 @@ static void test_a_revoked_client_is_refused(void **state) {
         server.crl_file = certificates_path(&certificates, "revoked.pem");
         server.need_client_cert = true;
         write_revoked(server.crl_file, serial_of(certificates_path(&certificates, "thief.pem")), 3600);
-        assert_client_refused(client_of("thief"), server, "was revoked, says");
+        assert_int_equal(assert_client_refused(client_of("thief"), server, "was revoked, says"), TLS_FAILURE_OWN_REVOKED);
         server = server_settings();
         server.ca_file = certificates_path(&certificates, "ca.pem");
         server.crl_file = certificates_path(&certificates, "revoked.pem");
@@ -414,7 +418,7 @@ static void test_a_list_past_its_date_still_names_the_revoked_and_locks_out_nobo
         server.crl_file = certificates_path(&certificates, "old.pem");
         server.need_client_cert = true;
         write_revoked(server.crl_file, serial_of(certificates_path(&certificates, "thief.pem")), -3600);
-        assert_client_refused(client_of("thief"), server, "was revoked, says");
+        assert_int_equal(assert_client_refused(client_of("thief"), server, "was revoked, says"), TLS_FAILURE_OWN_REVOKED);
         server = server_settings();
         server.ca_file = certificates_path(&certificates, "ca.pem");
         server.crl_file = certificates_path(&certificates, "old.pem");

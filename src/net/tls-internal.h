@@ -113,7 +113,7 @@ void tls_text_hosts(X509 *certificate, char *text, size_t size);
 void tls_text_time(const ASN1_TIME *time, char *text, size_t size);
 
 /* Why the peer's certificate was not accepted, from OpenSSL's verdict at `store`. */
-void tls_text_verdict(const TlsFilter *filter, X509_STORE_CTX *store, Error *error);
+void tls_text_verdict(TlsFilter *filter, X509_STORE_CTX *store, Error *error);
 
 /* What OpenSSL's queue of errors says of a failure; the queue is empty after. Returns a negative errno. */
 int tls_text_failure(TlsFilter *filter, Error *error);

@@ -115,18 +115,18 @@ static void tell_unknown_authority(const TlsFilter *filter, const char *name, X5
         tls_text_name(X509_get_issuer_name(certificate), issuer, sizeof(issuer));
         if (settings->ca_file)
                 (void)error_set(error, -EPROTO,
-                                "the %s's certificate (%s) " TLS_TEXT_UNKNOWN_CA " (%s) that %s%s%s does not know",
+                                "the %s's certificate (%s) is signed by a CA (%s) that %s%s%s does not know",
                                 whose(filter), name, issuer, settings->ca_option ?: "", settings->ca_option ? " " : "",
                                 settings->ca_file);
         else
                 (void)error_set(
                         error, -EPROTO,
-                        "the %s's certificate (%s) " TLS_TEXT_UNKNOWN_CA " (%s) that this system does not know%s%s%s",
+                        "the %s's certificate (%s) is signed by a CA (%s) that this system does not know%s%s%s",
                         whose(filter), name, issuer, settings->ca_option ? ": " : "", settings->ca_option ?: "",
                         settings->ca_option ? " names a file with others" : "");
 }
 
-void tls_text_verdict(const TlsFilter *filter, X509_STORE_CTX *store, Error *error) {
+void tls_text_verdict(TlsFilter *filter, X509_STORE_CTX *store, Error *error) {
         X509 *certificate = X509_STORE_CTX_get_current_cert(store);
         int verdict = X509_STORE_CTX_get_error(store);
         char name[NAME_MAX_SHOWN] = "?", when[64];
@@ -147,6 +147,7 @@ void tls_text_verdict(const TlsFilter *filter, X509_STORE_CTX *store, Error *err
                 break;
         case X509_V_ERR_HOSTNAME_MISMATCH:
         case X509_V_ERR_IP_ADDRESS_MISMATCH:
+                filter->filter.failure = TLS_FAILURE_WRONG_HOST;
                 tell_wrong_host(filter, certificate, error);
                 break;
         case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
@@ -155,6 +156,7 @@ void tls_text_verdict(const TlsFilter *filter, X509_STORE_CTX *store, Error *err
         case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
         case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
         case X509_V_ERR_CERT_SIGNATURE_FAILURE:
+                filter->filter.failure = TLS_FAILURE_UNKNOWN_CA;
                 tell_unknown_authority(filter, name, certificate, error);
                 break;
         case X509_V_ERR_CERT_REVOKED:
@@ -181,7 +183,7 @@ void tls_text_verdict(const TlsFilter *filter, X509_STORE_CTX *store, Error *err
 /* ---- failures of the connection ---- */
 
 /* The peer has told why it goes. */
-static int tell_alert(const TlsFilter *filter, int alert, Error *error) {
+static int tell_alert(TlsFilter *filter, int alert, Error *error) {
         const char *own = filter->context->settings.cert_file;
         const char *peer = filter->is_server ? "client" : "server";
 
@@ -203,6 +205,9 @@ static int tell_alert(const TlsFilter *filter, int alert, Error *error) {
         case ALERT_CERTIFICATE_REVOKED:
         case ALERT_CERTIFICATE_EXPIRED:
         case ALERT_CERTIFICATE_UNKNOWN:
+                filter->filter.failure = alert == ALERT_CERTIFICATE_EXPIRED   ? TLS_FAILURE_OWN_EXPIRED
+                                         : alert == ALERT_CERTIFICATE_REVOKED ? TLS_FAILURE_OWN_REVOKED
+                                                                              : TLS_FAILURE_OWN_REFUSED;
                 return error_set(error, -EPROTO, "the %s does not accept this side's certificate%s%s: %s", peer,
                                  own ? ", " : "", own ?: "", SSL_alert_desc_string_long(alert));
         case ALERT_PROTOCOL_VERSION:
