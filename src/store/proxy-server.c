@@ -125,7 +125,7 @@ static void refuse_form(HttpRequest *request, unsigned status, const char *messa
 
         (void)status;
         (void)message;
-        (void)keys_write_error(&body, KEYS_INVALID_FORM, slice_from(KEYS_FORM_TOO_LARGE), 0);
+        (void)keys_write_error(&body, KEYS_INVALID_FORM, slice_from(KEYS_FORM_TOO_LARGE), 0, NULL);
         respond_error(request, keys_error_text(KEYS_INVALID_FORM)->status, &body);
 }
 

@@ -13,6 +13,6 @@ libstoreclient = static_library('storeclient', storeclient_sources, include_dire
                                 dependencies: [net_dep])
 storeclient_dep = declare_dependency(link_with: libstoreclient, dependencies: [net_dep])
 
-unit_tests += [{'folder': 'storeclient', 'dependencies': [storeclient_dep], 'names': ['event-split', 'http-stream', 'node-walk', 'wait']}]
+unit_tests += [{'folder': 'storeclient', 'dependencies': [storeclient_dep], 'names': ['event-split', 'http-stream', 'node-walk', 'reply', 'wait']}]
 fuzzers += [{'name': 'event-split', 'dependencies': [storeclient_dep]},
             {'name': 'store-reply', 'dependencies': [storeclient_dep]}]

@@ -1,14 +1,17 @@
-/* A table of etcd's sentences for requests that the store could not carry out. */
+/* etcd has one code, or none, for all requests that it could not carry out. So its sentences are compared, here only. */
 #include "storeclient/plain-words.h"
 
-#include "base/str.h"
+#include "base/store-refusals.h"
+#include "net/client.h"
 
 #define PREFIX "etcdserver: "
+#define TIMED_OUT PREFIX "request timed out"
+#define OLD_WORKER_TEXT " is a worker: run this on one of them"
 #define NO_MAJORITY "the store has not confirmed it in time, as happens without a majority; see \"faering status\""
 
 const char *store_plain_words(const char *message, const char *cause) {
         static const char *const words[][2] = {
-                {PREFIX "request timed out", NO_MAJORITY},
+                {TIMED_OUT, NO_MAJORITY},
                 {PREFIX "server stopped", "the store is stopping"},
                 {PREFIX "too many requests", "the store has too many requests; try again"},
                 {PREFIX "out of memory", "the store is out of memory"},
@@ -22,4 +25,17 @@ const char *store_plain_words(const char *message, const char *cause) {
                 if (str_starts_with(message, words[i][0]) || str_starts_with(cause ?: "", words[i][0]))
                         return words[i][1];
         return str_starts_with(message, PREFIX) ? message + strlen(PREFIX) : message;
+}
+
+StoreReason store_reason_of(const char *refusal, const char *message, const char *cause) {
+        if (str_starts_with(message, TIMED_OUT) || str_starts_with(cause, TIMED_OUT))
+                return STORE_REASON_TIMEOUT;
+        /* Older stores send no `refusal`. */
+        if (*refusal ? str_equals(refusal, STORE_REFUSAL_WORKER) : str_ends_with(cause, OLD_WORKER_TEXT))
+                return STORE_REASON_WORKER;
+        if (*refusal ? str_equals(refusal, STORE_REFUSAL_REVOKED) : str_equals(cause, CLIENT_REVOKED_TEXT))
+                return STORE_REASON_REVOKED;
+        if (*refusal ? str_equals(refusal, STORE_REFUSAL_READ_ONLY) : str_equals(cause, CLIENT_READ_ONLY_TEXT))
+                return STORE_REASON_READ_ONLY;
+        return STORE_REASON_OTHER;
 }

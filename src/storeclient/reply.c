@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <jansson.h>
 
+#include "base/json.h"
 #include "storeclient/plain-words.h"
 
 static int copy_string(json_t *object, const char *key, char **ret) {
@@ -114,6 +115,7 @@ static int parse_error(json_t *object, StoreReply *reply) {
         if (!json_is_integer(code) && !reply->message)
                 return -EBADMSG;
         reply->code = (int)json_integer_value(code);
+        reply->reason = store_reason_of(json_text(object, "refusal"), reply->message ?: "", reply->cause ?: "");
         if (json_is_integer(json_object_get(object, "index")))
                 reply->index = (uint64_t)json_integer_value(json_object_get(object, "index"));
         if (reply->status >= 500) /* etcdctl, which prints the other form, takes these for a member without a leader */

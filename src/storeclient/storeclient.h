@@ -66,9 +66,19 @@ struct StoreNode {
         size_t node_count;
 };
 
+/* What `code` leaves open. */
+typedef enum StoreReason {
+        STORE_REASON_OTHER,
+        STORE_REASON_TIMEOUT, /* the store says that no majority has confirmed it in time */
+        STORE_REASON_WORKER,  /* these three: see base/store-refusals.h */
+        STORE_REASON_REVOKED,
+        STORE_REASON_READ_ONLY,
+} StoreReason;
+
 typedef struct StoreReply {
         int r;              /* 0: the store did it; < 0: nobody could be asked, or nobody answered (`error` says) */
         int code;           /* > 0: the store refused: one of the codes above; r is then -EREMOTEIO */
+        StoreReason reason;
         Error error;        /* for people, when r < 0 */
         char *message, *cause; /* of a refusal; may be NULL */
         uint64_t index;     /* X-Etcd-Index: of the store at the time; of a refusal what the error says */

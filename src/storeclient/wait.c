@@ -45,6 +45,7 @@ static void on_replied(void *userdata, const StoreReply *reply) {
         await->done = true;
         *copy = (StoreReply){.r = reply->r,
                              .code = reply->code,
+                             .reason = reply->reason,
                              .error = reply->error,
                              .index = reply->index,
                              .status = reply->status};

@@ -79,9 +79,11 @@ void api_respond_message(HttpRequest *request, unsigned status, Buffer *headers,
 void api_respond_no_memory(HttpRequest *request);
 
 /* Whether the request may use `key` (a full internal path), and, where it may only see a part of what is there, that part. `by_user`: one of the
- * store's users sends it, whose roles allow it. GUARD_REFUSE: `why` (room for API_GUARD_TEXT_MAX) says so to the client. */
+ * store's users sends it, whose roles allow it. GUARD_REFUSE: `why` (room for API_GUARD_TEXT_MAX) says so to the client,
+ * and *ret_refusal is set if base/store-refusals.h has a word for it. */
 #define API_GUARD_TEXT_MAX 512
-GuardVerdict api_guard_key(Api *api, HttpRequest *request, Slice key, bool by_user, char why[static API_GUARD_TEXT_MAX]);
+GuardVerdict api_guard_key(Api *api, HttpRequest *request, Slice key, bool by_user, char why[static API_GUARD_TEXT_MAX],
+                           const char **ret_refusal);
 
 /* The same for changes of members, users and roles. False: it was answered. */
 bool api_guard_change(Api *api, HttpRequest *request);

@@ -4,10 +4,12 @@
 
 #include "base/json-write.h"
 #include "base/log.h"
+#include "base/store-refusals.h"
 #include "store/api/auth.h"
 #include "store/api/handlers.h"
 #include "store/api/keys-response.h"
 
+#define REFUSAL_BODY(text, word) slice_from("{\"message\":\"" text "\",\"refusal\":\"" word "\"}")
 #define HOW_TO_BE_TRUSTED                                                                                              \
         "ask as root of a machine of the cluster (unix:///run/faering/store/client.sock, or 127.0.0.1 outside of "     \
         "containers), "                                                                                                \
@@ -67,9 +69,11 @@ bool api_pass_client(Api *api, HttpRequest *request) {
         const HttpMethod method = http_request_method(request);
 
         if (is_revoked(api, request))
-                api_respond_message(request, 403, NULL, CLIENT_REVOKED_TEXT);
+                api_respond(request, 403, "application/json", NULL,
+                            REFUSAL_BODY(CLIENT_REVOKED_TEXT, STORE_REFUSAL_REVOKED));
         else if (is_read_only(api, request) && method != HTTP_METHOD_GET && method != HTTP_METHOD_HEAD)
-                api_respond_message(request, 403, NULL, CLIENT_READ_ONLY_TEXT);
+                api_respond(request, 403, "application/json", NULL,
+                            REFUSAL_BODY(CLIENT_READ_ONLY_TEXT, STORE_REFUSAL_READ_ONLY));
         else
                 return true;
         return false;
@@ -142,8 +146,8 @@ static GuardOrigin standing_of(const Api *api, HttpRequest *request) {
         return worker_of(api, request).data ? GUARD_MACHINE : origin_of(api, request);
 }
 
-GuardVerdict api_guard_key(Api *api, HttpRequest *request, Slice key, bool by_user,
-                           char why[static API_GUARD_TEXT_MAX]) {
+GuardVerdict api_guard_key(Api *api, HttpRequest *request, Slice key, bool by_user, char why[static API_GUARD_TEXT_MAX],
+                           const char **ret_refusal) {
         HttpMethod method = http_request_method(request);
         bool changes = method != HTTP_METHOD_GET && method != HTTP_METHOD_HEAD;
         GuardOrigin origin;
@@ -154,10 +158,12 @@ GuardVerdict api_guard_key(Api *api, HttpRequest *request, Slice key, bool by_us
         guard_refresh(&api->guard, api->backend->tree(api->userdata));
         if (is_revoked(api, request)) {
                 (void)snprintf(why, API_GUARD_TEXT_MAX, CLIENT_REVOKED_TEXT);
+                *ret_refusal = STORE_REFUSAL_REVOKED;
                 return GUARD_REFUSE;
         }
         if (is_read_only(api, request)) { /* no user's role gives it more */
                 (void)snprintf(why, API_GUARD_TEXT_MAX, CLIENT_READ_ONLY_TEXT);
+                *ret_refusal = STORE_REFUSAL_READ_ONLY;
                 return changes ? GUARD_REFUSE : guard_judge_reader(&api->guard, key);
         }
         reach = guard_reach(&api->guard, key);
@@ -172,6 +178,7 @@ GuardVerdict api_guard_key(Api *api, HttpRequest *request, Slice key, bool by_us
                                                    method == HTTP_METHOD_DELETE)
                               : guard_judge(&api->guard, reach, changes, origin);
         key = keys_trim_path(key);
+        *ret_refusal = worker.data ? STORE_REFUSAL_WORKER : NULL;
         if (verdict == GUARD_REFUSE && worker.data)
                 (void)snprintf(why, API_GUARD_TEXT_MAX,
                                "%.*s is reserved for the voters of this cluster, and %.*s is a worker: run this on one "
@@ -207,7 +214,8 @@ GuardVerdict api_guard_backup(Api *api, HttpRequest *request) {
 
         guard_refresh(&api->guard, api->backend->tree(api->userdata));
         if (is_read_only(api, request)) {
-                api_respond_message(request, 403, NULL, CLIENT_READ_ONLY_TEXT);
+                api_respond(request, 403, "application/json", NULL,
+                            REFUSAL_BODY(CLIENT_READ_ONLY_TEXT, STORE_REFUSAL_READ_ONLY));
                 return GUARD_REFUSE;
         }
         if (origin == GUARD_TRUSTED)

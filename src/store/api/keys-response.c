@@ -54,7 +54,7 @@ Slice keys_trim_path(Slice path) {
         return (Slice){path.data + length, path.length - length};
 }
 
-int keys_write_error(Buffer *buffer, int code, Slice cause, uint64_t index) {
+int keys_write_error(Buffer *buffer, int code, Slice cause, uint64_t index, const char *refusal) {
         JsonWriter json = json_writer(buffer);
 
         json_begin_object(&json);
@@ -63,6 +63,8 @@ int keys_write_error(Buffer *buffer, int code, Slice cause, uint64_t index) {
         if (cause.length > 0)
                 json_field_slice(&json, "cause", cause);
         json_field_u64(&json, "index", index);
+        if (refusal)
+                json_field_string(&json, "refusal", refusal);
         json_end_object(&json);
         (void)buffer_append_byte(buffer, '\n');
         return buffer_failed(buffer);

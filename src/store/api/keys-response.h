@@ -17,7 +17,7 @@ Slice keys_trim_path(Slice path);
 
 /* {"errorCode":…} and a line end, appended. `cause` is shown as it is. -ENOMEM; all three write to the end of a
  * buffer that may hold something. */
-int keys_write_error(Buffer *buffer, int code, Slice cause, uint64_t index);
+int keys_write_error(Buffer *buffer, int code, Slice cause, uint64_t index, const char *refusal);
 
 /* An event. With `bare` the answer that noValueOnSuccess asks for, if the event is of a kind that knows it. */
 int keys_write_event(Buffer *buffer, const Event *event, bool bare);

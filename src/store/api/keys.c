@@ -71,14 +71,14 @@ static void append_index_headers(Buffer *headers, const StoreStatus *status, uin
         (void)buffer_append_string(headers, "\r\n");
 }
 
-static void keys_fail(Api *api, HttpRequest *http, int code, Slice cause, uint64_t index) {
+static void keys_fail(Api *api, HttpRequest *http, int code, Slice cause, uint64_t index, const char *refusal) {
         _cleanup_buffer_ Buffer headers = BUFFER_INIT, body = BUFFER_INIT;
         StoreStatus status = api_status(api);
 
         append_cluster_header(&headers, &status);
         append_number(&headers, "\r\nX-Etcd-Index: ", index);
         (void)buffer_append_string(&headers, "\r\n");
-        if (keys_write_error(&body, code, cause, index) < 0) {
+        if (keys_write_error(&body, code, cause, index, refusal) < 0) {
                 api_respond_no_memory(http);
                 return;
         }
@@ -89,7 +89,7 @@ static void keys_fail(Api *api, HttpRequest *http, int code, Slice cause, uint64
 static void keys_fail_tree(Api *api, HttpRequest *http, const TreeError *error) {
         Slice cause = buffer_slice(&error->cause);
 
-        keys_fail(api, http, error->code, keys_trim_path(cause), error->index);
+        keys_fail(api, http, error->code, keys_trim_path(cause), error->index, NULL);
 }
 
 static void keys_succeed(Api *api, HttpRequest *http, unsigned code, uint64_t index, Buffer *body) {
@@ -226,7 +226,7 @@ static void keys_outcome(void *data, const StoreOutcome *outcome) {
                 http_request_set_gone(http, NULL, false);
                 call->http = NULL;
                 if (outcome->r < 0)
-                        keys_fail(call->api, http, KEYS_RAFT_INTERNAL, slice_from(api_reason(outcome)), 0);
+                        keys_fail(call->api, http, KEYS_RAFT_INTERNAL, slice_from(api_reason(outcome)), 0, NULL);
                 else if (outcome->r > 0)
                         keys_fail_tree(call->api, http, outcome->error);
                 else if (call->request.method == KEYS_GET)
@@ -409,15 +409,15 @@ static KeysMethod keys_method(HttpMethod method) {
 
 static void keys_refuse(Api *api, HttpRequest *http, AuthVerdict verdict) {
         if (verdict == AUTH_REFUSED)
-                keys_fail(api, http, KEYS_UNAUTHORIZED, slice_from("Insufficient credentials"), 0);
+                keys_fail(api, http, KEYS_UNAUTHORIZED, slice_from("Insufficient credentials"), 0, NULL);
         else if (verdict == AUTH_BUSY)
-                keys_fail(api, http, KEYS_RAFT_INTERNAL, slice_from(AUTH_BUSY_TEXT), 0);
+                keys_fail(api, http, KEYS_RAFT_INTERNAL, slice_from(AUTH_BUSY_TEXT), 0, NULL);
         else if (verdict == AUTH_NO_MEMORY)
                 api_respond_no_memory(http);
 }
 
 static void keys_fail_cluster(Api *api, HttpRequest *http, const char *why) {
-        keys_fail(api, http, KEYS_RAFT_INTERNAL, slice_from(why), 0);
+        keys_fail(api, http, KEYS_RAFT_INTERNAL, slice_from(why), 0, NULL);
 }
 
 /* It is answered from this member's tree as that is now. */
@@ -439,9 +439,10 @@ static void keys_carry_out(Api *api, HttpRequest *http, KeysRequest *request, Wa
 /* False: it was answered. */
 static bool keys_pass_guard(Api *api, HttpRequest *http, KeysRequest *request) {
         char why[API_GUARD_TEXT_MAX];
+        const char *refusal = NULL;
         bool by_user = auth_is_on(api) && auth_resolve(api, http).kind == REQUESTER_USER;
 
-        switch (api_guard_key(api, http, request->path, by_user, why)) {
+        switch (api_guard_key(api, http, request->path, by_user, why, &refusal)) {
         case GUARD_PASS:
                 return true;
         case GUARD_OMIT:
@@ -450,14 +451,14 @@ static bool keys_pass_guard(Api *api, HttpRequest *http, KeysRequest *request) {
         case GUARD_REFUSE:
                 break;
         }
-        keys_fail(api, http, KEYS_UNAUTHORIZED, slice_from(why), 0);
+        keys_fail(api, http, KEYS_UNAUTHORIZED, slice_from(why), 0, refusal);
         return false;
 }
 
 void keys_refuse_form(HttpRequest *http, unsigned status, const char *message) {
         (void)status; /* clients know etcd's answer */
         (void)message;
-        keys_fail(http_request_server_data(http), http, KEYS_INVALID_FORM, slice_from(KEYS_FORM_TOO_LARGE), 0);
+        keys_fail(http_request_server_data(http), http, KEYS_INVALID_FORM, slice_from(KEYS_FORM_TOO_LARGE), 0, NULL);
 }
 
 void keys_handle(Api *api, HttpRequest *http, Slice path) {
@@ -478,7 +479,7 @@ void keys_handle(Api *api, HttpRequest *http, Slice path) {
                 return;
         r = keys_request_parse(&input, &request, &cause);
         if (r > 0)
-                keys_fail(api, http, r, buffer_slice(&cause), 0);
+                keys_fail(api, http, r, buffer_slice(&cause), 0, NULL);
         if (r < 0)
                 api_respond_no_memory(http);
         if (r != 0 || (!keys_is_local_read(&request) && !api_catch_up(api, http, keys_fail_cluster)))

@@ -44,6 +44,7 @@ static void refused(Fixture *fixture, const char *request) {
 
 static void refused_to_worker(Fixture *fixture, const char *request) {
         exchange(fixture, request, 401, "is a worker: run this on one of them");
+        exchange(fixture, request, 401, "\"refusal\":\"worker\"");
 }
 
 static void without_secret(Fixture *fixture, const char *request, const char *text) {

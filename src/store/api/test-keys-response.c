@@ -116,8 +116,8 @@ static void test_errors(void **state) {
         _cleanup_buffer_ Buffer json = BUFFER_INIT;
 
         (void)state;
-        assert_int_equal(keys_write_error(&json, 100, slice_from("/a"), 7), 0);
-        assert_int_equal(keys_write_error(&json, 102, slice_from(""), 0), 0);
+        assert_int_equal(keys_write_error(&json, 100, slice_from("/a"), 7, NULL), 0);
+        assert_int_equal(keys_write_error(&json, 102, slice_from(""), 0, NULL), 0);
         assert_string_equal(buffer_string(&json),
                             "{\"errorCode\":100,\"message\":\"Key not found\",\"cause\":\"/a\",\"index\":7}\n"
                             "{\"errorCode\":102,\"message\":\"Not a file\",\"index\":0}\n");
