@@ -24,29 +24,33 @@ void fleet_respond_empty(HttpRequest *request, unsigned status) {
         http_respond(request, status, "Server: fleetd/" FAERING_VERSION "\r\n", (Slice){"", 0});
 }
 
-void fleet_fail(HttpRequest *request, unsigned status, const char *message) {
+void fleet_fail_with(HttpRequest *request, FleetApiFailure failure) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
-        JsonWriter json = json_writer(&body);
 
-        json_begin_object(&json);
-        json_key(&json, "error");
-        json_begin_object(&json);
-        json_field_u64(&json, "code", status);
-        json_field_string(&json, "message", message);
-        json_end_object(&json);
-        json_end_object(&json);
-        http_respond(request, status, "Content-Type: application/json\r\nServer: fleetd/" FAERING_VERSION "\r\n",
+        (void)fleet_api_failure_write(&failure, &body);
+        http_respond(request, failure.status, "Content-Type: application/json\r\nServer: fleetd/" FAERING_VERSION "\r\n",
                      buffer_slice(&body));
 }
 
-bool fleet_check_reply(HttpRequest *request, const StoreReply *reply) {
-        _cleanup_free_ char *message = NULL;
+void fleet_fail(HttpRequest *request, unsigned status, const char *message) {
+        fleet_fail_for(request, status, NULL, message);
+}
 
-        if (reply->r >= 0)
-                return true;
-        message = str_printf("cannot write to the store: %s", reply->error.text);
-        fleet_fail(request, 500, message ?: "");
-        return false;
+void fleet_fail_for(HttpRequest *request, unsigned status, const char *cause, const char *message) {
+        fleet_fail_with(request, (FleetApiFailure){.status = status, .message = message, .cause = cause});
+}
+
+bool fleet_check_reply(HttpRequest *request, const StoreReply *reply) {
+        _cleanup_buffer_ Buffer room = BUFFER_INIT;
+
+        if (reply->r < 0)
+                fleet_fail_with(request, fleet_api_failure_of_write(reply, &room));
+        return reply->r >= 0;
+}
+
+void fleet_keep_failure(StoreReply *kept, const StoreReply *reply) {
+        store_reply_deinit(kept);
+        *kept = (StoreReply){.r = reply->r, .reason = reply->reason, .error = reply->error, .cause = reply->cause ? strdup(reply->cause) : NULL};
 }
 
 void fleet_fail_json(HttpRequest *request, const char *prefix, Slice body, const char *otherwise) {
@@ -332,7 +336,7 @@ void fleet_api_handle(void *userdata, HttpRequest *request) {
                 return;
         }
         if (needs_store(path) && (!registry_is_readable(api->registry) || !api->registered(api->userdata))) {
-                fleet_fail(request, 503, "fleet server unable to communicate with etcd");
+                fleet_fail_with(request, FLEET_API_FAILURE_NO_STORE);
                 return;
         }
         for (size_t i = 0; i < ARRAY_SIZE(routes); i++)

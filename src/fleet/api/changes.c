@@ -154,7 +154,7 @@ static ChangeWaiter *wait_for_change(FleetApi *api, HttpRequest *request, uint64
 
         if (!waiter) {
                 if (api->n_waiters == WAITERS_MAX)
-                        fleet_fail(request, 503, "too many clients are waiting for changes");
+                        fleet_fail_for(request, 503, FLEET_CAUSE_BUSY, "too many clients are waiting for changes");
                 else
                         fleet_fail(request, 500, "out of memory");
                 free(unit);

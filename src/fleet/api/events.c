@@ -61,7 +61,7 @@ static void on_read(void *userdata, const StoreReply *reply) {
 
         chronicle_init(&chronicle);
         if (!reading->request || (reply->r < 0 && reply->code != STORE_KEY_NOT_FOUND)) {
-                fleet_write_refuse(reading, 503, "fleet server unable to communicate with etcd");
+                fleet_write_fail(reading, FLEET_API_FAILURE_NO_STORE);
                 return;
         }
         for (size_t i = 0; reply->node && i < reply->node->node_count; i++) {

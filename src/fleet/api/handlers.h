@@ -4,11 +4,13 @@
 
 #include "base/json-write.h"
 #include "fleet/api/api.h"
+#include "fleet/api/failure.h"
 #include "fleet/registry/runs.h"
 #include "fleet/unit/validate.h"
 
-/* {"error":{"code":N,"message":…}} */
 void fleet_fail(HttpRequest *request, unsigned status, const char *message);
+void fleet_fail_for(HttpRequest *request, unsigned status, const char *cause, const char *message); /* `cause` may be NULL */
+void fleet_fail_with(HttpRequest *request, FleetApiFailure failure);
 void fleet_respond_json(HttpRequest *request, Buffer *body);
 
 /* No content: 201, 204. */
@@ -16,6 +18,9 @@ void fleet_respond_empty(HttpRequest *request, unsigned status);
 
 /* What a write to the store came to: < 500 is the caller's affair; otherwise it is answered. True when `reply` is fine. */
 bool fleet_check_reply(HttpRequest *request, const StoreReply *reply);
+
+/* Replaces `kept` by what fleet_check_reply() needs of a failed reply. End it with store_reply_deinit(). */
+void fleet_keep_failure(StoreReply *kept, const StoreReply *reply);
 
 /* A body that is no JSON: 400 with `prefix` and the fault in Go's words, or jansson's text where Go would find none. */
 void fleet_fail_json(HttpRequest *request, const char *prefix, Slice body, const char *otherwise);

@@ -137,9 +137,8 @@ bool fleet_named_machine(FleetApi *api, HttpRequest *request, const RegistryMach
         }
         if (count == 1)
                 return true;
-        fleet_fail(request, 404,
-                   count ? "several machines have IDs that start with this" : "no machine has an ID that starts with "
-                                                                              "this");
+        fleet_fail_for(request, 404, count ? NULL : FLEET_CAUSE_NO_MACHINE,
+                       count ? "several machines have IDs that start with this" : "no machine has an ID that starts with this");
         return false;
 }
 

@@ -112,7 +112,7 @@ typedef struct Orders {
         size_t pending;
         uint64_t written; /* the highest index */
         Buffer body;      /* the answer; empty: 204 */
-        Error failure;    /* of a write; "": none has failed */
+        StoreReply failure; /* of the last write that has failed */
         json_t *events;   /* drafts that are recorded if none has */
 } Orders;
 
@@ -150,15 +150,17 @@ static void on_orders_mirrored(void *userdata, int r) {
 static void orders_release(Orders *orders) {
         if (--orders->pending > 0)
                 return;
-        for (size_t i = 0; !*orders->failure.text && i < json_array_size(orders->events); i++)
+        for (size_t i = 0; orders->failure.r >= 0 && i < json_array_size(orders->events); i++)
                 recorder_commit(orders->api->registry, json_incref(json_array_get(orders->events, i)));
         json_decref(orders->events);
-        if (!*orders->failure.text && registry_reach(orders->api->registry, orders->written, on_orders_mirrored, orders) >= 0)
+        if (orders->failure.r >= 0 && registry_reach(orders->api->registry, orders->written, on_orders_mirrored, orders) >= 0)
                 return;
         if (orders->request) {
                 http_request_set_gone(orders->request, NULL, false);
-                fleet_fail(orders->request, 500, *orders->failure.text ? orders->failure.text : "out of memory");
+                if (fleet_check_reply(orders->request, &orders->failure))
+                        fleet_fail(orders->request, 500, "out of memory");
         }
+        store_reply_deinit(&orders->failure);
         buffer_deinit(&orders->body);
         free(orders);
 }
@@ -167,7 +169,7 @@ static void on_order_written(void *userdata, const StoreReply *reply) {
         Orders *orders = userdata;
 
         if (reply->r < 0 && reply->code != STORE_KEY_NOT_FOUND)
-                (void)error_set(&orders->failure, reply->r, "cannot write to the store: %s", reply->error.text);
+                fleet_keep_failure(&orders->failure, reply);
         else if (reply->node && reply->node->modified > orders->written)
                 orders->written = reply->node->modified;
         orders_release(orders);
@@ -175,10 +177,12 @@ static void on_order_written(void *userdata, const StoreReply *reply) {
 
 /* `r`: of sending a write whose reply goes to on_order_written(). */
 static void orders_count(Orders *orders, int r) {
-        if (r < 0)
-                (void)error_set_errno(&orders->failure, r, "cannot write to the store");
-        else
+        if (r >= 0) {
                 orders->pending++;
+                return;
+        }
+        store_reply_deinit(&orders->failure);
+        orders->failure.r = error_set(&orders->failure.error, r, "%s", strerror(-r));
 }
 
 static void describe_cordon(Orders *orders, const char *id, PictureCordon cordon, const char *reason) {

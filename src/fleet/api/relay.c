@@ -92,7 +92,7 @@ void fleet_relay(FleetApi *api, HttpRequest *request, const RegistryMachine *mac
                                            "command on that machine"
                                          : "%s on machine %s, which is away",
                         asked->what, machine->id);
-                fleet_fail(request, 502, refusal ?: "");
+                fleet_fail_for(request, 502, machine->present ? FLEET_CAUSE_NOT_SERVED : NULL, refusal ?: "");
                 return;
         }
         if (url_parse(machine->record.logs, 0, &url, &error) < 0) {

@@ -50,8 +50,8 @@ static void respond(HttpRequest *request, SecretJob *job) {
         const bool is_packed = buffer_length(&job->out) > 0 && *buffer_data(&job->out) != '{';
 
         if (job->r < 0 || (job->json && !text))
-                fleet_fail(request, status_of(job->r),
-                           *job->error.text && job->r < 0 ? job->error.text : "out of memory");
+                fleet_fail_for(request, status_of(job->r), job->has_timed_out ? FLEET_CAUSE_STORE_TIMEOUT : NULL,
+                               *job->error.text && job->r < 0 ? job->error.text : "out of memory");
         else if (text || buffer_length(&job->out) > 0)
                 http_respond(request, 200,
                              !text && is_packed ? "Content-Type: application/octet-stream\r\n"

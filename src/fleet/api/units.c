@@ -110,7 +110,7 @@ typedef struct UnitWrite {
         char *text, *hash; /* of a unit that is made */
         UnitState desired;
         size_t pending;      /* writes that the store has not answered */
-        StoreReply failure;  /* of the first that failed: r and error only */
+        StoreReply failure;  /* of the first that failed */
         bool replace;        /* the unit is there, with another text, which is still to be written */
         bool text_is_known;  /* by other units: it was not written */
 } UnitWrite;
@@ -120,6 +120,7 @@ static void write_release(FleetWrite *base) {
 
         free(write->text);
         free(write->hash);
+        store_reply_deinit(&write->failure);
         free(write);
 }
 
@@ -139,12 +140,14 @@ static UnitWrite *write_new(FleetApi *api, HttpRequest *request, const char *nam
 static void write_end(UnitWrite *write) {
         StoreReply failure = write->failure;
 
+        write->failure = (StoreReply){0}; /* the write is released before the answer */
         fleet_write_end(&write->base, &failure);
+        store_reply_deinit(&failure);
 }
 
-static void write_note_failure(UnitWrite *write, int r, const Error *error) {
+static void write_note_failure(UnitWrite *write, const StoreReply *reply) {
         if (write->failure.r >= 0)
-                write->failure = (StoreReply){.r = r, .error = *error};
+                fleet_keep_failure(&write->failure, reply);
 }
 
 static void write_settle(UnitWrite *write);
@@ -154,7 +157,7 @@ static void on_written(void *userdata, const StoreReply *reply) {
 
         write->pending--;
         if (reply->r < 0)
-                write_note_failure(write, reply->r, &reply->error);
+                write_note_failure(write, reply);
         fleet_write_note(&write->base, reply);
         write_settle(write);
 }
@@ -182,7 +185,7 @@ static void write_try(UnitWrite *write, int r) {
                 return;
         }
         (void)error_set_errno(&error, r, "cannot write to the store");
-        write_note_failure(write, r, &error);
+        write_note_failure(write, &(StoreReply){.r = r, .error = error});
 }
 
 static void write_text(UnitWrite *write) {
@@ -220,7 +223,7 @@ static void write_settle(UnitWrite *write) {
                 if (r >= 0)
                         return;
                 (void)error_set_errno(&error, r, "cannot wait for the change");
-                write_note_failure(write, r, &error);
+                write_note_failure(write, &(StoreReply){.r = r, .error = error});
         }
         write_end(write);
 }

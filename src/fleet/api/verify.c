@@ -1,6 +1,6 @@
 /*
  * verify: what the systemd, or the embedded supervisor, of the machine that a unit would go to says of it. POST {"name","text"}; a machine
- * that is asked by another answers for itself. {"machine":ID,"supervisor":NAME,"verified":BOOL,"why":TEXT,"lines":[TEXT…]}.
+ * that is asked by another answers for itself. {"machine":ID,"supervisor":NAME,"verified":BOOL,"why":TEXT,"cause":WORD,"lines":[TEXT…]}.
  */
 #include <errno.h>
 
@@ -30,7 +30,7 @@ static void write_lines(JsonWriter *json, Slice lines) {
 }
 
 /* `why` NULL: it was asked. */
-static void respond(FleetApi *api, HttpRequest *request, const char *why, Slice lines) {
+static void respond(FleetApi *api, HttpRequest *request, const char *why, const char *cause, Slice lines) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
 
@@ -39,6 +39,7 @@ static void respond(FleetApi *api, HttpRequest *request, const char *why, Slice 
         json_field_string(&json, "supervisor", api->supervisor->ops->name);
         json_field_bool(&json, "verified", !why);
         json_field_string(&json, "why", why ?: "");
+        json_field_string(&json, "cause", cause);
         write_lines(&json, lines);
         json_end_object(&json);
         fleet_respond_json(request, &body);
@@ -55,7 +56,7 @@ static void on_verified(void *userdata, int r, Slice lines, const Error *error) 
         Verify *verify = userdata;
 
         http_request_set_gone(verify->request, NULL, false);
-        respond(verify->api, verify->request, r < 0 ? error->text : NULL, lines);
+        respond(verify->api, verify->request, r < 0 ? error->text : NULL, "", lines);
         free(verify);
 }
 
@@ -69,11 +70,11 @@ static void verify_here(FleetApi *api, HttpRequest *request, const char *name, c
                 if (api->supervisor->ops->verify(api->supervisor, name, slice_from(text), &lines) < 0)
                         fleet_fail(request, 500, "out of memory");
                 else
-                        respond(api, request, NULL, buffer_slice(&lines));
+                        respond(api, request, NULL, "", buffer_slice(&lines));
                 return;
         }
         if (!str_equals(api->supervisor->ops->name, "systemd")) {
-                respond(api, request, "that machine does not run units with systemd", (Slice){"", 0});
+                respond(api, request, "that machine does not run units with systemd", "", (Slice){"", 0});
                 return;
         }
         verify = calloc(1, sizeof(*verify));
@@ -85,7 +86,7 @@ static void verify_here(FleetApi *api, HttpRequest *request, const char *name, c
         if (unit_verify_start(http_request_loop(request), api->state_dir, name, slice_from(text), on_verified, verify,
                               &verify->run, &error) < 0) {
                 free(verify);
-                respond(api, request, error.text[0] ? error.text : "out of memory", (Slice){"", 0});
+                respond(api, request, error.text[0] ? error.text : "out of memory", "", (Slice){"", 0});
                 return;
         }
         http_request_set_data(request, verify);
@@ -142,7 +143,7 @@ static void verify_body(FleetApi *api, HttpRequest *request, const char *name, c
         } else {
                 why = str_printf("it would be placed on machine %s, which answers this only over https",
                                  machine->id);
-                respond(api, request, why ?: "", (Slice){"", 0});
+                respond(api, request, why ?: "", FLEET_CAUSE_NEEDS_HTTPS, (Slice){"", 0});
         }
 }
 

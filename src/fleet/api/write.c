@@ -59,11 +59,15 @@ void fleet_write_end(FleetWrite *write, const StoreReply *failure) {
                 fleet_respond_empty(request, status);
 }
 
-void fleet_write_refuse(FleetWrite *write, unsigned status, const char *message) {
+void fleet_write_fail(FleetWrite *write, FleetApiFailure failure) {
         HttpRequest *request = write_release(write);
 
         if (request)
-                fleet_fail(request, status, message);
+                fleet_fail_with(request, failure);
+}
+
+void fleet_write_refuse(FleetWrite *write, unsigned status, const char *message) {
+        fleet_write_fail(write, (FleetApiFailure){.status = status, .message = message});
 }
 
 void fleet_by_method(const FleetMethods *methods, FleetApi *api, HttpRequest *request, const char *path) {

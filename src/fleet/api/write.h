@@ -32,6 +32,7 @@ void fleet_write_end(FleetWrite *write, const StoreReply *failure);
 
 /* The same with a refusal of our own. */
 void fleet_write_refuse(FleetWrite *write, unsigned status, const char *message);
+void fleet_write_fail(FleetWrite *write, FleetApiFailure failure);
 
 /* What a resource of units does by method; `path` is the unit's name. */
 typedef struct FleetMethods {

@@ -23,6 +23,8 @@ int secret_store_ask(SecretStore *secrets, const StoreRequest *request, StoreRep
         if (!request->key)
                 return -ENOMEM;
         r = store_link_ask(&secrets->store, request, reply, error);
+        secrets->has_timed_out |=
+                request->verb != STORE_GET && (reply->r == -ETIMEDOUT || reply->reason == STORE_REASON_TIMEOUT);
         if (reply->code == STORE_KEY_NOT_FOUND)
                 return -ENOENT;
         if (reply->code == STORE_COMPARE_FAILED || reply->code == STORE_KEY_EXISTS)

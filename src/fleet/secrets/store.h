@@ -29,6 +29,7 @@ typedef struct SecretStore {
         const atomic_bool *stop; /* may be NULL. When it is true, calls end with -ECANCELED */
         Keyring ring;
         uint64_t ring_index; /* of the store's record, as secret_store_settle_keys() found it */
+        bool has_timed_out;  /* a write to the store has */
 } SecretStore;
 
 void secret_store_deinit(SecretStore *secrets);

@@ -56,6 +56,7 @@ static void run_job(uv_work_t *work) {
                 .stop = &job->service->closed};
 
         job->r = open_store(config, &tls, &secrets.store, &job->error) ?: job->run(&secrets, job);
+        job->has_timed_out = secrets.has_timed_out;
         if (job->r == -ENOMEM)
                 (void)error_set(&job->error, job->r, "out of memory");
 }

@@ -46,6 +46,7 @@ struct SecretJob {
 
         int r;
         Error error;
+        bool has_timed_out; /* a write to the store has */
 
         const SecretServiceConfig *config;
         json_t *addresses; /* on a worker: machine ID → where it is asked */
