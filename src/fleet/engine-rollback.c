@@ -11,11 +11,13 @@
 
 enum { HANDOVER_SEC = 2 }; /* the API has so long to replace the text after it has written the trial's record */
 
-static int conclude(Engine *engine, const RegistryRuns *runs, const char *machine, TrialState state, const char *why) {
+static int conclude(Engine *engine, const RegistryRuns *runs, const char *machine, TrialState state, const char *why,
+                    bool unit_failed) {
         TrialRecord next = runs->trial;
         _cleanup_free_ char *note = NULL;
 
         next.state = state;
+        next.unit_failed = unit_failed;
         next.why = (char *)(uintptr_t)why;
         next.machine = (char *)(uintptr_t)machine;
         if (state == TRIAL_PASSED)
@@ -38,13 +40,13 @@ static int undo(Engine *engine, const RegistryRuns *runs, const RegistryUnit *un
         _cleanup_free_ char *why = NULL;
 
         if (!str_equals(unit->hash, trial->to) || str_equals(trial->from, trial->to))
-                return conclude(engine, runs, trial->machine, TRIAL_UNDONE, trial->why);
+                return conclude(engine, runs, trial->machine, TRIAL_UNDONE, trial->why, trial->unit_failed);
         if (registry_text(engine->registry, trial->from)) {
                 engine_expect_undo(engine, unit->name);
                 return swap_text(engine, unit, trial->from);
         }
         why = str_printf("%s; the store no longer has the earlier unit file, so the new one stays", trial->why);
-        return why ? conclude(engine, runs, trial->machine, TRIAL_UNDONE, why) : -ENOMEM;
+        return why ? conclude(engine, runs, trial->machine, TRIAL_UNDONE, why, trial->unit_failed) : -ENOMEM;
 }
 
 static TrialStep look_at(const Engine *engine, const Picture *picture, const RegistryUnit *unit, uint64_t *ret_run,
@@ -104,14 +106,16 @@ static int judge(Engine *engine, const Picture *picture, RegistryRuns *runs, con
         clock->run = run;
         if (step == TRIAL_STEP_PASSES ||
             (step == TRIAL_STEP_RUNS && is_due(engine, clock->steady_since + trial->steady)))
-                return conclude(engine, runs, machine, TRIAL_PASSED, "");
+                return conclude(engine, runs, machine, TRIAL_PASSED, "", false);
         /* a unit that runs is given the time that it needs to be steady */
         if (step == TRIAL_STEP_STARTS && trial->timeout > 0 &&
             is_due(engine, engine->now + trial->timeout - min_of(trial->timeout, clock->spent)))
                 (void)buffer_printf(&why, ", after %g s", (double)trial->timeout / USEC_PER_SEC);
-        else if (step != TRIAL_STEP_FAILS)
+        else if (step != TRIAL_STEP_FAILS && step != TRIAL_STEP_UNIT_FAILED)
                 return 0;
-        return buffer_string(&why) ? conclude(engine, runs, machine, TRIAL_UNDOING, buffer_string(&why)) : -ENOMEM;
+        return buffer_string(&why) ? conclude(engine, runs, machine, TRIAL_UNDOING, buffer_string(&why),
+                                              step == TRIAL_STEP_UNIT_FAILED)
+                                   : -ENOMEM;
 }
 
 int engine_tend_trial(Engine *engine, const Picture *picture, RegistryRuns *runs) {
@@ -127,6 +131,6 @@ int engine_tend_trial(Engine *engine, const Picture *picture, RegistryRuns *runs
         if (str_equals(unit->hash, trial->to))
                 return judge(engine, picture, runs, unit);
         if (unit->revised > runs->trial_index || !str_equals(unit->hash, trial->from))
-                return conclude(engine, runs, "", TRIAL_UNDONE, "somebody replaced its unit file meanwhile");
+                return conclude(engine, runs, "", TRIAL_UNDONE, "somebody replaced its unit file meanwhile", false);
         return is_due(engine, runs->clock.seen + HANDOVER_SEC * USEC_PER_SEC) ? swap_text(engine, unit, trial->to) : 0;
 }

@@ -192,6 +192,8 @@ static void put_trial(FleetApi *api, HttpRequest *request, const char *name) {
 /* ---- GET ---- */
 
 void fleet_write_trial(JsonWriter *json, const TrialRecord *trial) {
+        const char *colon = trial->unit_failed ? strstr(trial->why, ": ") : NULL;
+
         json_begin_object(json);
         json_field_string(json, "state",
                           trial_is_under_way(trial)      ? "running"
@@ -200,6 +202,8 @@ void fleet_write_trial(JsonWriter *json, const TrialRecord *trial) {
         json_field_string(json, "why",
                           trial->state == TRIAL_UNREADABLE ? "a later release wrote its record; upgrade this machine"
                                                            : trial->why);
+        if (colon)
+                json_field_string(json, "detail", colon + strlen(": "));
         json_field_string(json, "from", trial->from);
         json_field_string(json, "to", trial->to);
         json_field_string(json, "machine", trial->machine);

@@ -70,6 +70,7 @@ int trial_record_read(const char *json, TrialRecord *ret) {
                 .timeout = number_of(object, "timeoutMsec") * USEC_PER_MSEC,
                 .why = strdup(json_text(object, "why")),
                 .machine = strdup(json_text(object, "machine")),
+                .unit_failed = json_flag(object, "unitFailed"),
         };
 
         if (!record.why || !record.machine) {
@@ -99,6 +100,8 @@ int trial_record_write(const TrialRecord *record, Buffer *to) {
         json_field_u64(&json, "timeoutMsec", record->timeout / USEC_PER_MSEC);
         json_field_string(&json, "why", record->why ?: "");
         json_field_string(&json, "machine", record->machine ?: "");
+        if (record->unit_failed)
+                json_field_bool(&json, "unitFailed", true);
         json_end_object(&json);
         return buffer_failed(to);
 }

@@ -29,6 +29,7 @@ typedef struct TrialRecord {
         char from[UNIT_HASH_HEX_SIZE], to[UNIT_HASH_HEX_SIZE];
         Usec steady, timeout; /* timeout 0: none */
         char *why, *machine;  /* of the verdict; NULL is written as "" */
+        bool unit_failed;     /* `why` only says so, and has the unit's own reason after its first colon */
 } TrialRecord;
 
 /* How far a trial has come by the clock of the engine that leads. Another leader begins again. */

@@ -41,7 +41,7 @@ TrialStep state_judge_trial(const StateRecord *state, bool is_oneshot, const cha
         if (failed && str_equals(state->progress, PROGRESS_READING_LOG)) /* the reason comes in a moment */
                 return say(why, TRIAL_STEP_STARTS, "it has failed", "");
         if (failed)
-                return say(why, TRIAL_STEP_FAILS, "it failed",
+                return say(why, TRIAL_STEP_UNIT_FAILED, "it failed",
                            state->retries > 0 || !*state->text ? state->ended : state->text);
         if (*state->ended || str_starts_with(state->sub, "auto-restart"))
                 return say(why, TRIAL_STEP_FAILS, "it ended", state->ended);

@@ -12,6 +12,7 @@ typedef enum TrialStep {
         TRIAL_STEP_RUNS,   /* it passes if that lasts */
         TRIAL_STEP_PASSES,
         TRIAL_STEP_FAILS,
+        TRIAL_STEP_UNIT_FAILED, /* it fails because the unit is in the state "failed" */
 } TrialStep;
 
 /* `state` is of the text on trial. `health_check`: its HealthCheck=, or NULL. Appends to `why` what holds it up, or why

@@ -35,7 +35,7 @@ static void test_states_are_judged(void **state) {
                 {"inactive", "dead", ",'launched':false", NULL, true, "", TRIAL_STEP_STARTS},
                 {"inactive", "dead", ",'loadState':'error'", NULL, true, "", TRIAL_STEP_FAILS},
                 {"failed", "failed", ",'progress':'" PROGRESS_READING_LOG "'", NULL, false, "", TRIAL_STEP_STARTS},
-                {"failed", "failed", "", NULL, true, "", TRIAL_STEP_FAILS},
+                {"failed", "failed", "", NULL, true, "", TRIAL_STEP_UNIT_FAILED},
                 {"inactive", "dead", ",'loadState':'waiting','progress':'waiting for its files'", NULL, true, "",
                  TRIAL_STEP_STARTS},
         };
@@ -70,10 +70,21 @@ static void test_records_of_a_later_release_are_not_guessed_at(void **state) {
                     trial.state == TRIAL_UNREADABLE);
 }
 
+static void test_a_trial_keeps_that_its_unit_has_failed(void **state) {
+        _cleanup_(trial_record_deinit) TrialRecord again = {0};
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
+
+        (void)state;
+        assert_int_equal(trial_record_write(&(TrialRecord){.state = TRIAL_UNDONE, .unit_failed = true}, &text), 0);
+        assert_int_equal(trial_record_read(buffer_string(&text), &again), 0);
+        assert_true(again.unit_failed);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_states_are_judged),
                 cmocka_unit_test(test_records_of_a_later_release_are_not_guessed_at),
+                cmocka_unit_test(test_a_trial_keeps_that_its_unit_has_failed),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
