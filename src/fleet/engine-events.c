@@ -103,15 +103,15 @@ void engine_expect_step(Engine *engine, const PlanStep *step) {
                 expect(engine, &engine->expected.places, step->unit, json_pack("{ss}", "to", step->machine_id));
         else if (step->kind == PLAN_UNSCHEDULE && !known)
                 expect(engine, &engine->expected.places, step->unit,
-                       json_pack("{ss,ss,ss?}", "from", step->machine_id, "why", step->reason ?: "", "source",
-                                 unit ? unit->source : NULL));
+                       json_pack("{ss,ss,sb,ss?}", "from", step->machine_id, "why", step->reason ?: "", "failed",
+                                 step->after_failure, "source", unit ? unit->source : NULL));
 }
 
 static void record_place(Engine *engine, const RegistryUnit *unit, const json_t *expected) {
         const char *from = json_text(expected, "from"), *why = json_text(expected, "why");
         const char *source = json_text(expected, "source"), *here = unit->machine;
         const PictureUnit *pictured = picture_unit(&engine->cluster->picture, unit->name);
-        const EventClass class = str_starts_with(why, "it failed") ? EVENT_CLASS_FAILURES : EVENT_CLASS_UNITS;
+        const EventClass class = json_flag(expected, "failed") ? EVENT_CLASS_FAILURES : EVENT_CLASS_UNITS;
         Event event = {.time = (WallUsec)json_amount(expected, "time"),
                        .type = "unit",
                        .subject = unit->name,

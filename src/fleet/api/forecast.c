@@ -30,6 +30,9 @@ static void write_rows(JsonWriter *json, const Forecast *forecast, bool only_hom
                 write_optional(json, "from", row->from);
                 write_optional(json, "to", row->to);
                 json_field_string(json, "why", row->reason);
+                json_field_string(json, "choice", row->choice.kind == CHOICE_ONLY ? "only" : row->choice.kind == CHOICE_LEAST_LOADED ? "least-loaded" : "");
+                if (row->choice.kind != CHOICE_OTHER)
+                        json_field_slice(json, "whyThere", (Slice){row->reason, row->choice.length});
                 json_field_bool(json, "homeless", row->homeless);
                 json_end_object(json);
         }

@@ -47,16 +47,29 @@ static const PictureMachine *place_of(const PictureUnit *unit) {
         return unit && unit->desired != UNIT_INACTIVE && unit->target && unit->target->present ? unit->target : NULL;
 }
 
-static char *reason_of(const Picture *after, const PictureUnit *unit, const Plan *plan) {
+static char *reason_of(const Picture *after, const PictureUnit *unit, const Plan *plan, Choice *ret_choice) {
         Buffer text = BUFFER_INIT;
         Decision decision;
 
         for (size_t i = place_of(unit) ? plan->length : 0; i > 0; i--)
-                if (plan->steps[i - 1].kind != PLAN_UNSCHEDULE && str_equals(plan->steps[i - 1].unit, picture_unit_name(unit)))
+                if (plan->steps[i - 1].kind != PLAN_UNSCHEDULE && str_equals(plan->steps[i - 1].unit, picture_unit_name(unit))) {
+                        *ret_choice = plan->steps[i - 1].choice;
                         return strdup(plan->steps[i - 1].reason);
+                }
         decision = schedule_decide(after, unit);
-        (void)schedule_describe(&decision, &text);
+        (void)schedule_describe_choice(&decision, &text, ret_choice);
         return buffer_steal_string(&text, NULL);
+}
+
+/* The row of a unit that is wanted. */
+static int add_wanted(Forecast *forecast, const Picture *after, const PictureUnit *unit, const PictureMachine *from, bool homeless,
+                      const Plan *plan) {
+        Choice choice;
+        int r = add_row(forecast, picture_unit_name(unit), from, place_of(unit), homeless, reason_of(after, unit, plan, &choice));
+
+        if (r >= 0)
+                forecast->rows[forecast->length - 1].choice = choice;
+        return r;
 }
 
 static bool same_machine(const PictureMachine *a, const PictureMachine *b) {
@@ -74,8 +87,9 @@ static int compare_unit(const Picture *before, const Picture *after, const Pictu
 
         if (unit->requirements->global || (same_machine(from, to) && !(homeless && !is_wanted(old))))
                 return 0;
-        return add_row(forecast, picture_unit_name(unit), from, to, homeless,
-                       is_wanted(unit) ? reason_of(after, unit, plan) : strdup("its desired state is inactive"));
+        if (is_wanted(unit))
+                return add_wanted(forecast, after, unit, from, homeless, plan);
+        return add_row(forecast, picture_unit_name(unit), from, to, homeless, strdup("its desired state is inactive"));
 }
 
 static bool runs_globally(const PictureUnit *unit, const PictureMachine *machine) {
@@ -132,8 +146,7 @@ static int add_left(const Picture *after, const StringList *drained, Forecast *f
                 const PictureUnit *unit = after->units.items[i];
                 const PictureMachine *place = is_wanted(unit) ? place_of(unit) : NULL;
 
-                if (place && string_list_contains(drained, place->id) &&
-                    add_row(forecast, picture_unit_name(unit), place, place, true, reason_of(after, unit, &(Plan){0})) < 0)
+                if (place && string_list_contains(drained, place->id) && add_wanted(forecast, after, unit, place, true, &(Plan){0}) < 0)
                         return -ENOMEM;
         }
         return 0;
@@ -233,15 +246,20 @@ static int play_drains(Picture *picture, Plan *plan) {
                 _cleanup_buffer_ Buffer reason = BUFFER_INIT;
                 PictureUnit *unit;
                 Decision decision;
+                Choice choice;
+                size_t first;
 
                 if (add_pass(picture, plan) < 0 || finish_hand_overs(picture) < 0)
                         return -ENOMEM;
                 unit = schedule_next_drained(picture, &decision);
                 if (!unit)
                         return add_pass(picture, plan);
-                if (schedule_describe(&decision, &reason) < 0 || !buffer_string(&reason) ||
+                first = plan->length;
+                if (schedule_describe_choice(&decision, &reason, &choice) < 0 || !buffer_string(&reason) ||
                     schedule_move(picture, unit, decision.machine, buffer_string(&reason), plan) < 0)
                         return -ENOMEM;
+                for (size_t i = first; i < plan->length; i++)
+                        plan->steps[i].choice = choice;
         }
 }
 

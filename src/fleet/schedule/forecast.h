@@ -7,6 +7,7 @@ typedef struct ForecastRow {
         char *unit;
         char *from, *to; /* machine IDs; NULL: nowhere */
         char *reason;    /* why there, or why nowhere */
+        Choice choice;   /* what that says */
         bool homeless;   /* it is wanted, and no machine may run it. If a drain leaves it where it is, `to` equals `from` */
 } ForecastRow;
 

@@ -194,17 +194,19 @@ static int push_replaced(Planner *planner, const PictureUnit *unit) {
 static int place(Planner *planner, PictureUnit *unit) {
         Decision decision = schedule_decide_quickly(planner->picture, unit);
         _cleanup_buffer_ Buffer reason = BUFFER_INIT;
+        Choice choice;
         int r;
 
         assert(!unit->target && unit->desired != UNIT_INACTIVE && !unit->requirements->global); /* see enqueue() */
         if (!decision.machine)
                 return 0;
-        r = schedule_describe(&decision, &reason);
+        r = schedule_describe_choice(&decision, &reason, &choice);
         if (r < 0)
                 return r;
         r = plan_add_step(planner->plan, PLAN_SCHEDULE, unit, decision.machine, buffer_steal_string(&reason, NULL));
         if (r < 0)
                 return r;
+        planner->plan->steps[planner->plan->length - 1].choice = choice;
         r = picture_set_target(planner->picture, picture_unit_name(unit), decision.machine->id);
         if (r < 0)
                 return r;
@@ -225,8 +227,10 @@ static int move_if_failed(Planner *planner, PictureUnit *unit) {
                 return 0;
         r = plan_add_step(planner->plan, PLAN_UNSCHEDULE, unit, unit->target, str_printf("it failed there: "
                                                                                          "%s", ban->reason));
-        if (r >= 0)
-                r = picture_set_target(planner->picture, picture_unit_name(unit), NULL);
+        if (r < 0)
+                return r;
+        planner->plan->steps[planner->plan->length - 1].after_failure = true;
+        r = picture_set_target(planner->picture, picture_unit_name(unit), NULL);
         for (size_t i = 0; r >= 0 && i < unit->name->followers.length; i++)
                 r = leave_with_followers(planner, unit->name->followers.items[i]);
         return r < 0 ? r : enqueue(planner, unit);

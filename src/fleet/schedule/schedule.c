@@ -548,6 +548,10 @@ static int describe_team(const Decision *decision, Buffer *to) {
 }
 
 int schedule_describe(const Decision *decision, Buffer *to) {
+        return schedule_describe_choice(decision, to, &(Choice){0});
+}
+
+int schedule_describe_choice(const Decision *decision, Buffer *to, Choice *ret) {
         static const char *const words[OBSTACLE_KINDS] = {
                 [OBSTACLE_GONE] = "away",
                 [OBSTACLE_INVALID] = "that cannot run a unit with an invalid key",
@@ -568,8 +572,10 @@ int schedule_describe(const Decision *decision, Buffer *to) {
                 [OBSTACLE_CPU] = "with too little CPU left",
                 [OBSTACLE_DISK] = "with a nearly full disk",
         };
+        const size_t start = buffer_length(to);
         const char *separator;
 
+        *ret = (Choice){0};
         if (decision->anchor || decision->torn)
                 return describe_team(decision, to);
         if (decision->volume)
@@ -589,8 +595,10 @@ int schedule_describe(const Decision *decision, Buffer *to) {
                                     decision->eligible == 1 ? "" : "s", decision->load, decision->load == 1 ? "" : "s");
         else
                 (void)buffer_append_string(to, !decision->machines ? "there are no machines" : decision->unit ? "no machine can run it" : "no machine can run its whole group");
-        if (decision->machine)
+        if (decision->machine) {
                 describe_wishes(decision, to);
+                *ret = (Choice){!decision->quick && decision->eligible == 1 ? CHOICE_ONLY : CHOICE_LEAST_LOADED, buffer_length(to) - start};
+        }
         separator = decision->machine ? "; not " : ": ";
         for (size_t i = 0; i < OBSTACLE_KINDS; i++) {
                 const Refusal *refusal = &decision->refusals[i];

@@ -121,6 +121,14 @@ uint64_t schedule_cpu_left(const PictureUnit *unit, const PictureMachine *machin
 /* A decision in one line, such as "least loaded of 3 machines (2 units)" or "no machine may run it: 2 conflict (m1)". */
 int schedule_describe(const Decision *decision, Buffer *to);
 
+/* What that line says, for programs that put it in other words. */
+typedef struct Choice {
+        enum { CHOICE_OTHER, CHOICE_ONLY, CHOICE_LEAST_LOADED } kind;
+        size_t length; /* of the line's part about the chosen machine; not with CHOICE_OTHER */
+} Choice;
+
+int schedule_describe_choice(const Decision *decision, Buffer *to, Choice *ret);
+
 /* Full explanations */
 
 typedef struct Obstacle {
@@ -166,6 +174,8 @@ typedef struct PlanStep {
         char *machine_id;
         char *reason;
         char *from; /* of PLAN_HAND_OVER; else NULL */
+        Choice choice;      /* what `reason` says */
+        bool after_failure; /* of PLAN_UNSCHEDULE: the unit has failed on that machine */
 } PlanStep;
 
 typedef struct Plan {

@@ -69,6 +69,16 @@ static void make_cluster(uint64_t seed, Picture *ret) {
         assert_int_equal(schedule_settle(&placed, ret), 0);
 }
 
+/* Clients of older daemons find the same in the text. */
+static void check_choice(const ForecastRow *row) {
+        assert_int_equal(row->choice.kind, str_starts_with(row->reason, "least loaded of 1 eligible") ? CHOICE_ONLY
+                                           : str_starts_with(row->reason, "least loaded") ? CHOICE_LEAST_LOADED
+                                                                                          : CHOICE_OTHER);
+        if (row->choice.kind != CHOICE_OTHER)
+                assert_ptr_equal(row->reason + row->choice.length,
+                                 strstr(row->reason, "; not ") ?: strchr(row->reason, 0));
+}
+
 static void test_a_loss_leaves_no_trace_for_the_next(void **state) {
         (void)state;
         for (uint64_t seed = 1; seed <= CLUSTERS; seed++) {
@@ -84,6 +94,8 @@ static void test_a_loss_leaves_no_trace_for_the_next(void **state) {
                         assert_int_equal(schedule_forecast_one_loss(&settled, &scratch, lost.items[0], &quick), 0);
                         assert_int_equal(slow.length, quick.length);
                         for (size_t k = 0; k < slow.length; k++) {
+                                check_choice(&slow.rows[k]);
+                                check_choice(&quick.rows[k]);
                                 assert_string_equal(slow.rows[k].unit, quick.rows[k].unit);
                                 assert_string_equal(slow.rows[k].to ?: "", quick.rows[k].to ?: "");
                                 /* Of two units that hold its ports, a reason may name either. */
@@ -117,6 +129,7 @@ static void test_a_drain_accounts_for_each_unit_once(void **state) {
                                     !str_equals(row->from ?: "", machine->id))
                                         continue;
                                 count++;
+                                check_choice(row);
                                 assert_true(row->homeless == (!row->to || str_equals(row->to, machine->id)));
                                 assert_true(unit->requirements->volumes.length == 0 || !row->to);
                         }
