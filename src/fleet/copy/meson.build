@@ -2,5 +2,5 @@ libfleet_copy = static_library('fleet-copy', files('keep.c', 'manifest.c', 'step
                                dependencies: [fleet_volume_dep, fleet_unit_dep])
 fleet_copy_dep = declare_dependency(link_with: libfleet_copy, dependencies: [fleet_volume_dep, fleet_unit_dep])
 
-unit_tests += [{'folder': 'fleet/copy', 'dependencies': [fleet_copy_dep], 'names': ['keep']}]
+unit_tests += [{'folder': 'fleet/copy', 'dependencies': [fleet_copy_dep], 'names': ['keep', 'steps']}]
 fuzzers += [{'name': 'copy-records', 'dependencies': [fleet_copy_dep]}]

@@ -346,6 +346,7 @@ static int judge_job(const TransferCase *known, TransferAction *action) {
         const char *worker = transfer_machine_name(known, transfer_worker(transfer));
         const char *problem = json_text(known->job, "problem");
 
+        action->why_has_problem = job_state(known->job) == JOB_RUNNING && *problem;
         if (job_state(known->job) == JOB_RUNNING && !*json_text(known->job, "doing") && !*problem)
                 return error_set(&action->why, 0, "it waits for %s", worker);
         if (job_state(known->job) == JOB_RUNNING)

@@ -38,8 +38,9 @@ typedef struct TransferAction {
         const char *volume;
         VolumeRecord record;
         Transfer next;
-        json_t *volumes; /* its own, if `next` has new ones */
-        Error why;       /* what the transfer waits for, or `next.problem` */
+        json_t *volumes;      /* its own, if `next` has new ones */
+        Error why;            /* what the transfer waits for, or `next.problem` */
+        bool why_has_problem; /* `why` ends with the problem of the running job */
 } TransferAction;
 
 void transfer_action_deinit(TransferAction *action);
