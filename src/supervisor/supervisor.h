@@ -85,6 +85,7 @@ typedef struct SupervisorLogEvents {
  */
 typedef struct SupervisorOps {
         const char *name; /* "systemd", "embedded", "fake" */
+        bool hides_reasons; /* the error of a unit that has failed (-EREMOTEIO) only refers to its log */
 
         /* Gives a unit file to the supervisor under a name. `tag` is the caller's own mark for this text (fleet's
          * hash); list() gives it back. Replaces a text loaded before; a running unit keeps running from the old one

@@ -46,6 +46,7 @@ typedef struct AgentUnit {
         uint64_t state_index; /* of the last write that was taken */
         char *told;           /* what was written last */
         char *failure;        /* text of the last task that failed, or NULL */
+        bool failure_is_vague; /* it only refers to the log */
         Failures failures;    /* since it was loaded */
         bool watched;         /* its health is */
         bool illness_recorded; /* there is an event since its check last passed */

@@ -48,6 +48,7 @@ static void agent_note_failure(AgentUnit *unit, TaskKind kind, int r, const Erro
         bool away = r == -ENOTCONN;
 
         unit->failure = strdup(error->text);
+        unit->failure_is_vague = r == -EREMOTEIO && unit->agent->supervisor->ops->hides_reasons;
         agent_note(unit->agent, "cannot %s %s: %s", task_kind_to_string(kind), unit->name, error->text);
         if (kind == TASK_LOAD && r != -ECANCELED && !away) {
                 /* it is kept as loaded, with the reason, until another text comes: trying again would not help */

@@ -433,7 +433,7 @@ void agent_attempt_describe(const AgentUnit *unit, StateRecord *record) {
 
         record->ended = unit->ended;
         /* systemd gives no reason, and a start that has failed only refers to the log */
-        if (unit->ended && (!*record->text || str_ends_with(record->text, "see its log")) &&
+        if (unit->ended && (!*record->text || (unit->failure && unit->failure_is_vague)) &&
             !is_under_way(record->active, record->sub) && !str_equals(record->active, "inactive"))
                 record->text = unit->ended;
         if (!attempt)

@@ -60,14 +60,19 @@ static void probe_end(HealthProbe *probe) {
         uv_close((uv_handle_t *)&probe->timer, on_handle_closed);
 }
 
-static void probe_tell(HealthProbe *probe, const char *why) {
+static void probe_find(HealthProbe *probe, HealthFinding finding, const char *why) {
         HealthProbed done = probe->done;
         void *userdata = probe->userdata;
 
         probe->done = NULL;
         probe_end(probe);
         if (done)
-                done(userdata, why);
+                done(userdata, finding, why);
+}
+
+/* `why` is "" when the unit is well, and NULL when nothing could be learned. */
+static void probe_tell(HealthProbe *probe, const char *why) {
+        probe_find(probe, !why ? HEALTH_FOUND_NOTHING : *why ? HEALTH_FOUND_ILL : HEALTH_FOUND_WELL, why);
 }
 
 static void on_timeout(uv_timer_t *timer) {
@@ -120,12 +125,14 @@ static void tell_container(HealthProbe *probe, const json_t *state) {
         if (json_is_integer(code))
                 (void)snprintf(why, sizeof(why), "its container's health check ended with exit code %lld", (long long)json_integer_value(code));
         if (!json_is_true(json_object_get(state, "Running")))
-                probe_tell(probe, HEALTH_WHY_ABSENT);
+                probe_find(probe, HEALTH_FOUND_ABSENT, NULL);
         else if (json_is_true(json_object_get(state, "Paused")) ||
                  (str_equals(status, "unhealthy") && json_is_integer(streak) && json_integer_value(streak) == 0))
                 probe_tell(probe, NULL); /* Docker calls it unhealthy from a pause until its next check */
+        else if (str_equals(status, "starting"))
+                probe_find(probe, HEALTH_FOUND_STARTING, NULL);
         else
-                probe_tell(probe, str_equals(status, "starting") ? HEALTH_WHY_STARTING : str_equals(status, "unhealthy") ? why : "");
+                probe_tell(probe, str_equals(status, "unhealthy") ? why : "");
 }
 
 static int start_container(HealthProbe *probe, const char *socket);
@@ -147,7 +154,7 @@ static void on_inspected(HttpCall *call, int r, const Error *error) {
                 if (start_container(probe, DOCKER_SOCKET) >= 0)
                         return;
         }
-        probe_tell(probe, probe->missed ? HEALTH_WHY_ABSENT : NULL); /* containers outlive a restart of their engine */
+        probe_find(probe, probe->missed ? HEALTH_FOUND_ABSENT : HEALTH_FOUND_NOTHING, NULL); /* containers outlive a restart of their engine */
 }
 
 static int start_container(HealthProbe *probe, const char *socket) {

@@ -144,22 +144,24 @@ static Usec unit_pause(const HealthUnit *unit, HealthState state) {
         return min_of(unit->interval, max_of(pause, unit->health->units.length * USEC_PER_MSEC));
 }
 
-static bool is_pending(const HealthUnit *unit, const char *why) {
-        return str_equals(why, HEALTH_WHY_STARTING) ||
-               (str_equals(why, HEALTH_WHY_ABSENT) && (!unit->passed || unit->health->now - unit->begun <= NEW_SEC * USEC_PER_SEC));
+static bool is_pending(const HealthUnit *unit, HealthFinding finding) {
+        return finding == HEALTH_FOUND_STARTING ||
+               (finding == HEALTH_FOUND_ABSENT && (!unit->passed || unit->health->now - unit->begun <= NEW_SEC * USEC_PER_SEC));
 }
 
 /* Tells only what is news: another state, or another reason. */
-static void unit_settle(HealthUnit *unit, const char *why) {
+static void unit_settle(HealthUnit *unit, HealthFinding finding, const char *why) {
         Health *health = unit->health;
-        HealthState state = is_pending(unit, why) ? HEALTH_PENDING : *why ? HEALTH_FAILING : HEALTH_PASSING;
+        HealthState state = is_pending(unit, finding) ? HEALTH_PENDING : finding == HEALTH_FOUND_WELL ? HEALTH_PASSING : HEALTH_FAILING;
 
         bool counts = unit->passed || health->now - unit->begun >= HEALTH_GRACE_SEC * USEC_PER_SEC;
 
         (void)unit_put_off(unit, health->now + unit_pause(unit, state));
         unit->passed = state != HEALTH_PENDING && (unit->passed || state == HEALTH_PASSING);
-        if (state == HEALTH_PENDING)
+        if (state != HEALTH_FAILING)
                 why = "";
+        else if (finding == HEALTH_FOUND_ABSENT)
+                why = "its container is not running";
         if (state != unit->state || !str_equals(why, unit->why ?: "")) {
                 free(unit->why);
                 unit->why = strdup(why);
@@ -170,12 +172,12 @@ static void unit_settle(HealthUnit *unit, const char *why) {
                 health->failed(health->userdata, unit->name);
 }
 
-static void on_probed(void *userdata, const char *why) {
+static void on_probed(void *userdata, HealthFinding finding, const char *why) {
         HealthUnit *unit = userdata;
 
         unit->probe = NULL;
-        if (why)
-                unit_settle(unit, why);
+        if (finding != HEALTH_FOUND_NOTHING)
+                unit_settle(unit, finding, why);
         else
                 (void)unit_put_off(unit, unit->health->now + unit_pause(unit, unit->state));
 }
@@ -189,7 +191,7 @@ void health_run(Health *health, Usec now) {
 
                 (void)unit_put_off(unit, USEC_INFINITY);
                 if (health->ops->start(health->prober, &unit->check, unit->timeout, on_probed, unit, &unit->probe) < 0)
-                        unit_settle(unit, "the check cannot run");
+                        unit_settle(unit, HEALTH_FOUND_ILL, "the check cannot run");
         }
 }
 

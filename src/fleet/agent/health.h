@@ -21,12 +21,16 @@ const char *health_state_to_string(HealthState state);
 
 typedef struct HealthProbe HealthProbe;
 
-/* The `why` of a container that has no verdict yet, and of one that does not run. */
-#define HEALTH_WHY_STARTING "its container is starting"
-#define HEALTH_WHY_ABSENT "its container is not running"
+typedef enum HealthFinding {
+        HEALTH_FOUND_NOTHING, /* nothing could be learned */
+        HEALTH_FOUND_WELL,
+        HEALTH_FOUND_ILL,
+        HEALTH_FOUND_STARTING, /* its container has no verdict yet */
+        HEALTH_FOUND_ABSENT,   /* its container does not run */
+} HealthFinding;
 
-/* The end of a probe: `why` is "" when the unit is well, and NULL when nothing could be learned. */
-typedef void (*HealthProbed)(void *userdata, const char *why);
+/* The end of a probe. `why` says what is wrong, and counts only with HEALTH_FOUND_ILL. */
+typedef void (*HealthProbed)(void *userdata, HealthFinding finding, const char *why);
 
 typedef struct HealthProbeOps {
         /* Asks once. `done` is called exactly once, never from within, unless the probe is cancelled. -errno: it could not even

@@ -66,7 +66,7 @@ static void watch(Health *health, const char *unit, Usec now) {
 }
 
 static void finish(size_t probe, const char *why) {
-        probes[probe].done(probes[probe].userdata, why);
+        probes[probe].done(probes[probe].userdata, !why ? HEALTH_FOUND_NOTHING : *why ? HEALTH_FOUND_ILL : HEALTH_FOUND_WELL, why);
 }
 
 static void test_checks_are_repeated_and_only_news_is_told(void **state) {
@@ -186,6 +186,26 @@ static void test_a_suspended_unit_is_not_checked(void **state) {
         health_free(health);
 }
 
+static void test_a_container_may_be_absent_only_at_first(void **state) {
+        static const struct {
+                HealthFinding finding;
+                const char *told;
+        } rounds[] = {{HEALTH_FOUND_WELL, "a.service passing "},
+                      {HEALTH_FOUND_ABSENT, "a.service failing its container is not running"},
+                      {HEALTH_FOUND_STARTING, "a.service pending "},
+                      {HEALTH_FOUND_ABSENT, "a.service pending "}};
+        Health *health = begin(NULL);
+
+        (void)state;
+        watch(health, "a.service", 0);
+        for (size_t i = 0; i < ARRAY_SIZE(rounds); i++) {
+                health_run(health, (i + 1) * 3600 * USEC_PER_SEC);
+                probes[i].done(probes[i].userdata, rounds[i].finding, NULL);
+                assert_string_equal(told, rounds[i].told);
+        }
+        health_free(health);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_checks_are_repeated_and_only_news_is_told),
@@ -193,6 +213,7 @@ int main(void) {
                 cmocka_unit_test(test_forgotten_units_are_heard_of_no_more),
                 cmocka_unit_test(test_check_that_cannot_begin_is_a_failure),
                 cmocka_unit_test(test_a_suspended_unit_is_not_checked),
+                cmocka_unit_test(test_a_container_may_be_absent_only_at_first),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

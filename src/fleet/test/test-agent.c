@@ -438,7 +438,7 @@ static void end_probe(Seat *seat, const char *why) {
 
         assert_non_null(done);
         probe.done = NULL;
-        done(probe.userdata, why);
+        done(probe.userdata, *why ? HEALTH_FOUND_ILL : HEALTH_FOUND_WELL, why);
         seat_run(seat);
 }
 

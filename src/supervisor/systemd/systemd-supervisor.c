@@ -637,6 +637,7 @@ static void systemd_close(Supervisor *supervisor, void (*closed)(void *userdata)
 
 static const SupervisorOps systemd_ops = {
         .name = "systemd",
+        .hides_reasons = true,
         .load = systemd_load,
         .unload = systemd_unload,
         .reread = systemd_reread,
