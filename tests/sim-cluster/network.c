@@ -1,4 +1,5 @@
 /* Who reaches whom, what listens where, and requests to the real port of a voter. */
+#include "cluster/rules/admit.h"
 #include "world.h"
 
 #define CONNECT_PATIENCE SECONDS(3)
@@ -57,6 +58,7 @@ static void answer_run(Process *process) {
         }
         host->answering = process;
         port_answer(process, &host->port, call->path, slice_from(call->body), &answer);
+        assert(!answer.body || !strstr(answer.body, ADMIT_NAME_TAKEN) == !strstr(answer.body, ADMIT_CAUSE_NAME_TAKEN));
         if (!process->is_dead && call->is_abandoned)
                 port_take_back(process, &host->port);
         if (!process->is_dead) {

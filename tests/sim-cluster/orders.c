@@ -1,6 +1,7 @@
 /* Runs one command of the administrator on a host, as "faering cluster" and "faering restore" do. */
 #include "base/cluster-keys.h"
 #include "base/fleet-keys.h"
+#include "cluster/rules/admit.h"
 #include "world.h"
 
 #define COMMAND_PATIENCE SECONDS(1800)
@@ -72,9 +73,14 @@ static int run_status(Process *process, Order *order, Error *error) {
         ClusterStatus status = {0};
         int r = command_status(process, &status, error);
 
-        for (size_t i = 0; i < status.machine_count; i++)
-                system_say(process, "%s %s %s %s", status.machines[i].name, status.machines[i].address,
-                           status.machines[i].role, status.machines[i].state);
+        for (size_t i = 0; i < status.machine_count; i++) {
+                const StatusMachine *machine = &status.machines[i];
+
+                system_say(process, "%s %s %s %s", machine->name, machine->address, machine->role, machine->state);
+                assert((machine->absence == ABSENCE_PORT_CLOSED) == str_equals(machine->state, "does not answer"));
+                assert((machine->absence == ABSENCE_NEVER_STARTED) ==
+                       str_equals(machine->state, "has not started yet"));
+        }
         for (size_t i = 0; i < status.notes.length; i++)
                 system_say(process, "%s", status.notes.items[i]);
         order->outcome.is_unfinished = r == 0 && status.unfinished;
@@ -83,17 +89,23 @@ static int run_status(Process *process, Order *order, Error *error) {
         return r;
 }
 
-static int run_verb(Process *process, Order *order, Error *error) {
-        bool later = false;
+static int run_join(Process *process, Order *order, Error *error) {
+        const Invitation invitation = {order->target, JOIN_PORT, order->token, order->newcomer};
+        JoinRetry retry;
+        const int r = command_try_join(process, &invitation, &retry, error);
 
+        assert((retry == JOIN_RETRY_RENAMED) == (r != 0 && str_starts_with(error->text, ADMIT_NAME_TAKEN)));
+        return r;
+}
+
+static int run_verb(Process *process, Order *order, Error *error) {
         switch (order->verb) {
         case VERB_INIT:
                 return command_init(process, &order->newcomer, error);
         case VERB_TOKEN:
                 return command_token(process, &order->offer, &order->token, error);
         case VERB_JOIN:
-                return command_join(process, &(Invitation){order->target, JOIN_PORT, order->token, order->newcomer},
-                                    &later, error);
+                return run_join(process, order, error);
         case VERB_LEAVE:
                 return command_leave(process, &order->leaving, error);
         case VERB_REMOVE:

@@ -77,7 +77,7 @@ static int check_against(const Machine *machine, const JoinRequest *request, Mac
         if (str_equals(machine->id, request->machine))
                 return refuse_copy(machine->name, machine->address, error);
         if (strcasecmp(machine->name, request->name) == 0)
-                return error_set(error, -EEXIST, ADMIT_NAME_TAKEN " %s: choose a name with --name", machine->name);
+                return error_set(error, -ENOTUNIQ, ADMIT_NAME_TAKEN " %s: choose a name with --name", machine->name);
         return 0;
 }
 

@@ -34,6 +34,7 @@ static void look_at_member(System *system, const Machine *machine, Presence *pre
 static void look_at(System *system, const Self *self, const Machine *machine, bool is_open, Presence *presence) {
         *presence = (Presence){.votes = machine->role == MACHINE_VOTER};
         if (!is_open) {
+                presence->absence = machine->has_started ? ABSENCE_PORT_CLOSED : ABSENCE_NEVER_STARTED;
                 TEXT_COPY(presence->state, machine->has_started ? "does not answer" : "has not started yet");
         } else if (machine->role == MACHINE_VOTER && !*self->key) { /* an open port is all that this user can see */
                 presence->answers = true;

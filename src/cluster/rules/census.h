@@ -8,6 +8,7 @@ typedef struct Presence {
         bool takes_part; /* it answers, and as a member it also has a leader */
         bool votes;
         char state[200]; /* for people: "answers", or why not */
+        Absence absence;
 } Presence;
 
 typedef struct Census {

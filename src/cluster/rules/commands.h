@@ -63,7 +63,16 @@ typedef struct Invitation {
         Newcomer newcomer;
 } Invitation;
 
-/* *ret_later is set with a refusal: nobody answers there, or cannot admit a machine just now. */
+/* After a failure: whether another attempt may succeed. */
+typedef enum JoinRetry {
+        JOIN_RETRY_NEVER,
+        JOIN_RETRY_LATER,   /* nobody answers there, or cannot admit a machine just now */
+        JOIN_RETRY_RENAMED, /* another machine has the name */
+} JoinRetry;
+
+int command_try_join(System *system, const Invitation *invitation, JoinRetry *ret_retry, Error *error);
+
+/* The same; *ret_later stands for JOIN_RETRY_LATER. */
 int command_join(System *system, const Invitation *invitation, bool *ret_later, Error *error);
 
 /* ---- taking machines out ---- */
@@ -106,12 +115,20 @@ int command_readdress(System *system, const Readdressing *readdressing, Error *e
 
 enum { STATUS_TEXT_MAX = 200 };
 
+/* Why a machine does not answer. */
+typedef enum Absence {
+        ABSENCE_OTHER,         /* `state` says it. Also: it answers */
+        ABSENCE_PORT_CLOSED,   /* nothing takes connections at its address */
+        ABSENCE_NEVER_STARTED, /* the same, and its store has never run */
+} Absence;
+
 typedef struct StatusMachine {
         char name[MACHINE_NAME_MAX + 1]; /* "": a member that has never started, and has no record */
         char id[MACHINE_ID_MAX];         /* of /etc/machine-id; "": not recorded */
         char address[MACHINE_ADDRESS_MAX];
         const char *role; /* "leader", "voter", "copy", "worker", or "member" if nobody can say whether it votes */
         char state[STATUS_TEXT_MAX]; /* for people: "answers", or why not */
+        Absence absence;
         bool answers;
         bool votes; /* a "member" counts as a voter */
 } StatusMachine;

@@ -17,7 +17,7 @@ typedef struct Joining {
         JoinRequest request;
         Buffer authority, key;
         JoinAnswer answer;
-        bool later; /* another attempt may succeed */
+        JoinRetry retry;
 } Joining;
 
 static void joining_deinit(Joining *joining) {
@@ -38,7 +38,7 @@ static int fetch_authority(Joining *joining, Error *error) {
         Error why = ERROR_NONE;
         int r = system_call(joining->system, &call, &answer, &why);
 
-        joining->later = r < 0;
+        joining->retry = r < 0 ? JOIN_RETRY_LATER : JOIN_RETRY_NEVER;
         if (r < 0)
                 return error_set(error, r,
                                  "%s does not answer at port %u (%.300s). Is it a machine of the cluster, and does its "
@@ -121,7 +121,11 @@ static int be_admitted(Joining *joining, Error *error) {
         if (answer.status == HTTP_OK)
                 return join_answer_parse(slice_from(body ?: ""), &joining->answer, error);
         refusal = json_loads(body ?: "", 0, NULL);
-        joining->later = answer.status == HTTP_UNAVAILABLE;
+        if (answer.status == HTTP_UNAVAILABLE)
+                joining->retry = JOIN_RETRY_LATER;
+        else if (str_equals(json_text(refusal, "cause"), ADMIT_CAUSE_NAME_TAKEN) ||
+                 str_starts_with(json_text(refusal, "message"), ADMIT_NAME_TAKEN)) /* an older voter */
+                joining->retry = JOIN_RETRY_RENAMED;
         return error_set(error, COMMAND_REFUSED, "%s",
                          *json_text(refusal, "message") ? json_text(refusal, "message") : "refused without a reason");
 }
@@ -234,17 +238,17 @@ static int join_anew(Joining *joining, Arrival arrival, Error *error) {
         /* without an answer the cluster may list this machine, so the command stays unfinished */
         if (r == COMMAND_REFUSED || r == -EPROTO)
                 return unfinished_end(system, NULL) < 0 || arrival != ARRIVAL_FREE ? -EACCES : COMMAND_REFUSED;
-        joining->later = true;
+        joining->retry = JOIN_RETRY_LATER;
         return r;
 }
 
-int command_join(System *system, const Invitation *invitation, bool *ret_later, Error *error) {
+int command_try_join(System *system, const Invitation *invitation, JoinRetry *ret_retry, Error *error) {
         _cleanup_(joining_deinit) Joining joining = {.system = system, .invitation = invitation};
         bool has_changed = false;
         Arrival arrival;
         int r;
 
-        *ret_later = false;
+        *ret_retry = JOIN_RETRY_NEVER;
         if (arrival_check(system, "join", &arrival, error) < 0)
                 return COMMAND_REFUSED;
         if (arrival == ARRIVAL_WRITTEN) {
@@ -255,6 +259,14 @@ int command_join(System *system, const Invitation *invitation, bool *ret_later, 
                 has_changed = true;
         }
         r = join_anew(&joining, arrival, error);
-        *ret_later = joining.later;
+        *ret_retry = joining.retry;
         return r == COMMAND_REFUSED && has_changed ? -EACCES : r;
+}
+
+int command_join(System *system, const Invitation *invitation, bool *ret_later, Error *error) {
+        JoinRetry retry;
+        const int r = command_try_join(system, invitation, &retry, error);
+
+        *ret_later = retry == JOIN_RETRY_LATER;
+        return r;
 }

@@ -286,6 +286,7 @@ static unsigned status_of(int r) {
         case -EACCES:
                 return HTTP_FORBIDDEN;
         case -EEXIST:
+        case -ENOTUNIQ:
         case -EHOSTUNREACH:
                 return HTTP_CONFLICT;
         case -EINVAL:
@@ -308,6 +309,7 @@ void port_answer(System *system, Port *port, const char *path, Slice body, PortA
                 return;
         if (!*error.text)
                 (void)error_set_errno(&error, r, "cannot answer");
-        refusal = json_pack("{ss}", "message", error.text) ?: json_pack("{ss}", "message", "the request is invalid");
+        refusal = json_pack("{ss,ss*}", "message", error.text, "cause", r == -ENOTUNIQ ? ADMIT_CAUSE_NAME_TAKEN : NULL)
+                          ?: json_pack("{ss}", "message", "the request is invalid");
         *ret = (PortAnswer){.status = status_of(r), .body = refusal ? json_dumps(refusal, JSON_COMPACT) : NULL};
 }

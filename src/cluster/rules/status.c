@@ -119,6 +119,7 @@ static int add_machines(Looking *looking) {
 
                 *row = (StatusMachine){.role = describe_role(looking, machine),
                                        .answers = presence->answers,
+                                       .absence = presence->absence,
                                        .votes = presence->votes};
                 TEXT_COPY(row->name, machine->name);
                 TEXT_COPY(row->id, machine->id);
