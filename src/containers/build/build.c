@@ -78,7 +78,8 @@ static int read_context(ImageJob *job, void *input, Error *error) {
 
         if (r >= 0 && build->rules == BUILD_BUILDKIT)
                 r = read_syntax(build, buffer_slice(&text), error);
-        return r < 0 ? r : dockerfile_parse(buffer_slice(&text), &build->dockerfile, error);
+        return r < 0 ? r
+                     : dockerfile_parse_or_locate(buffer_slice(&text), &build->dockerfile, &build->faulty_line, error);
 }
 
 static void on_context(Build *build, int r, const Error *error) {
@@ -86,6 +87,8 @@ static void on_context(Build *build, int r, const Error *error) {
 
         if (build->archive >= 0)
                 (void)close(take_fd(build->archive));
+        if (build->faulty_line > 0 && build->rules == BUILD_BUILDKIT)
+                build->events->step(build->userdata, NULL, build->faulty_line);
         if (r >= 0)
                 r = build->driver->start(build, &text);
         if (r != 0)

@@ -33,7 +33,8 @@ struct Build {
         char *folder;  /* for all that is temporary */
         char *context; /* in that folder; NULL: the client is asked for it */
         Dockerfile dockerfile;
-        bool newest; /* see BuildScope */
+        unsigned faulty_line; /* where it could not be parsed; 0: nowhere */
+        bool newest;          /* see BuildScope */
         const BuildDriver *driver;
         void *state; /* the driver's */
         BuildDone end;

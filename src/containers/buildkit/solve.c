@@ -205,17 +205,6 @@ static void conclude(BuildkitJob *job) {
 
 /* ---- the build's end ---- */
 
-/* Lines count where they are told, too: those of a text that is no Dockerfile have no step. */
-static unsigned find_line(const BuildkitJob *job, const char *text) {
-        const char *number = strstr(text, "parse error on line ");
-        uint64_t line;
-
-        if (!number)
-                return job->line;
-        number += strlen("parse error on line ");
-        return str_parse_u64((Slice){number, strspn(number, "0123456789")}, UINT32_MAX, &line) < 0 ? 0 : (unsigned)line;
-}
-
 static void end(BuildkitJob *job, int r, const Error *error, Image *image) {
         const char *text = r >= 0 ? "" : error->text[0] ? error->text : strerror(-r);
         _cleanup_buffer_ Buffer message = BUFFER_INIT, result = BUFFER_INIT, reference = BUFFER_INIT;
@@ -224,8 +213,7 @@ static void end(BuildkitJob *job, int r, const Error *error, Image *image) {
         progress_end(&job->progress, text);
         if (r < 0)
                 (void)solve_failure_write(&job->failure, GRPC_UNKNOWN, text, job->options.filename,
-                                          slice_from(job->dockerfile ?: ""),
-                                          job->dockerfile ? find_line(job, text) : 0);
+                                          slice_from(job->dockerfile ?: ""), job->dockerfile ? job->line : 0);
         if (image) {
                 image->users++;
                 job->image = image;

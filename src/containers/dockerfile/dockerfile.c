@@ -557,7 +557,7 @@ static int add_instruction(Source *source, Dockerfile *dockerfile, const char *t
         return read_instruction(source, text, line, &dockerfile->instructions[dockerfile->length++], error);
 }
 
-static int parse(Source *source, Dockerfile *dockerfile, Error *error) {
+static int parse(Source *source, Dockerfile *dockerfile, unsigned *ret_line, Error *error) {
         _cleanup_buffer_ Buffer joined = BUFFER_INIT;
         unsigned line = 0;
         bool gaps;
@@ -569,17 +569,25 @@ static int parse(Source *source, Dockerfile *dockerfile, Error *error) {
                 if (r >= 0 && gaps)
                         r = string_list_take(&dockerfile->warnings, str_printf("Empty continuation line found in: %s",
                                                                                buffer_string(&joined)));
-                if (r < 0)
-                        return error_prefix(error, r, "dockerfile parse error on line %u", line);
+                if (r < 0) {
+                        source->line = line;
+                        break;
+                }
         }
-        if (r < 0)
+        if (r < 0) {
+                *ret_line = source->line;
                 return error_prefix(error, r, "dockerfile parse error on line %u", source->line);
+        }
         return dockerfile->length > 0
                        ? 0
                        : error_set(error, -EINVAL, "failed to parse Dockerfile: file with no instructions");
 }
 
 int dockerfile_parse(Slice text, Dockerfile *ret, Error *error) {
+        return dockerfile_parse_or_locate(text, ret, &(unsigned){0}, error);
+}
+
+int dockerfile_parse_or_locate(Slice text, Dockerfile *ret, unsigned *ret_line, Error *error) {
         _cleanup_dockerfile_ Dockerfile dockerfile = {0};
         Source source = {.rest = skip_byte_order_mark(text), .escape = '\\'};
         int r;
@@ -590,7 +598,7 @@ int dockerfile_parse(Slice text, Dockerfile *ret, Error *error) {
                 return error_set(error, -EINVAL, "the Dockerfile is in UTF-16: save it as UTF-8");
         if (text.length > 0 && memchr(text.data, '\0', text.length))
                 return error_set(error, -EINVAL, "the Dockerfile is not text: it contains a zero byte");
-        r = parse(&source, &dockerfile, error);
+        r = parse(&source, &dockerfile, ret_line, error);
         string_list_deinit(&source.directives);
         if (r < 0)
                 return r;

@@ -65,6 +65,9 @@ void dockerfile_deinit(Dockerfile *dockerfile);
 /* -EINVAL with `error`: "dockerfile parse error on line 2: unknown instruction: NOSUCH". */
 int dockerfile_parse(Slice text, Dockerfile *ret, Error *error);
 
+/* The same. If the error names a line, it also writes that. */
+int dockerfile_parse_or_locate(Slice text, Dockerfile *ret, unsigned *ret_line, Error *error);
+
 /* The frontend that a line "# syntax=NAME" at the top names, also in a text that is no Dockerfile. Empty: there is none. */
 Slice dockerfile_find_syntax(Slice text);
 

@@ -117,6 +117,15 @@ static void test_broken_lines_mean_the_same(void **state) {
         }
 }
 
+static void test_a_fault_is_located(void **state) {
+        _cleanup_dockerfile_ Dockerfile dockerfile = {0};
+        unsigned line = 0;
+
+        (void)state;
+        assert_true(dockerfile_parse_or_locate(slice_from("FROM a\nNOSUCH \\\nx\n"), &dockerfile, &line, NULL) < 0);
+        assert_int_equal(line, 2);
+}
+
 int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_lines),
@@ -124,6 +133,7 @@ int main(void) {
                 cmocka_unit_test(test_here_documents),
                 cmocka_unit_test(test_errors_name_the_line),
                 cmocka_unit_test(test_broken_lines_mean_the_same),
+                cmocka_unit_test(test_a_fault_is_located),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
