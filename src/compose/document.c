@@ -55,7 +55,7 @@ json_t *file_parse(Loader *l, const json_t *path, ConfigTree *tree) {
         if (!start)
                 return NULL;
         r = config_tree_read(buffer_text(&text), &rules, tree, &problem, &why);
-        if (r == -EINVAL && strstr(why.text, "expected alphabetic"))
+        if (r == -EINVAL && strstr(why.text, "expected alphabetic")) /* libyaml's words; it has no codes */
                 return loader_fail(
                         l, mark(l, file, problem.at_line, problem.at_column),
                         "invalid YAML: the name of an anchor may only have letters, digits, \"-\" and \"_\", "

@@ -113,7 +113,8 @@ static int await_engine(const PauseSet *set, PauseTarget *target, Usec deadline,
                 return 0;
         if (answer.status == 404 || answer.status == 409)
                 target->ours = false;
-        if (strstr(engine_answer_message(&answer), "already paused"))
+        if (strstr(engine_answer_message(&answer),
+                   "already paused")) /* Docker has no code for it: 409 is also "not running" */
                 return 0;
         return error_set(error, -EBUSY, "cannot pause the container %s: %s", target->name,
                          engine_answer_message(&answer));
@@ -242,6 +243,7 @@ static int resume(const PauseSet *set, PauseTarget *target, Usec deadline) {
         if (answer.status == 204)
                 target->ours = false;
         else if (answer.status == 404 || strstr(engine_answer_message(&answer), "is not paused")) {
+                /* Docker has no code for the second. */
                 (void)freezer_set(target->freezer, false); /* an engine that was killed may have forgotten it */
                 target->ours = false;
         }

@@ -59,6 +59,7 @@ static void explain_type(const char *type, const char *own, Buffer *to) {
                 (void)buffer_append_string(to, "the CA has refused");
 }
 
+/* dehydrated has one exit status for all failures. Its output has the CA's codes, and curl's. */
 void acme_explain_failure(const char *output, const StringList *addresses, Buffer *to) {
         const char *type = strstr(output, TYPE_START), *curl = strstr(output, "curl returned with ");
         const char *message = strstr(output, "ERROR: ");

@@ -18,6 +18,7 @@ void runtime_reason_find(const char *log, char ret[static RUNTIME_REASON_MAX]) {
         }
 }
 
+/* crun and runc end with the same status for every failure, so only their words tell. */
 bool runtime_reason_is_missing(const char *reason) {
         return strcasestr(reason, "not found") || strcasestr(reason, "no such file");
 }

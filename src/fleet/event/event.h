@@ -6,7 +6,7 @@
 #include "base/machine-names.h"
 
 #define EVENT_BY_FLEET "fleet"
-#define EVENT_ON_REQUEST "on request" /* the reason of what a person has ordered */
+#define EVENT_ON_REQUEST "on request" /* the reason of what a person has ordered; a fixed word of the stored format */
 
 /* Each class has its own limit, so that frequent events push out only their own kind. */
 typedef enum EventClass {
