@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "base/encode.h"
-#include "fleet/files/bundle-limits.h"
+#include "fleet/secrets/bundle-limits.h"
 #include "os/file.h"
 
 CLEANUP_DEFINE(FTS, fts_close)

@@ -12,7 +12,7 @@ fleetclient_sources = files(
   'units.c',
   'volumes.c',
 )
-fleetclient_dependencies = [context_dep, fleet_unit_dep, fleet_files_dep]
+fleetclient_dependencies = [context_dep, fleet_unit_dep, fleet_secrets_dep]
 libfleetclient = static_library('fleetclient', fleetclient_sources, include_directories: source_root, dependencies: fleetclient_dependencies)
 fleetclient_dep = declare_dependency(link_with: libfleetclient, dependencies: fleetclient_dependencies)
 

@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "fleet/files/bundle.h"
-#include "fleet/files/unpack.h"
+#include "fleet/secrets/bundle.h"
+#include "fleet/secrets/unpack.h"
 #include "fleetclient/gather.h"
 #include "os/file.h"
 

@@ -13,7 +13,7 @@
 #include "cluster/rules/self.h"
 #include "cluster/system.h"
 #include "context/saved.h"
-#include "fleet/files/seal.h"
+#include "fleet/secrets/seal.h"
 #include "status/backup-record.h"
 
 enum { REFUSAL_MAX = 4096, HTTP_OK = 200, HTTP_NOT_FOUND = 404, HTTP_UNAVAILABLE = 503 };

@@ -12,7 +12,7 @@
 #include "cli/store/new-member.h"
 #include "cluster/rules/founding.h"
 #include "cluster/system.h"
-#include "fleet/files/vault.h"
+#include "fleet/secrets/store.h"
 #include "os/file.h"
 #include "store/log/data-directory.h"
 #include "store/log/disk-directory.h"
@@ -31,15 +31,16 @@ void restored_deinit(Restored *restored) {
 static const Node *find_files_keys(const Restored *restored) {
         const Node *record;
 
-        return tree_find(&restored->tree, slice_from(TREE_KEYS VAULT_KEYS), &record, NULL) == 0 && !record->dir ? record
-                                                                                                                : NULL;
+        return tree_find(&restored->tree, slice_from(TREE_KEYS SECRET_STORE_KEYS), &record, NULL) == 0 && !record->dir
+                       ? record
+                       : NULL;
 }
 
 bool restored_lacks_files_key(const Restored *restored) {
         const Node *record = find_files_keys(restored);
 
-        return record &&
-               !vault_record_opens(value_slice(record->value), restored->head.files_keys, restored->head.authority_key);
+        return record && !secret_store_record_opens(value_slice(record->value), restored->head.files_keys,
+                                                    restored->head.authority_key);
 }
 
 static SavedAuthority authority_of(const Restored *restored) {

@@ -8,8 +8,8 @@
 #include "base/random.h"
 #include "base/secret.h"
 #include "cluster/rules/paths.h"
-#include "fleet/files/bundle.h"
-#include "fleet/files/vault.h"
+#include "fleet/secrets/bundle.h"
+#include "fleet/secrets/store.h"
 #include "notify/message.h"
 #include "os/file.h"
 #include "status/daemons.h"
@@ -20,11 +20,11 @@ enum { RESULT_SEC = 60 };
 
 /* fleet's API would need a majority. */
 static int unseal_url(const char *reference, char **ret, Error *error) {
-        _cleanup_vault_ Vault vault = {.state_dir = MACHINE_FLEET_DATA, .ca_file = MACHINE_AUTHORITY};
+        _cleanup_secret_store_ SecretStore secrets = {.state_dir = MACHINE_FLEET_DATA, .ca_file = MACHINE_AUTHORITY};
         _cleanup_secret_ Buffer packed = BUFFER_INIT;
         _cleanup_bundle_ Bundle bundle = {0};
-        int r = store_link_open(&vault.store, "unix://" STORE_SOCKET, NULL, error)
-                        ?: vault_read_bundle(&vault, reference, &packed, error);
+        int r = store_link_open(&secrets.store, "unix://" STORE_SOCKET, NULL, error)
+                        ?: secret_store_read_bundle(&secrets, reference, &packed, error);
 
         if (r == -ENOENT)
                 return error_set(error, r, "the bundle with its URL was removed; add the URL again");
@@ -192,18 +192,18 @@ static int save_ledger(const NotifyStore *store, const char *id, const json_t *l
         const char *before = keys_value(&store->keys, NOTIFY_LEDGERS, id);
         const Key key = key_in(NOTIFY_LEDGERS, id);
         _cleanup_store_reply_ StoreReply reply = {0};
-        _cleanup_vault_ Vault vault = {0};
+        _cleanup_secret_store_ SecretStore secrets = {0};
         int r;
 
         if (!text || str_equals(text, before))
                 return text ? 0 : -ENOMEM;
-        r = store_link_open(&vault.store, "unix://" STORE_SOCKET, NULL, error)
-                    ?: vault_get(&vault, key.text, true, &reply, error);
+        r = store_link_open(&secrets.store, "unix://" STORE_SOCKET, NULL, error)
+                    ?: secret_store_get(&secrets, key.text, true, &reply, error);
         if (r < 0 && r != -ENOENT)
                 return r;
         if (!str_equals(reply.node ? reply.node->value : "", before))
                 return -EEXIST;
-        return vault_swap(&vault, key.text, reply.node ? reply.node->modified : 0, text, error);
+        return secret_store_swap(&secrets, key.text, reply.node ? reply.node->modified : 0, text, error);
 }
 
 int receiver_serve_cluster(Receiver *receiver, NotifyStore *store, NotifyLook look, int64_t *next, Error *error) {
