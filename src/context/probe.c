@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/json.h"
+#include "base/store-refusals.h"
 #include "context/context-internal.h"
 #include "net/client.h"
 
@@ -32,6 +33,7 @@ typedef struct Answer {
         int r;
         unsigned status;
         json_t *json;
+        TlsFailure tls;
         Error error;
 } Answer;
 
@@ -130,7 +132,7 @@ static bool is_settled(Probe *probe) {
 static void on_done(HttpCall *call, int r, const Error *error) {
         Answer *answer = http_call_userdata(call);
 
-        *answer = (Answer){.r = r};
+        *answer = (Answer){.r = r, .tls = http_call_tls_failure(call)};
         if (r < 0) {
                 answer->error = *error;
                 return;
@@ -206,18 +208,29 @@ static bool members_differ(const Roster *roster, const Answer *answer) {
         return count_in(answer, "members") != roster_count_members(roster);
 }
 
-static bool says(const Voter *voter, const char *text) {
+static bool has_failed(const Voter *voter, TlsFailure failure) {
         for (Question question = 0; question < QUESTIONS; question++)
-                if (strstr(voter->answers[question].error.text, text))
+                if (voter->answers[question].tls == failure)
                         return true;
         return false;
+}
+
+/* A connection that is older than the revocation gets a refusal instead. An older store says why only in words. */
+static bool says_revoked(const Voter *voter) {
+        const Answer *answer = &voter->answers[ASK_MEMBERS];
+        const char *refusal = json_text(answer->json, "refusal");
+
+        if (has_failed(voter, TLS_FAILURE_OWN_REVOKED))
+                return true;
+        return *refusal ? str_equals(refusal, STORE_REFUSAL_REVOKED)
+                        : strstr(answer->error.text, CLIENT_REVOKED_TEXT) != NULL;
 }
 
 static void explain(const Probe *probe, const Voter *voter, Buffer *reasons) {
         const Answer *answer = &voter->answers[probe->service == CONTEXT_FLEET ? ASK_FLEET : ASK_MEMBERS];
 
         (void)buffer_printf(reasons, "%s%s: ", buffer_length(reasons) > 0 ? "; " : "", machine_label(voter->machine));
-        if (answer->r == -EPROTO && probe->context->client.read_only && says(voter, "does not accept"))
+        if (probe->context->client.read_only && answer->r == -EPROTO && has_failed(voter, TLS_FAILURE_OWN_REFUSED))
                 (void)buffer_append_string(reasons, "it refuses the read-only certificate, as version 0.2.0 does");
         else if (answer->r < 0)
                 (void)buffer_append_string(reasons, answer->error.text);
@@ -248,9 +261,8 @@ static int conclude(Probe *probe, Findings *findings) {
                         findings->has_leader = has_leader(voter);
                         findings->members_differ = members_differ(&context->roster, members);
                 }
-                findings->is_revoked =
-                        findings->is_revoked || says(voter, TLS_TEXT_REVOKED) || says(voter, CLIENT_REVOKED_TEXT);
-                if ((says(voter, TLS_TEXT_UNKNOWN_CA) || says(voter, TLS_TEXT_EXPIRED)) &&
+                findings->is_revoked = findings->is_revoked || says_revoked(voter);
+                if ((has_failed(voter, TLS_FAILURE_UNKNOWN_CA) || has_failed(voter, TLS_FAILURE_OWN_EXPIRED)) &&
                     string_list_add(&findings->strangers, voter->machine->address) < 0)
                         return -ENOMEM;
                 /* one that had no time to answer is still worth a try after the others */

@@ -126,7 +126,7 @@ int fleet_client_send(FleetClient *client, const FleetRequest *request, JsonAnsw
                 fleet_names_apply(ret->json);
         }
         r = check_answer(client, request, ret, error);
-        if (r < 0)
+        if (r == FLEET_FOREIGN || (r < 0 && ret->status != 404))
                 json_answer_deinit(ret);
         return r;
 }

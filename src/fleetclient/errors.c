@@ -4,10 +4,38 @@
 #include "base/json.h"
 #include "fleetclient/client.h"
 
+/* Older daemons put the store's sentence between this and a closing bracket. */
+#define OLD_REFUSAL "cannot write to the store: 110: The request requires user authentication ("
+
 enum { EXCERPT_MAX = 60 };
 
 const char *fleet_answer_message(const JsonAnswer *answer) {
         return json_text(json_object_get(answer->json, "error"), "message");
+}
+
+/* Daemons up to version 0.3.0 send no cause, so their sentences must do. */
+static const char *guess_cause(const char *message) {
+        static const struct {
+                const char *beginning, *part, *cause;
+        } old[] = {
+                {"fleet server unable to communicate with etcd", "", FLEET_CAUSE_NO_STORE},
+                {"cannot write to the store", "timed out", FLEET_CAUSE_STORE_TIMEOUT},
+                {OLD_REFUSAL, "is a worker", FLEET_CAUSE_WORKER},
+                {"", "--serve-logs", FLEET_CAUSE_NOT_SERVED},
+                {"no machine has an ID", "", FLEET_CAUSE_NO_MACHINE},
+                {"", "too many clients", FLEET_CAUSE_BUSY},
+        };
+
+        for (size_t i = 0; i < ARRAY_SIZE(old); i++)
+                if (str_starts_with(message, old[i].beginning) && strstr(message, old[i].part))
+                        return old[i].cause;
+        return "";
+}
+
+const char *fleet_answer_cause(const JsonAnswer *answer) {
+        const char *cause = json_text(json_object_get(answer->json, "error"), "cause");
+
+        return *cause ? cause : guess_cause(fleet_answer_message(answer));
 }
 
 /* "Not found" is an ordinary answer of fleet, so any other server, such as the store, would pass for an empty cluster. */
@@ -51,22 +79,26 @@ int fleet_error_unanswered(const FleetClient *client, int r, const Error *reason
         return error_set(error, FLEET_UNREACHABLE, "cannot reach faering-fleet: %s. %s", reason->text, advice);
 }
 
-/* The API keeps the sentences of fleet 1.0, and only fleetctl passes them on. */
+/* The API keeps the sentences of fleet 1.0, and only fleetctl passes them on. A "detail" is the store's own sentence. */
 static int explain_refusal(const JsonAnswer *answer, Error *error) {
-        static const char refusal[] = "cannot write to the store: 110: The request requires user authentication (";
-        const char *message = fleet_answer_message(answer), *body = answer->json ? "" : answer->body ?: "";
-        const char *cause = str_starts_with(message, refusal) ? message + strlen(refusal) : "";
+        const char *message = fleet_answer_message(answer), *cause = fleet_answer_cause(answer);
+        const char *detail = json_text(json_object_get(answer->json, "error"), "detail");
+        const char *body = answer->body && !answer->json ? answer->body : "", *end = strrchr(message, ')');
 
-        if (str_equals(message, "fleet server unable to communicate with etcd"))
-                return error_set(
-                        error, FLEET_NO_STORE,
-                        "fleet is not in touch with the store: the cluster has no majority, or this machine has just "
-                        "started or is cut off. \"faering status\" says which");
-        if (str_starts_with(message, "cannot write to the store") && strstr(message, "timed out"))
+        if (str_equals(cause, FLEET_CAUSE_NO_STORE))
+                return error_set(error, FLEET_NO_STORE,
+                                 "fleet is not in touch with the store: the cluster has no majority, or this machine "
+                                 "has just started or is cut off. \"faering status\" says which");
+        if (str_equals(cause, FLEET_CAUSE_STORE_TIMEOUT) && (*detail || answer->status == 503))
+                return error_set(error, FLEET_NO_STORE, "%s", message);
+        if (str_equals(cause, FLEET_CAUSE_STORE_TIMEOUT))
                 return error_set(error, FLEET_NO_STORE,
                                  "%s. Without a majority the store takes no writes: see \"faering status\"", message);
-        if (strstr(cause, "is a worker") && strrchr(cause, ')')) /* the store's own sentence says it all */
-                return error_set(error, FLEET_REFUSED, "%.*s", (int)(strrchr(cause, ')') - cause), cause);
+        if (str_equals(cause, FLEET_CAUSE_WORKER) && *detail)
+                return error_set(error, FLEET_REFUSED, "%s", detail);
+        if (str_equals(cause, FLEET_CAUSE_WORKER) && str_starts_with(message, OLD_REFUSAL) && end)
+                return error_set(error, FLEET_REFUSED, "%.*s", (int)(end - message - strlen(OLD_REFUSAL)),
+                                 message + strlen(OLD_REFUSAL));
         if (*message)
                 return error_set(error, FLEET_REFUSED, "%s", message);
         return error_set(error, FLEET_REFUSED, "faering-fleet answers with HTTP status %u%s%s", answer->status,

@@ -2,6 +2,7 @@
 /* Why a request to fleet has failed: as a code for the caller, and in words for a person. */
 #include <errno.h>
 
+#include "base/fleet-causes.h"
 #include "net/json-call.h"
 
 typedef struct FleetClient FleetClient; /* client.h */
@@ -21,6 +22,9 @@ static inline bool fleet_error_may_pass(int r) {
 
 /* The daemon's own sentence in a refusal, or "". Borrowed. */
 const char *fleet_answer_message(const JsonAnswer *answer);
+
+/* The word of base/fleet-causes.h that says why, or "". It is also known of the refusals of older daemons. Borrowed. */
+const char *fleet_answer_cause(const JsonAnswer *answer);
 
 /* Whether the answer cannot be one of fleet's API. */
 bool fleet_answer_is_foreign(const JsonAnswer *answer);

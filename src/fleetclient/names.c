@@ -57,8 +57,8 @@ void fleet_names_load(FleetClient *client, const json_t *machines) {
 }
 
 static bool is_sentence(const char *key) {
-        return slice_find_word(slice_from("cannotRun copyProblem message problem reason remedy summary why"), ' ',
-                               slice_from(key)) >= 0;
+        return slice_find_word(slice_from("cannotRun copyProblem message problem reason remedy summary why whyThere"),
+                               ' ', slice_from(key)) >= 0;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): the parser has limited the depth

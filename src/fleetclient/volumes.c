@@ -103,6 +103,12 @@ const char *fleet_transfer_why(const json_t *transfer) {
         return *json_text(transfer, "why") ? json_text(transfer, "why") : json_text(transfer, "step");
 }
 
+bool fleet_transfer_why_has_problem(const json_t *transfer) {
+        if (json_object_get(transfer, "whyHasProblem"))
+                return json_flag(transfer, "whyHasProblem");
+        return strstr(fleet_transfer_why(transfer), json_text(transfer, "problem")); /* an older daemon */
+}
+
 void fleet_transfer_progress(const json_t *transfer, Buffer *to) {
         json_int_t bytes = json_int(transfer, "bytes"), total = json_int(transfer, "total");
 

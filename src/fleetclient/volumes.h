@@ -35,5 +35,8 @@ void fleet_transfer_name_with(const MachineNames *names, const json_t *transfer,
 /* What it does or waits for. Borrowed. */
 const char *fleet_transfer_why(const json_t *transfer);
 
-/* Appends that, with the amount that was sent. */
+/* Whether that repeats the transfer's "problem". */
+bool fleet_transfer_why_has_problem(const json_t *transfer);
+
+/* Appends what it does or waits for, with the amount that was sent. */
 void fleet_transfer_progress(const json_t *transfer, Buffer *to);

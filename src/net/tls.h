@@ -69,11 +69,6 @@ int tls_make_self_signed(const char *directory, const StringList *hosts, Error *
 /* Says nothing about who has signed the certificate. */
 ClientKind tls_client_kind(X509 *certificate);
 
-/* Parts of the texts with which a handshake fails, for callers that can cure these reasons. */
-#define TLS_TEXT_UNKNOWN_CA "is signed by a CA"
-#define TLS_TEXT_EXPIRED "certificate expired"
-#define TLS_TEXT_REVOKED "certificate revoked"
-
 /* The SHA-256 of a certificate's public key, in hex: it stays the same when the key gets a new certificate. */
 #define TLS_KEY_DIGEST_MAX 65
 bool tls_key_digest(const X509 *certificate, char ret[static TLS_KEY_DIGEST_MAX]);

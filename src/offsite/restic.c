@@ -170,6 +170,7 @@ int restic_provide_repository(const Restic *restic, Error *error) {
                        (ResticOutput){0}, &first);
         if (r == 0)
                 return 0;
+        /* Before version 0.17, restic has one exit code for all failures, so its words must do. */
         if (r != -EIO || strstr(first.text, "wrong password"))
                 return error_set(error, r, "cannot open the repository: %s", first.text);
         r = run_within(restic, (const char *const[]){"init", NULL}, NULL, OPEN_SEC, (ResticOutput){0}, error);

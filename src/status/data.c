@@ -103,7 +103,7 @@ static void judge_transfer(Judge *judge, const json_t *volume, const json_t *tra
                 return;
         }
         *buffer_data(&what) = 'T';
-        if (*problem && !strstr(buffer_string(&progress), problem))
+        if (*problem && !fleet_transfer_why_has_problem(transfer))
                 (void)buffer_printf(&progress, "; %s", problem);
         if (*problem || is_down(judge, json_text(transfer, "from")) || is_down(judge, json_text(transfer, "to")) ||
             json_flag(transfer, "needsUpgrade") || (proves && has_troubled_user(judge, volume)))

@@ -22,17 +22,20 @@ enum { TUNNEL_ROUNDS = 6 };
 
 /* ---- the cluster ---- */
 
+static const char *const absences[] = {
+        [ABSENCE_OTHER] = "", [ABSENCE_PORT_CLOSED] = "silent", [ABSENCE_NEVER_STARTED] = "never-started"};
+
 static json_t *describe_status(const ClusterStatus *status) {
         json_auto_t *machines = json_array(), *notes = json_array();
 
         for (size_t i = 0; i < status->machine_count; i++) {
                 const StatusMachine *machine = &status->machines[i];
 
-                if (json_array_append_new(machines,
-                                          json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "name", machine->name, "id",
-                                                    machine->id, "address", machine->address, "role", machine->role,
-                                                    "state", machine->state, "answers", machine->answers, "votes",
-                                                    machine->votes)) < 0)
+                if (json_array_append_new(
+                            machines, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "name", machine->name, "id",
+                                                machine->id, "address", machine->address, "role", machine->role,
+                                                "absence", absences[machine->absence], "state", machine->state,
+                                                "answers", machine->answers, "votes", machine->votes)) < 0)
                         return NULL;
         }
         for (size_t i = 0; i < status->notes.length; i++)
@@ -66,11 +69,11 @@ static json_t *describe_members(System *system) {
                                    : has_majority && machine->member == leader ? "leader"
                                                                                : "voter";
 
-                if (json_array_append_new(machines,
-                                          json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "name", machine->name, "id",
-                                                    machine->id, "address", machine->address, "role", role, "state",
-                                                    "does not answer", "answers", knocks[i].is_open, "votes",
-                                                    machine->member != 0)) < 0)
+                if (json_array_append_new(
+                            machines, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:b}", "name", machine->name, "id",
+                                                machine->id, "address", machine->address, "role", role, "absence",
+                                                absences[ABSENCE_PORT_CLOSED], "state", "does not answer", "answers",
+                                                knocks[i].is_open, "votes", machine->member != 0)) < 0)
                         return NULL;
         }
         return json_pack("{s:b, s:b, s:O}", "certificates", false, "majority", has_majority, "machines", machines);

@@ -112,6 +112,16 @@ static void judge_daemons(Judge *judge) {
                         strdup("If that lasts, \"journalctl -u faering-fleet\" there says why."));
 }
 
+static const char *explain_absence(const json_t *machine) {
+        if (!*json_text(machine, "why"))
+                return "its registration has expired";
+        if (str_equals(json_text(machine, "absence"), "silent"))
+                return "it does not answer";
+        if (str_equals(json_text(machine, "absence"), "never-started"))
+                return "its store has never started";
+        return json_text(machine, "why");
+}
+
 static char *advise_on_absence(const Judge *judge, const json_t *machine) {
         const char *name = *json_text(machine, "id") && str_ends_with(json_text(machine, "name"), "...")
                                    ? json_text(machine, "id")
@@ -130,17 +140,13 @@ static char *advise_on_absence(const Judge *judge, const json_t *machine) {
 
 static void judge_machine(Judge *judge, const json_t *machine) {
         const char *name = json_text(machine, "name"), *state = json_text(machine, "state");
-        const char *address = json_text(machine, "address"), *why = json_text(machine, "why");
+        const char *address = json_text(machine, "address");
         const bool is_explained = !judge->has_majority && !str_equals(json_text(machine, "role"), "worker");
 
         if (str_equals(state, "down") && !is_explained)
                 judge_add_problem(judge, "machine-down", name,
                                   str_printf("%s%s%s%s is down: %s.", name, *address ? " (" : "", address,
-                                             *address ? ")" : "",
-                                             !*why                                ? "its registration has expired"
-                                             : str_equals(why, "does not answer") ? "it does not answer"
-                                             : str_starts_with(why, "has not")    ? "its store has never started"
-                                                                                  : why),
+                                             *address ? ")" : "", explain_absence(machine)),
                                   advise_on_absence(judge, machine));
         else if (str_equals(state, "no-store"))
                 judge_add_problem(judge, "daemon", name, str_printf("%s runs, but its store does not answer.", name),

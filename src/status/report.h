@@ -4,7 +4,7 @@
  * the facts have these members, of which each may be missing:
  *
  *     now         seconds since 1970
- *     cluster     name, majority, certificates, notes, and machines with name, id, address, role, state, answers and votes
+ *     cluster     name, majority, certificates, notes, and machines with name, id, address, role, state, absence, answers and votes
  *     host        the daemons of this machine, as daemons_look() gives them; missing with a context
  *     fleet       the answer of /faering/v1/overview; fleetTrouble says why there is none
  *     volumes     the answer of /faering/v1/volumes

@@ -61,6 +61,7 @@ static json_t *healthy(size_t count) {
 static void unplug(json_t *facts, size_t i) {
         set(member(facts, i), "answers", json_false());
         set(member(facts, i), "state", json_string("does not answer"));
+        set(member(facts, i), "absence", json_string("silent"));
         assert_int_equal(json_object_del(json_object_get(facts, "usage"), ids[i]), 0);
 }
 

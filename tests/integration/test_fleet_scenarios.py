@@ -223,7 +223,7 @@ def test_second_daemon_with_one_machine_id_is_not_served(nodes):
     first, second = nodes[3], nodes[4]
     assert second.stop() == 0
     second.start("--machine-id", first.id)
-    told = {"error": {"code": 503, "message": "fleet server unable to communicate with etcd"}}
+    told = {"error": {"code": 503, "message": "fleet server unable to communicate with etcd", "cause": "no-store"}}
     wait_for("it answers 503", lambda: second.api("GET", "/fleet/v1/machines"), lambda got: got == (503, told))
     for _ in range(2):  # by then the registration that the second has met would have expired
         before = nodes.registrations()[first.id]

@@ -92,7 +92,7 @@ static int run_status(Process *process, Order *order, Error *error) {
 static int run_join(Process *process, Order *order, Error *error) {
         const Invitation invitation = {order->target, JOIN_PORT, order->token, order->newcomer};
         JoinRetry retry;
-        const int r = command_try_join(process, &invitation, &retry, error);
+        const int r = command_join(process, &invitation, &retry, error);
 
         assert((retry == JOIN_RETRY_RENAMED) == (r != 0 && str_starts_with(error->text, ADMIT_NAME_TAKEN)));
         return r;

@@ -141,13 +141,10 @@ void app_unlock(App *app) {
 int app_check_lock(App *app) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *target = NULL;
-        struct timespec time;
-        Usec now;
+        const Usec now = clock_with_sleep();
         int code;
 
         assert(app->lock.holder);
-        (void)clock_gettime(CLOCK_BOOTTIME, &time); /* it goes on while the computer sleeps */
-        now = (Usec)time.tv_sec * USEC_PER_SEC;
         if (app->lock.checked > 0 && now - app->lock.checked < RENEW_MSEC * USEC_PER_MSEC)
                 return 0;
         target = own_target(app);

@@ -329,8 +329,16 @@ static int begin(Applying *run, Step *step, bool is_busy) {
         return app_put_unit(run->app, step->unit.text, is_same ? NULL : step->text, step->desired);
 }
 
+/* The reason without its "it failed: ", which an older daemon does not send apart. */
+static const char *explain_trial(const json_t *trial) {
+        const char *why = json_text(trial, "why");
+
+        if (*json_text(trial, "detail"))
+                return json_text(trial, "detail");
+        return str_starts_with(why, "it failed: ") ? why + strlen("it failed: ") : why;
+}
+
 static void fail(Applying *run, Step *step, const char *why, const char *machine) {
-        why += str_starts_with(why, "it failed: ") ? strlen("it failed: ") : 0;
         step->phase = PHASE_BAD;
         run->has_failed |= step->is_touched;
         ui_complain(run->app->ui, "%s of %s %s: %s", label_of(run, step).text, run->app->name,
@@ -392,7 +400,7 @@ static void follow_trial(Applying *run, Step *step) {
         else if (has_passed)
                 succeed(run, step);
         else if (str_equals(json_text(trial, "state"), "undone"))
-                fail(run, step, json_text(trial, "why"), json_text(trial, "machine"));
+                fail(run, step, explain_trial(trial), json_text(trial, "machine"));
 }
 
 static void follow_start(Applying *run, Step *step, Instance instance) {

@@ -18,7 +18,7 @@ int cluster_verb_join(void *userdata, int argc, char **argv) {
                 {"name", 0, OPTION_STRING, "NAME", NULL, "name of this machine (default: the host name)", &name, NULL},
                 {0},
         };
-        bool later;
+        JoinRetry retry;
         Token token;
         Error error = ERROR_NONE;
         int code, r;
@@ -27,7 +27,7 @@ int cluster_verb_join(void *userdata, int argc, char **argv) {
                 return code;
         if (token_parse(arguments.items[1], &token, &error) < 0 || cluster_take_machine(group, &error) < 0)
                 return cluster_fail(group, "join", &error);
-        r = join_voter(group->system, &ui, arguments.items[0], &token, &(Newcomer){name, address}, &later, &error);
+        r = join_voter(group->system, &ui, arguments.items[0], &token, &(Newcomer){name, address}, &retry, &error);
         return cluster_conclude(group, "join", r, &error);
 }
 

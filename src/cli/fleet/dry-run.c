@@ -19,21 +19,30 @@ void dry_run_say(DryRun *run, const char *format, ...) {
         run->changes++;
 }
 
-/* A sentence about the chosen machine leaves out why the others were not chosen; "explain" has that. */
-static const char *shorten_choice(const char *why, Buffer *to) {
-        const char *others = strstr(why, "; not ");
-
+/* Daemons up to version 0.3.0 say only in words how they have chosen. */
+static const char *guess_choice(const char *why) {
         if (str_starts_with(why, "least loaded of 1 eligible"))
+                return "only";
+        return str_starts_with(why, "least loaded") ? "least-loaded" : "";
+}
+
+/* A sentence about the chosen machine leaves out why the others were not chosen; "explain" has that. */
+static const char *shorten_choice(const json_t *row, Buffer *to) {
+        const bool is_old = !json_object_get(row, "choice");
+        const char *why = json_text(row, "why"), *choice = is_old ? guess_choice(why) : json_text(row, "choice");
+        const char *there = is_old ? why : json_text(row, "whyThere"), *others = is_old ? strstr(why, "; not ") : NULL;
+
+        if (str_equals(choice, "only"))
                 return "no other machine can take it";
-        if (!str_starts_with(why, "least loaded"))
+        if (!str_equals(choice, "least-loaded"))
                 return why;
-        (void)buffer_printf(to, "that is the %.*s", (int)(others ? (size_t)(others - why) : strlen(why)), why);
+        (void)buffer_printf(to, "that is the %.*s", (int)(others ? (size_t)(others - there) : strlen(there)), there);
         return buffer_string(to) ?: why;
 }
 
 void dry_run_say_row(DryRun *run, const json_t *row, bool runs) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        const char *unit = json_text(row, "unit"), *why = shorten_choice(json_text(row, "why"), &text);
+        const char *unit = json_text(row, "unit"), *why = shorten_choice(row, &text);
         const char *from = json_text(row, "from"), *to = json_text(row, "to");
 
         if (*from && str_equals(from, to))

@@ -49,7 +49,7 @@ int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *
                 (void)url_encode(&target, URL_SEGMENT, slice_from(ids->items[i]));
         }
         code = buffer_string(&target) ? fleet_request_own(group, "GET", buffer_string(&target), NULL, "losses", ret) : CLI_FAILED;
-        if (str_starts_with(fleet_answer_message(ret), "whatif must be"))
+        if (str_starts_with(fleet_answer_message(ret), "whatif must be")) /* only an older daemon says that of our questions */
                 fleet_complain(group, "this faering-fleet is of a release that cannot preview \"%s\"; upgrade it first", question);
         return code;
 }

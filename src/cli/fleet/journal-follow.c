@@ -32,9 +32,10 @@ typedef struct Follower {
 static void on_changes(HttpCall *call, int r, const Error *error) {
         Follower *follower = http_call_userdata(call);
         const unsigned status = r < 0 ? 0 : http_call_status(call);
-        json_auto_t *answer = status == 200 ? json_loads(http_call_body(call).data ?: "", 0, NULL) : NULL;
+        json_auto_t *body = json_loads(http_call_body(call).data ?: "", 0, NULL);
+        const json_t *answer = status == 200 ? body : NULL;
         const bool cannot_wait =
-                status == 404 || (status == 503 && strstr(http_call_body(call).data ?: "", "too many clients"));
+                status == 404 || str_equals(fleet_answer_cause(&(JsonAnswer){.json = body}), FLEET_CAUSE_BUSY);
         const Usec now = clock_monotonic();
 
         follower->call = NULL;

@@ -228,15 +228,16 @@ static void on_done(HttpCall *call, int r, const Error *error) {
         const unsigned status = r < 0 ? 0 : http_call_status(call);
         json_auto_t *body = r < 0 ? NULL : json_loads(buffer_string(&stream->line) ?: "", 0, NULL);
         const char *message = json_text(json_object_get(body, "error"), "message");
+        const char *cause = fleet_answer_cause(&(JsonAnswer){.json = body});
         _cleanup_free_ char *away = NULL;
 
         end_stream(stream);
-        stream->is_hopeless = status == 400 || status == 403 || strstr(message, "--serve-logs");
+        stream->is_hopeless = status == 400 || status == 403 || str_equals(cause, FLEET_CAUSE_NOT_SERVED);
         /* With `current` or `former`, the unit was never there, or that daemon tells nobody. A failure that lasts is told once. */
         if (status == 200 || stream->current || stream->former || stream->failed)
                 return;
         stream->failed = true;
-        if (!stream->journal->machine && str_starts_with(message, "no machine has an ID"))
+        if (!stream->journal->machine && str_equals(cause, FLEET_CAUSE_NO_MACHINE))
                 away = str_printf("the log is on machine %s, which is away", stream->machine);
         complain(stream, r < 0 ? error->text : away ?: *message ? message : "no log found");
 }

@@ -187,7 +187,8 @@ static void add_systemd(FleetGroup *group, const Cluster *cluster, const char *n
         json_array_foreach (json_object_get(answer.json, "lines"), i, line)
                 if (!is_about_program(json_string_value(line) ?: "", settled))
                         add_line(name, json_string_value(line) ?: "", who, report);
-        if (strstr(json_text(answer.json, "why"), "over https"))
+        if (json_object_get(answer.json, "cause") ? str_equals(json_text(answer.json, "cause"), FLEET_CAUSE_NEEDS_HTTPS)
+                                                  : strstr(json_text(answer.json, "why"), "over https") != NULL) /* an older daemon */
                 (void)lint_report_add(report, LINT_NOTE, (TextPosition){0}, 0,
                                       "not checked by systemd: %s", json_text(answer.json, "why"));
 }

@@ -171,7 +171,7 @@ static void show(Follower *follower, const json_t *before) {
         bool moved = differs(before, transfer, "step") || differs(before, transfer, "why");
 
         if (*problem && differs(before, transfer, "problem") && !fleet_transfer_is_at(transfer, "undoing") &&
-            !strstr(fleet_transfer_why(transfer), problem)) {
+            !fleet_transfer_why_has_problem(transfer)) {
                 clear_line(follower);
                 (void)fprintf(stderr, "  %s\n", problem);
         }

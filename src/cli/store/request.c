@@ -92,7 +92,7 @@ static int complain_refusal(const StoreGroup *group, const StoreReply *reply) {
                 (void)fprintf(stderr, "Error:  %s\n", reply->error.text);
                 return STORE_EXIT_SERVER;
         }
-        if (str_equals(reply->cause ?: "", CLIENT_READ_ONLY_TEXT) || str_equals(reply->cause ?: "", CLIENT_REVOKED_TEXT)) {
+        if (reply->cause && (reply->reason == STORE_REASON_READ_ONLY || reply->reason == STORE_REASON_REVOKED)) {
                 cli_complain(group->program, "%s", reply->cause); /* no user name would help */
                 return STORE_EXIT_AUTHENTICATION;
         }

@@ -38,14 +38,14 @@ static int parse_voter(const char *text, Url *ret, Error *error) {
 }
 
 int join_voter(System *system, const Ui *ui, const char *voter, const Token *token, const Newcomer *newcomer,
-               bool *ret_later, Error *error) {
+               JoinRetry *ret_retry, Error *error) {
         _cleanup_self_ Self self = {0};
         Url url = {0};
         int r = parse_voter(voter, &url, error);
 
         if (r < 0)
                 return r;
-        r = command_join(system, &(Invitation){url.host, url.port, *token, *newcomer}, ret_later, error);
+        r = command_join(system, &(Invitation){url.host, url.port, *token, *newcomer}, ret_retry, error);
         if (r != 0)
                 return r;
         r = self_read(system, &self, error);
@@ -394,27 +394,27 @@ static int found_together(Assembly *assembly, Error *error) {
 /* ---- joining ---- */
 
 /* Nobody is here to give --name or to try again, so names are chosen as for founders, and the network is waited for. */
-static int join_one(Assembly *assembly, const char *voter, bool *ret_later, Error *error) {
+static int join_one(Assembly *assembly, const char *voter, JoinRetry *ret_retry, Error *error) {
         const Newcomer renamed = {.name = assembly->name};
         char name[HOST_TEXT_MAX] = "";
         Identity own = {0};
         int r;
 
         if (system_find_address(assembly->system, voter, own.address) < 0) {
-                *ret_later = true;
+                *ret_retry = JOIN_RETRY_LATER;
                 return error_set(error, -ENETUNREACH, "this machine has no route to %s yet", voter);
         }
         (void)system_host_name(assembly->system, name, own.host);
         if (machine_name_check(name, NULL) < 0)
                 name_by_address(assembly, "machine", own.address);
         if (!*assembly->name) {
-                r = join_voter(assembly->system, assembly->ui, voter, &assembly->token, &(Newcomer){0}, ret_later,
+                r = join_voter(assembly->system, assembly->ui, voter, &assembly->token, &(Newcomer){0}, ret_retry,
                                error);
-                if (r == 0 || !str_starts_with(error->text, ADMIT_NAME_TAKEN))
+                if (r == 0 || *ret_retry != JOIN_RETRY_RENAMED)
                         return r;
                 change_name(assembly, name, own.address);
         }
-        return join_voter(assembly->system, assembly->ui, voter, &assembly->token, &renamed, ret_later, error);
+        return join_voter(assembly->system, assembly->ui, voter, &assembly->token, &renamed, ret_retry, error);
 }
 
 static int join_any(Assembly *assembly, Error *error) {
@@ -422,12 +422,12 @@ static int join_any(Assembly *assembly, Error *error) {
                 bool later = false;
 
                 for (size_t i = 0; i < assembly->machines.length; i++) {
-                        bool is_worth_waiting = false;
-                        int r = join_one(assembly, assembly->machines.items[i], &is_worth_waiting, error);
+                        JoinRetry retry = JOIN_RETRY_NEVER;
+                        int r = join_one(assembly, assembly->machines.items[i], &retry, error);
 
                         if (r == 0)
                                 return 0;
-                        later = later || is_worth_waiting;
+                        later = later || retry == JOIN_RETRY_LATER;
                 }
                 if (!later)
                         return -EACCES;

@@ -15,4 +15,4 @@ int assemble_machine(System *system, const Ui *ui, const char *machines, const c
 
 /* One attempt to join. `voter` is an address or a name, perhaps with a port. It returns as command_join() does, and reports a success. */
 int join_voter(System *system, const Ui *ui, const char *voter, const Token *token, const Newcomer *newcomer,
-               bool *ret_later, Error *error);
+               JoinRetry *ret_retry, Error *error);

@@ -70,10 +70,7 @@ typedef enum JoinRetry {
         JOIN_RETRY_RENAMED, /* another machine has the name */
 } JoinRetry;
 
-int command_try_join(System *system, const Invitation *invitation, JoinRetry *ret_retry, Error *error);
-
-/* The same; *ret_later stands for JOIN_RETRY_LATER. */
-int command_join(System *system, const Invitation *invitation, bool *ret_later, Error *error);
+int command_join(System *system, const Invitation *invitation, JoinRetry *ret_retry, Error *error);
 
 /* ---- taking machines out ---- */
 

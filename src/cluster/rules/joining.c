@@ -242,7 +242,7 @@ static int join_anew(Joining *joining, Arrival arrival, Error *error) {
         return r;
 }
 
-int command_try_join(System *system, const Invitation *invitation, JoinRetry *ret_retry, Error *error) {
+int command_join(System *system, const Invitation *invitation, JoinRetry *ret_retry, Error *error) {
         _cleanup_(joining_deinit) Joining joining = {.system = system, .invitation = invitation};
         bool has_changed = false;
         Arrival arrival;
@@ -261,12 +261,4 @@ int command_try_join(System *system, const Invitation *invitation, JoinRetry *re
         r = join_anew(&joining, arrival, error);
         *ret_retry = joining.retry;
         return r == COMMAND_REFUSED && has_changed ? -EACCES : r;
-}
-
-int command_join(System *system, const Invitation *invitation, bool *ret_later, Error *error) {
-        JoinRetry retry;
-        const int r = command_try_join(system, invitation, &retry, error);
-
-        *ret_later = retry == JOIN_RETRY_LATER;
-        return r;
 }
