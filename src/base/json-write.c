@@ -178,9 +178,18 @@ void json_field_bool(JsonWriter *writer, const char *key, bool value) {
         json_write_bool(writer, value);
 }
 
-void json_field_strings(JsonWriter *writer, const char *key, const StringList *strings) {
+void json_field_object(JsonWriter *writer, const char *key) {
+        json_key(writer, key);
+        json_begin_object(writer);
+}
+
+void json_field_array(JsonWriter *writer, const char *key) {
         json_key(writer, key);
         json_begin_array(writer);
+}
+
+void json_field_strings(JsonWriter *writer, const char *key, const StringList *strings) {
+        json_field_array(writer, key);
         for (size_t i = 0; i < strings->length; i++)
                 json_write_string(writer, slice_from(strings->items[i]));
         json_end_array(writer);

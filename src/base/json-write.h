@@ -45,3 +45,7 @@ void json_field_i64(JsonWriter *writer, const char *key, int64_t value);
 void json_field_hex(JsonWriter *writer, const char *key, uint64_t value); /* a string: ids are written so */
 void json_field_bool(JsonWriter *writer, const char *key, bool value);
 void json_field_strings(JsonWriter *writer, const char *key, const StringList *strings); /* an array */
+
+/* The key, and the beginning of its value. */
+void json_field_object(JsonWriter *writer, const char *key);
+void json_field_array(JsonWriter *writer, const char *key);

@@ -5,8 +5,7 @@
 #include "base/json-write.h"
 
 static void dump_machines(const Registry *registry, JsonWriter *json) {
-        json_key(json, "machines");
-        json_begin_array(json);
+        json_field_array(json, "machines");
         map_foreach (registry_machines(registry), entry) {
                 const RegistryMachine *machine = entry->value;
 
@@ -14,8 +13,7 @@ static void dump_machines(const Registry *registry, JsonWriter *json) {
                 json_field_string(json, "id", machine->id);
                 json_field_bool(json, "present", machine->present);
                 json_field_string(json, "primaryIP", machine->record.address ?: "");
-                json_key(json, "states");
-                json_begin_array(json);
+                json_field_array(json, "states");
                 map_foreach (&machine->states, state) {
                         const RegistryState *one = state->value;
 
@@ -37,8 +35,7 @@ static void dump_units(const Registry *registry, JsonWriter *json) {
         static const char *const desired[] = {
                 [UNIT_INACTIVE] = "inactive", [UNIT_LOADED] = "loaded", [UNIT_LAUNCHED] = "launched"};
 
-        json_key(json, "units");
-        json_begin_array(json);
+        json_field_array(json, "units");
         map_foreach (registry_units(registry), entry) {
                 const RegistryUnit *unit = entry->value;
 

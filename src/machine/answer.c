@@ -21,8 +21,7 @@ void answer_error(HttpRequest *request, unsigned status, const char *message) {
         JsonWriter json = json_writer(&body);
 
         json_begin_object(&json);
-        json_key(&json, "error");
-        json_begin_object(&json);
+        json_field_object(&json, "error");
         json_field_u64(&json, "code", status);
         json_field_string(&json, "message", message);
         json_end_object(&json);

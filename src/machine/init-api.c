@@ -72,8 +72,7 @@ static void respond_units(Init *init, HttpRequest *request) {
         JsonWriter json = json_writer(&body);
 
         json_begin_object(&json);
-        json_key(&json, "units");
-        json_begin_array(&json);
+        json_field_array(&json, "units");
         for (size_t i = 0; i < units->length; i++)
                 write_unit(init, &json, units->items[i]);
         json_end_array(&json);

@@ -62,8 +62,7 @@ static void write_forwards(JsonWriter *json, const Machines *machines) {
         size_t count;
         const Forward *const *forwards = machines_forwards(machines, &count);
 
-        json_key(json, "forwards");
-        json_begin_array(json);
+        json_field_array(json, "forwards");
         for (size_t i = 0; i < count; i++) {
                 const PlanForward *plan = forward_plan(forwards[i]);
 
@@ -88,8 +87,7 @@ static void respond_all(Machines *machines, HttpRequest *request) {
         json_field_string(&json, "switch", network ?: "");
         json_field_strings(&json, "missingPrograms", missing);
         write_forwards(&json, machines);
-        json_key(&json, "machines");
-        json_begin_array(&json);
+        json_field_array(&json, "machines");
         machines_each(machines, write_machine, &json);
         json_end_array(&json);
         json_end_object(&json);

@@ -214,8 +214,7 @@ int boot_plan_format_json(const BootPlan *plan, const bool *same, Buffer *to) {
         JsonWriter json = json_writer(to);
 
         json_begin_object(&json);
-        json_key(&json, "steps");
-        json_begin_array(&json);
+        json_field_array(&json, "steps");
         for (size_t i = 0; i < plan->length; i++)
                 boot_step_write_json(&json, &plan->steps[i], same ? &same[i] : NULL);
         json_end_array(&json);

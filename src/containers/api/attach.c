@@ -247,12 +247,10 @@ void api_exec_inspect(ContainersApi *api, HttpRequest *request, const char *argu
                 json_write_i64(&json, exec->exit_code);
         else
                 json_write_null(&json);
-        json_key(&json, "ProcessConfig");
-        json_begin_object(&json);
+        json_field_object(&json, "ProcessConfig");
         json_field_bool(&json, "tty", exec->tty);
         json_field_string(&json, "entrypoint", exec->command.items[0]);
-        json_key(&json, "arguments");
-        json_begin_array(&json);
+        json_field_array(&json, "arguments");
         for (size_t i = 1; i < exec->command.length; i++)
                 json_write_string(&json, slice_from(exec->command.items[i]));
         json_end_array(&json);

@@ -11,8 +11,7 @@
 void build_cache_write_usage(JsonWriter *json, const CacheRecords *records) {
         uint64_t total = 0;
 
-        json_key(json, "BuildCache");
-        json_begin_array(json);
+        json_field_array(json, "BuildCache");
         for (size_t i = 0; i < records->length; i++) {
                 const CacheRecord *record = &records->items[i];
                 char time[40];
@@ -52,8 +51,7 @@ static void answer(HttpRequest *request, const CacheRecords *records) {
         uint64_t bytes = 0;
 
         json_begin_object(&json);
-        json_key(&json, "CachesDeleted");
-        json_begin_array(&json);
+        json_field_array(&json, "CachesDeleted");
         for (size_t i = 0; i < records->length; i++)
                 if (records->items[i].goes) {
                         json_write_string(&json, slice_from(records->items[i].id));

@@ -21,12 +21,10 @@ static void write_time(JsonWriter *json, const char *key, WallUsec at) {
 static void write_health(JsonWriter *json, const Health *health) {
         if (!health)
                 return;
-        json_key(json, "Health");
-        json_begin_object(json);
+        json_field_object(json, "Health");
         json_field_string(json, "Status", health_status_name(health->status));
         json_field_u64(json, "FailingStreak", health->failures);
-        json_key(json, "Log");
-        json_begin_array(json);
+        json_field_array(json, "Log");
         for (size_t i = 0; i < health->n_results; i++) {
                 const HealthResult *result = &health->results[i];
 
@@ -44,8 +42,7 @@ static void write_health(JsonWriter *json, const Health *health) {
 static void write_state(JsonWriter *json, const Container *container) {
         bool running = container_is_running(container);
 
-        json_key(json, "State");
-        json_begin_object(json);
+        json_field_object(json, "State");
         json_field_string(json, "Status", container_status(container));
         json_field_bool(json, "Running", running || container->state == CONTAINER_RESTARTING);
         json_field_bool(json, "Paused", running && container->paused);
@@ -120,8 +117,7 @@ static void write_aliases(JsonWriter *json, const char *key, const Container *co
 
 static void write_network(JsonWriter *json, const Container *container, const char *name, const char *id,
                           const Endpoint *endpoint) {
-        json_key(json, name);
-        json_begin_object(json);
+        json_field_object(json, name);
         api_write_json(json, "IPAMConfig", endpoint ? endpoint->ipam : NULL);
         if (endpoint && endpoint->links.length > 0) {
                 json_field_strings(json, "Links", &endpoint->links);
@@ -142,8 +138,7 @@ static void write_networks(JsonWriter *json, const Container *container) {
         static const char *const others[] = {[NETWORK_HOST] = "host", [NETWORK_NONE] = "none"};
         const NetworkMode mode = container->spec.network;
 
-        json_key(json, "Networks");
-        json_begin_object(json);
+        json_field_object(json, "Networks");
         for (size_t i = 0; i < container->n_endpoints; i++)
                 write_network(json, container, api_network_name(container, container->endpoints[i].network),
                               container->endpoints[i].network, &container->endpoints[i]);
@@ -275,11 +270,9 @@ static void write_graph_driver(JsonWriter *json, const Container *container) {
         _cleanup_free_ char *lower = NULL;
 
         (void)container_find_layers(container, &lower, NULL);
-        json_key(json, "GraphDriver");
-        json_begin_object(json);
+        json_field_object(json, "GraphDriver");
         json_field_string(json, "Name", "overlay2");
-        json_key(json, "Data");
-        json_begin_object(json);
+        json_field_object(json, "Data");
         json_field_string(json, "LowerDir", lower ?: "");
         write_path(json, "MergedDir", container, "merged");
         write_path(json, "UpperDir", container, "upper");
@@ -298,8 +291,7 @@ static void write_head(JsonWriter *json, const Container *container) {
         json_field_string(json, "Id", container->id);
         write_time(json, "Created", container->created);
         json_field_string(json, "Path", container->spec.command.items[0]);
-        json_key(json, "Args");
-        json_begin_array(json);
+        json_field_array(json, "Args");
         for (size_t i = 1; i < container->spec.command.length; i++)
                 json_write_string(json, slice_from(container->spec.command.items[i]));
         json_end_array(json);

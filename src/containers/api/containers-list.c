@@ -101,8 +101,7 @@ static void write_port(JsonWriter *json, const char *address, unsigned container
 static void write_ports(JsonWriter *json, const Container *container) {
         PortSet published = {0};
 
-        json_key(json, "Ports");
-        json_begin_array(json);
+        json_field_array(json, "Ports");
         for (size_t i = 0; container_is_running(container) && i < container->n_ports; i++) {
                 const NetworkPort *port = &container->ports[i];
 
@@ -129,8 +128,7 @@ void api_write_container_row(JsonWriter *json, const Container *container, const
         format_status(container, clock_wall(), status);
         json_begin_object(json);
         json_field_string(json, "Id", container->id);
-        json_key(json, "Names");
-        json_begin_array(json);
+        json_field_array(json, "Names");
         json_write_string(json, slice_from(name ?: ""));
         json_end_array(json);
         json_field_string(json, "Image", image_label(container));
@@ -143,8 +141,7 @@ void api_write_container_row(JsonWriter *json, const Container *container, const
         api_write_json(json, "Labels", json_object_get(container->config, "Labels"));
         json_field_string(json, "State", container_status(container));
         json_field_string(json, "Status", status);
-        json_key(json, "HostConfig");
-        json_begin_object(json);
+        json_field_object(json, "HostConfig");
         json_field_string(json, "NetworkMode",
                           json_string_value(json_object_get(container->host_config, "NetworkMode")) ?: "default");
         json_end_object(json);

@@ -18,8 +18,7 @@ static void on_gone(HttpRequest *request) {
 }
 
 static void write_containers(JsonWriter *json, const Engine *engine, const Sizes *sizes) {
-        json_key(json, "Containers");
-        json_begin_array(json);
+        json_field_array(json, "Containers");
         map_foreach (&engine->by_id, entry)
                 api_write_container_row(json, entry->value, sizes);
         json_end_array(json);
@@ -28,8 +27,7 @@ static void write_containers(JsonWriter *json, const Engine *engine, const Sizes
 static void write_volumes(JsonWriter *json, const Engine *engine, const Sizes *sizes) {
         _cleanup_string_list_ StringList names = {0};
 
-        json_key(json, "Volumes");
-        json_begin_array(json);
+        json_field_array(json, "Volumes");
         (void)volume_list(engine->settings->state_dir, &names, NULL);
         for (size_t i = 0; i < names.length; i++)
                 api_write_volume(json, engine, names.items[i], sizes);

@@ -73,8 +73,7 @@ void images_write_progress(Buffer *to, const char *id, const char *status, uint6
         json_begin_object(&writer);
         json_field_string(&writer, "status", status);
         if (current > 0 || total > 0) {
-                json_key(&writer, "progressDetail");
-                json_begin_object(&writer);
+                json_field_object(&writer, "progressDetail");
                 json_field_u64(&writer, "current", current);
                 if (total > 0)
                         json_field_u64(&writer, "total", total);
@@ -89,8 +88,7 @@ void images_write_failure(Buffer *to, const char *message, int code) {
         JsonWriter writer = json_writer(to);
 
         json_begin_object(&writer);
-        json_key(&writer, "errorDetail");
-        json_begin_object(&writer);
+        json_field_object(&writer, "errorDetail");
         if (code)
                 json_field_i64(&writer, "code", code);
         json_field_string(&writer, "message", message);
@@ -230,8 +228,7 @@ void images_write_usage(JsonWriter *writer, const ImageStore *store) {
                         bytes += (int64_t)image->size - measure_shared(store, &all, image);
                 }
         json_field_i64(writer, "LayersSize", bytes);
-        json_key(writer, "Images");
-        json_begin_array(writer);
+        json_field_array(writer, "Images");
         for (size_t i = 0; (image = image_store_at(store, i)); i++) {
                 if (is_hidden(store, image))
                         continue;
@@ -366,8 +363,7 @@ static void write_object(JsonWriter *writer, const json_t *value) {
 }
 
 static void write_layers(JsonWriter *writer, const Image *image) {
-        json_key(writer, "RootFS");
-        json_begin_object(writer);
+        json_field_object(writer, "RootFS");
         json_field_string(writer, "Type", "layers");
         json_field_strings(writer, "Layers", &image->config.diff_ids);
         json_end_object(writer);
@@ -398,16 +394,13 @@ static void write_inspection(JsonWriter *writer, const Image *image, json_t *con
         json_field_string(writer, "Os", json_text(config, "os"));
         json_field_u64(writer, "Size", image->size);
         json_field_u64(writer, "VirtualSize", image->size);
-        json_key(writer, "GraphDriver");
-        json_begin_object(writer);
-        json_key(writer, "Data");
-        json_begin_object(writer);
+        json_field_object(writer, "GraphDriver");
+        json_field_object(writer, "Data");
         json_end_object(writer);
         json_field_string(writer, "Name", "overlay2");
         json_end_object(writer);
         write_layers(writer, image);
-        json_key(writer, "Metadata");
-        json_begin_object(writer);
+        json_field_object(writer, "Metadata");
         json_field_string(writer, "LastTagTime", "0001-01-01T00:00:00Z"); /* Docker's value for "not known" */
         json_end_object(writer);
         json_end_object(writer);

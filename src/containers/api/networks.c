@@ -51,13 +51,11 @@ static Row own_row(const Network *network) {
 static void write_ipam(JsonWriter *json, const Row *row) {
         const Subnet6 *ipv6 = row->network ? container_network_ipv6(row->network) : NULL;
 
-        json_key(json, "IPAM");
-        json_begin_object(json);
+        json_field_object(json, "IPAM");
         json_field_string(json, "Driver", "default");
         json_key(json, "Options");
         json_write_null(json);
-        json_key(json, "Config");
-        json_begin_array(json);
+        json_field_array(json, "Config");
         if (row->network) {
                 json_begin_object(json);
                 json_field_string(json, "Subnet", container_network_subnet(row->network));
@@ -92,8 +90,7 @@ static void write_member(JsonWriter *json, const Row *row, const Container *cont
                         ? str_printf("%s/%u", endpoint->address6, container_network_ipv6(row->network)->prefix)
                         : NULL;
 
-        json_key(json, container->id);
-        json_begin_object(json);
+        json_field_object(json, container->id);
         json_field_string(json, "Name", container->name);
         json_field_string(json, "EndpointID", container->id);
         if (endpoint)
@@ -119,8 +116,7 @@ static void write_options(JsonWriter *json, const Row *row) {
                 api_write_json(json, "Options", row->options);
                 return;
         }
-        json_key(json, "Options");
-        json_begin_object(json);
+        json_field_object(json, "Options");
         if (row->link) {
                 json_field_string(json, "com.docker.network.bridge.default_bridge", "true");
                 json_field_string(json, "com.docker.network.bridge.enable_icc", "true");
@@ -147,13 +143,11 @@ static void write_row(JsonWriter *json, const Engine *engine, const Row *row, bo
         json_field_bool(json, "Internal", row->internal);
         json_field_bool(json, "Attachable", row->attachable);
         json_field_bool(json, "Ingress", false);
-        json_key(json, "ConfigFrom");
-        json_begin_object(json);
+        json_field_object(json, "ConfigFrom");
         json_field_string(json, "Network", "");
         json_end_object(json);
         json_field_bool(json, "ConfigOnly", false);
-        json_key(json, "Containers");
-        json_begin_object(json);
+        json_field_object(json, "Containers");
         if (members)
                 write_members(json, engine, row);
         json_end_object(json);
@@ -161,8 +155,7 @@ static void write_row(JsonWriter *json, const Engine *engine, const Row *row, bo
         if (row->labels) {
                 api_write_json(json, "Labels", row->labels);
         } else {
-                json_key(json, "Labels");
-                json_begin_object(json);
+                json_field_object(json, "Labels");
                 json_end_object(json);
         }
         json_end_object(json);
@@ -373,8 +366,7 @@ void api_networks_prune(ContainersApi *api, HttpRequest *request, const char *ar
                 return;
         r = filters_until(filters, clock_wall(), &until, &error);
         json_begin_object(&json);
-        json_key(&json, "NetworksDeleted");
-        json_begin_array(&json);
+        json_field_array(&json, "NetworksDeleted");
         while (r >= 0 && (network = find_unused(api->engine, filters, until))) {
                 json_write_string(&json, slice_from(network->name));
                 r = network_remove(api->engine, network, &error);

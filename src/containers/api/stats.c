@@ -19,10 +19,8 @@ typedef struct StatsStream {
 /* ---- JSON ---- */
 
 static void write_cpu(JsonWriter *json, const char *key, const Usage *usage) {
-        json_key(json, key);
-        json_begin_object(json);
-        json_key(json, "cpu_usage");
-        json_begin_object(json);
+        json_field_object(json, key);
+        json_field_object(json, "cpu_usage");
         json_field_u64(json, "total_usage", usage->cpu);
         json_field_u64(json, "usage_in_kernelmode", usage->cpu_kernel);
         json_field_u64(json, "usage_in_usermode", usage->cpu_user);
@@ -31,8 +29,7 @@ static void write_cpu(JsonWriter *json, const char *key, const Usage *usage) {
                 json_field_u64(json, "system_cpu_usage", usage->cpu_system);
                 json_field_i64(json, "online_cpus", sysconf(_SC_NPROCESSORS_ONLN));
         }
-        json_key(json, "throttling_data");
-        json_begin_object(json);
+        json_field_object(json, "throttling_data");
         json_field_u64(json, "periods", usage->periods);
         json_field_u64(json, "throttled_periods", usage->throttled_periods);
         json_field_u64(json, "throttled_time", usage->throttled);
@@ -43,15 +40,13 @@ static void write_cpu(JsonWriter *json, const char *key, const Usage *usage) {
 static void write_memory(JsonWriter *json, const Usage *usage) {
         Slice rest = slice_from(usage->memory_details ?: ""), line, name;
 
-        json_key(json, "memory_stats");
-        json_begin_object(json);
+        json_field_object(json, "memory_stats");
         if (usage->memory_limit > 0) {
                 json_field_u64(json, "usage", usage->memory);
                 if (usage->memory_most > 0)
                         json_field_u64(json, "max_usage", usage->memory_most);
                 json_field_u64(json, "limit", usage->memory_limit);
-                json_key(json, "stats");
-                json_begin_object(json);
+                json_field_object(json, "stats");
                 while (rest.length > 0 && slice_split(&rest, '\n', &line)) {
                         _cleanup_free_ char *key = slice_split(&line, ' ', &name) ? slice_dup(name) : NULL;
                         uint64_t value;
@@ -74,10 +69,8 @@ static void write_disk_row(JsonWriter *json, const char *operation, uint64_t val
 }
 
 static void write_disks(JsonWriter *json, const Usage *usage) {
-        json_key(json, "blkio_stats");
-        json_begin_object(json);
-        json_key(json, "io_service_bytes_recursive");
-        json_begin_array(json);
+        json_field_object(json, "blkio_stats");
+        json_field_array(json, "io_service_bytes_recursive");
         write_disk_row(json, "read", usage->read);
         write_disk_row(json, "write", usage->written);
         json_end_array(json);
@@ -87,13 +80,11 @@ static void write_disks(JsonWriter *json, const Usage *usage) {
 static void write_networks(JsonWriter *json, const Usage *usage) {
         static const char *const names[] = {"bytes", "packets", "errors", "dropped"};
 
-        json_key(json, "networks");
-        json_begin_object(json);
+        json_field_object(json, "networks");
         for (size_t i = 0; i < usage->n_networks; i++) {
                 const UsageNetwork *network = &usage->networks[i];
 
-                json_key(json, network->name);
-                json_begin_object(json);
+                json_field_object(json, network->name);
                 for (size_t k = 0; k < ARRAY_SIZE(names); k++) {
                         char key[16];
 
@@ -117,8 +108,7 @@ static void write_sample(Buffer *text, const Container *container, const Usage *
         json_field_string(&json, "read", time);
         api_format_time(before->at, time);
         json_field_string(&json, "preread", time);
-        json_key(&json, "pids_stats");
-        json_begin_object(&json);
+        json_field_object(&json, "pids_stats");
         if (now->pids > 0)
                 json_field_u64(&json, "current", now->pids);
         if (now->pids_limit > 0)
@@ -126,8 +116,7 @@ static void write_sample(Buffer *text, const Container *container, const Usage *
         json_end_object(&json);
         write_disks(&json, now);
         json_field_u64(&json, "num_procs", 0);
-        json_key(&json, "storage_stats");
-        json_begin_object(&json);
+        json_field_object(&json, "storage_stats");
         json_end_object(&json);
         write_cpu(&json, "cpu_stats", now);
         write_cpu(&json, "precpu_stats", before);

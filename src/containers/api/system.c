@@ -30,8 +30,7 @@ static void write_component(JsonWriter *json, const char *name, const char *vers
         json_begin_object(json);
         json_field_string(json, "Name", name);
         json_field_string(json, "Version", version);
-        json_key(json, "Details");
-        json_begin_object(json);
+        json_field_object(json, "Details");
         json_field_string(json, "GitCommit", "");
         if (host) {
                 json_field_string(json, "ApiVersion", API_VERSION);
@@ -55,12 +54,10 @@ void api_version(ContainersApi *api, HttpRequest *request, const char *argument)
         (void)argument;
         (void)uname(&host);
         json_begin_object(&json);
-        json_key(&json, "Platform");
-        json_begin_object(&json);
+        json_field_object(&json, "Platform");
         json_field_string(&json, "Name", "Faering");
         json_end_object(&json);
-        json_key(&json, "Components");
-        json_begin_array(&json);
+        json_field_array(&json, "Components");
         write_component(&json, "Engine", API_DOCKER_VERSION, &host);
         write_component(&json, "Faering", FAERING_VERSION, NULL);
         write_component(&json, api->engine->runtime_name, api->engine->runtime_version, NULL);
@@ -172,12 +169,10 @@ static void write_plugins(JsonWriter *json) {
                        {"Network", {"bridge", "host", "null"}},
                        {"Log", {"journald", "json-file", "local", "none", "syslog"}}};
 
-        json_key(json, "Plugins");
-        json_begin_object(json);
+        json_field_object(json, "Plugins");
         api_write_json(json, "Authorization", NULL);
         for (size_t i = 0; i < ARRAY_SIZE(plugins); i++) {
-                json_key(json, plugins[i].kind);
-                json_begin_array(json);
+                json_field_array(json, plugins[i].kind);
                 for (size_t k = 0; k < ARRAY_SIZE(plugins[i].names) && plugins[i].names[k]; k++)
                         json_write_string(json, slice_from(plugins[i].names[k]));
                 json_end_array(json);
@@ -186,10 +181,8 @@ static void write_plugins(JsonWriter *json) {
 }
 
 static void write_runtimes(JsonWriter *json, const Engine *engine) {
-        json_key(json, "Runtimes");
-        json_begin_object(json);
-        json_key(json, engine->runtime_name);
-        json_begin_object(json);
+        json_field_object(json, "Runtimes");
+        json_field_object(json, engine->runtime_name);
         json_field_string(json, "path", engine->runtime);
         json_end_object(json);
         json_end_object(json);
@@ -222,8 +215,7 @@ static void write_abilities(JsonWriter *json, const Engine *engine) {
                         ?: "json-file");
         json_field_string(json, "CgroupDriver", "cgroupfs");
         json_field_string(json, "CgroupVersion", engine->host.cgroup_unified ? "2" : "1");
-        json_key(json, "SecurityOptions");
-        json_begin_array(json);
+        json_field_array(json, "SecurityOptions");
         if (engine->host.apparmor)
                 json_write_string(json, slice_from("name=apparmor"));
         json_write_string(json, slice_from("name=seccomp,profile=builtin"));
@@ -257,8 +249,7 @@ void api_info(ContainersApi *api, HttpRequest *request, const char *argument) {
         json_field_string(&json, "ID", engine->id);
         write_counts(&json, engine);
         json_field_string(&json, "Driver", "overlay2");
-        json_key(&json, "DriverStatus");
-        json_begin_array(&json);
+        json_field_array(&json, "DriverStatus");
         json_end_array(&json);
         write_plugins(&json);
         write_abilities(&json, engine);

@@ -96,8 +96,7 @@ static int write_table(JsonWriter *json, Slice output, const PidList *pids, Erro
 
         (void)slice_split(&output, '\n', &line);
         json_begin_object(json);
-        json_key(json, "Titles");
-        json_begin_array(json);
+        json_field_array(json, "Titles");
         for (; columns < COLUMNS_MAX && (title = next_field(&line, false)).length > 0; columns++) {
                 if (slice_equals(title, slice_from("PID")))
                         pid_column = columns;
@@ -106,8 +105,7 @@ static int write_table(JsonWriter *json, Slice output, const PidList *pids, Erro
         json_end_array(json);
         if (pid_column == SIZE_MAX)
                 return error_set(error, -EIO, "Couldn't find PID field in ps output");
-        json_key(json, "Processes");
-        json_begin_array(json);
+        json_field_array(json, "Processes");
         while (output.length > 0 && slice_split(&output, '\n', &line))
                 write_row(json, line, columns, pid_column, pids);
         json_end_array(json);
@@ -168,13 +166,11 @@ static void answer_from_proc(HttpRequest *request, const PidList *pids) {
         JsonWriter json = json_writer(&text);
 
         json_begin_object(&json);
-        json_key(&json, "Titles");
-        json_begin_array(&json);
+        json_field_array(&json, "Titles");
         for (size_t i = 0; i < ARRAY_SIZE(titles); i++)
                 json_write_string(&json, slice_from(titles[i]));
         json_end_array(&json);
-        json_key(&json, "Processes");
-        json_begin_array(&json);
+        json_field_array(&json, "Processes");
         for (size_t i = 0; i < pids->length; i++)
                 write_process(&json, pids->items[i]);
         json_end_array(&json);

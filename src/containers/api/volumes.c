@@ -38,8 +38,7 @@ void api_write_volume(JsonWriter *json, const Engine *engine, const char *name, 
         api_write_json(json, "Options", options);
         json_field_string(json, "Scope", "local");
         if (sizes) {
-                json_key(json, "UsageData");
-                json_begin_object(json);
+                json_field_object(json, "UsageData");
                 json_field_u64(json, "RefCount", count_users(engine, name));
                 json_field_u64(json, "Size", files ? sizes_get(sizes, files) : 0);
                 json_end_object(json);
@@ -90,8 +89,7 @@ void api_volumes(ContainersApi *api, HttpRequest *request, const char *argument)
                 return;
         }
         json_begin_object(&json);
-        json_key(&json, "Volumes");
-        json_begin_array(&json);
+        json_field_array(&json, "Volumes");
         for (size_t i = 0; i < names.length; i++)
                 if (passes(api->engine, filters, dangling, names.items[i]))
                         api_write_volume(&json, api->engine, names.items[i], NULL);

@@ -112,8 +112,7 @@ static int index_write_one(const ImageStore *store, bool large, Error *error) {
 
         json_begin_object(&writer);
         json_field_u64(&writer, "version", INDEX_VERSION);
-        json_key(&writer, "images");
-        json_begin_array(&writer);
+        json_field_array(&writer, "images");
         for (size_t i = 0; i < store->length; i++) {
                 if (store->images[i]->is_large != large)
                         continue;

@@ -99,8 +99,7 @@ int layer_cache_format(const LayerCache *cache, Buffer *to) {
 
         json_begin_object(&json);
         json_field_u64(&json, "version", VERSION);
-        json_key(&json, "steps");
-        json_begin_array(&json);
+        json_field_array(&json, "steps");
         for (size_t i = 0; i < cache->length; i++) {
                 const CachedLayer *layer = &cache->items[i];
 

@@ -223,8 +223,7 @@ int manifest_write(const Manifest *manifest, Buffer *to) {
         json_field_string(&writer, "mediaType", MANIFEST_TYPE_OCI);
         json_key(&writer, "config");
         write_part(&writer, MANIFEST_TYPE_OCI_CONFIG, &manifest->config);
-        json_key(&writer, "layers");
-        json_begin_array(&writer);
+        json_field_array(&writer, "layers");
         for (size_t i = 0; i < manifest->layer_count; i++)
                 write_part(&writer, MANIFEST_TYPE_OCI_LAYER, &manifest->layers[i]);
         json_end_array(&writer);

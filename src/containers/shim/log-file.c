@@ -89,8 +89,7 @@ static int rotate(LogFile *log) {
 }
 
 static void write_attributes(JsonWriter *json, const StringList *attributes) {
-        json_key(json, "attrs");
-        json_begin_object(json);
+        json_field_object(json, "attrs");
         for (size_t i = 0; i < attributes->length; i++) {
                 const char *equals = strchr(attributes->items[i], '=');
                 _cleanup_free_ char *name =

@@ -44,8 +44,7 @@ static void on_reply(void *userdata, const StoreReply *reply) {
                 return;
         json_begin_object(&json);
         json_field_string(&json, "self", self);
-        json_key(&json, "records");
-        json_begin_array(&json);
+        json_field_array(&json, "records");
         if (node && !node->dir)
                 write_record(&json, node);
         for (size_t i = 0; node && i < node->node_count; i++)

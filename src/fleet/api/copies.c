@@ -72,8 +72,7 @@ static int write_list(JsonWriter *json, const Registry *registry, const char *ke
 
         if (find_copies(registry, volume, &list) < 0)
                 return -ENOMEM;
-        json_key(json, key);
-        json_begin_array(json);
+        json_field_array(json, key);
         for (size_t i = 0; i < list.length; i++)
                 if (write_copy(json, registry, list.items[i]) < 0)
                         return -ENOMEM;

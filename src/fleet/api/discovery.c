@@ -54,8 +54,7 @@ static void write_type(JsonWriter *json, const char *type) {
         json_begin_object(json);
         if (list || map) {
                 json_field_string(json, "type", list ? "array" : "object");
-                json_key(json, list ? "items" : "additionalProperties");
-                json_begin_object(json);
+                json_field_object(json, list ? "items" : "additionalProperties");
                 type += 2;
         }
         json_field_string(json, type[0] >= 'A' && type[0] <= 'Z' ? "$ref" : "type", type);
@@ -67,12 +66,10 @@ static void write_type(JsonWriter *json, const char *type) {
 static void write_schemas(JsonWriter *json) {
         json_begin_object(json);
         for (size_t i = 0; i < ARRAY_SIZE(schemas); i++) {
-                json_key(json, schemas[i].name);
-                json_begin_object(json);
+                json_field_object(json, schemas[i].name);
                 json_field_string(json, "id", schemas[i].name);
                 json_field_string(json, "type", "object");
-                json_key(json, "properties");
-                json_begin_object(json);
+                json_field_object(json, "properties");
                 for (const Property *property = schemas[i].properties; property->name; property++) {
                         json_key(json, property->name);
                         write_type(json, property->type);
@@ -91,8 +88,7 @@ static void write_schema_name(JsonWriter *json, const char *key, const char *sch
 }
 
 static void write_method(JsonWriter *json, const Method *method) {
-        json_key(json, method->name);
-        json_begin_object(json);
+        json_field_object(json, method->name);
         json_key(json, "id");
         {
                 _cleanup_free_ char *id = str_printf("fleet.%s.%s", method->resource, method->name);
@@ -101,13 +97,11 @@ static void write_method(JsonWriter *json, const Method *method) {
         }
         json_field_string(json, "httpMethod", method->verb);
         json_field_string(json, "path", method->path);
-        json_key(json, "parameters");
-        json_begin_object(json);
+        json_field_object(json, "parameters");
         for (const char *const *parameter = method->parameters; *parameter; parameter++) {
                 bool in_path = parameter == method->parameters && strchr(method->path, '{');
 
-                json_key(json, *parameter);
-                json_begin_object(json);
+                json_field_object(json, *parameter);
                 json_field_string(json, "type", "string");
                 json_field_string(json, "location", in_path ? "path" : "query");
                 if (in_path)
@@ -127,10 +121,8 @@ static void write_resources(JsonWriter *json) {
                 bool last = i + 1 == ARRAY_SIZE(methods) || !str_equals(methods[i].resource, methods[i + 1].resource);
 
                 if (first) {
-                        json_key(json, methods[i].resource);
-                        json_begin_object(json);
-                        json_key(json, "methods");
-                        json_begin_object(json);
+                        json_field_object(json, methods[i].resource);
+                        json_field_object(json, "methods");
                 }
                 write_method(json, &methods[i]);
                 if (last) {

@@ -12,8 +12,7 @@ static void write_verdict(JsonWriter *json, const PictureUnit *unit, const Machi
         json_field_u64(json, "units", picture_machine_load(verdict->machine));
         json_field_bool(json, "here", here);
         json_field_bool(json, "eligible", verdict->n_obstacles == 0);
-        json_key(json, "obstacles");
-        json_begin_array(json);
+        json_field_array(json, "obstacles");
         for (size_t i = 0; i < verdict->n_obstacles; i++) {
                 json_begin_object(json);
                 json_field_string(json, "why", verdict->obstacles[i].text);
@@ -65,8 +64,7 @@ void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path)
                 json_field_string(&json, "machine", known->machine);
                 json_field_string(&json, "reason", known->reason ?: "");
         }
-        json_key(&json, "machines");
-        json_begin_array(&json);
+        json_field_array(&json, "machines");
         for (size_t i = 0; i < explanation.n_machines; i++)
                 write_verdict(&json, unit, &explanation.machines[i]);
         json_end_array(&json);

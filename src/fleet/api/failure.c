@@ -21,8 +21,7 @@ int fleet_api_failure_write(const FleetApiFailure *failure, Buffer *to) {
         JsonWriter json = json_writer(to);
 
         json_begin_object(&json);
-        json_key(&json, "error");
-        json_begin_object(&json);
+        json_field_object(&json, "error");
         json_field_u64(&json, "code", failure->status);
         json_field_string(&json, "message", failure->message);
         if (failure->cause)

@@ -17,8 +17,7 @@ static void write_optional(JsonWriter *json, const char *key, const char *value)
 static void write_rows(JsonWriter *json, const Forecast *forecast, bool only_homeless) {
         size_t moved = 0;
 
-        json_key(json, "units");
-        json_begin_array(json);
+        json_field_array(json, "units");
         for (size_t i = 0; i < forecast->length; i++) {
                 const ForecastRow *row = &forecast->rows[i];
 
@@ -73,8 +72,7 @@ static int write_losses(JsonWriter *json, const Picture *picture, const StringLi
         if (r < 0)
                 return r;
         json_begin_object(json);
-        json_key(json, "losses");
-        json_begin_array(json);
+        json_field_array(json, "losses");
         if (!question.each)
                 r = write_loss(json, &settled, NULL, machines, question);
         for (size_t i = 0; question.each && r >= 0 && i < machines->length; i++)

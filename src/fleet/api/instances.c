@@ -89,8 +89,7 @@ static int write_instances(const FleetApi *api, const char *prefix, bool with_te
         string_list_sort(&names);
         json_begin_object(&json);
         json_field_u64(&json, "changes", api->changes);
-        json_key(&json, "units");
-        json_begin_array(&json);
+        json_field_array(&json, "units");
         for (size_t i = 0; i < names.length; i++)
                 if (write_instance(&json, api->registry, picture, registry_unit(api->registry, names.items[i]),
                                    with_text) < 0)

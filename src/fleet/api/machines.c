@@ -16,8 +16,7 @@ static void write_machine(JsonWriter *json, const RegistryMachine *machine) {
         json_field_string(json, "id", machine->id);
         if (registry_machine_metadata(machine, &metadata, &count) >= 0) {
                 if (count > 0) {
-                        json_key(json, "metadata");
-                        json_begin_object(json);
+                        json_field_object(json, "metadata");
                         for (size_t i = 0; i < count; i++)
                                 json_field_string(json, metadata[i].key, metadata[i].value);
                         json_end_object(json);
@@ -43,8 +42,7 @@ static void list_machines(FleetApi *api, HttpRequest *request) {
                         machines[present++] = machines[i];
         json_begin_object(&json);
         if (page.first < present) {
-                json_key(&json, "machines");
-                json_begin_array(&json);
+                json_field_array(&json, "machines");
                 for (size_t i = page.first; i < fleet_page_end(&page, present); i++)
                         write_machine(&json, machines[i]);
                 json_end_array(&json);

@@ -11,8 +11,7 @@
 /* ---- machines ---- */
 
 static void write_left(JsonWriter *json, const Picture *picture, const PictureMachine *machine) {
-        json_key(json, "left");
-        json_begin_array(json);
+        json_field_array(json, "left");
         for (size_t i = 0; i < machine->occupants.length; i++) {
                 const PictureUnit *unit = machine->occupants.items[i];
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
@@ -37,8 +36,7 @@ static void write_left(JsonWriter *json, const Picture *picture, const PictureMa
 
 /* Units that are not placed there any more, and have yet to end. */
 static void write_ending(const FleetApi *api, JsonWriter *json, const Picture *picture, const RegistryMachine *machine) {
-        json_key(json, "ending");
-        json_begin_array(json);
+        json_field_array(json, "ending");
         map_foreach(&machine->states, entry) {
                 const RegistryState *state = entry->value;
                 const RegistryUnit *unit = registry_unit(api->registry, state->unit);
@@ -95,8 +93,7 @@ static void list_machines(const FleetApi *api, HttpRequest *request, const Pictu
         if (count > 1)
                 qsort(machines, count, sizeof(*machines), compare_machines);
         json_begin_object(&json);
-        json_key(&json, "machines");
-        json_begin_array(&json);
+        json_field_array(&json, "machines");
         for (size_t i = 0; i < count; i++)
                 write_machine(api, &json, picture, machines[i], false);
         json_end_array(&json);
@@ -256,8 +253,7 @@ static void write_moves(Buffer *body, const Moves *moves) {
         JsonWriter json = json_writer(body);
 
         json_begin_object(&json);
-        json_key(&json, "moves");
-        json_begin_array(&json);
+        json_field_array(&json, "moves");
         for (size_t i = 0; i < moves->length; i++) {
                 json_begin_object(&json);
                 json_field_string(&json, "unit", moves->items[i].unit);
@@ -326,8 +322,7 @@ void fleet_moves_handle(FleetApi *api, HttpRequest *request, const char *path) {
 
         (void)path;
         json_begin_object(&json);
-        json_key(&json, "moves");
-        json_begin_array(&json);
+        json_field_array(&json, "moves");
         map_foreach(registry_moves(api->registry), entry) {
                 const RegistryMove *move = entry->value;
                 const RegistryUnit *unit = registry_unit(api->registry, move->unit);

@@ -31,8 +31,7 @@ static int write_machine(JsonWriter *json, const Registry *registry, const Regis
         json_field_u64(json, "units", machine->present ? machine->states.length : 0);
         if (disk_full)
                 json_field_string(json, "diskFull", disk_full);
-        json_key(json, "metadata");
-        json_begin_object(json);
+        json_field_object(json, "metadata");
         for (size_t i = 0; i < count; i++)
                 json_field_string(json, metadata[i].key, metadata[i].value);
         json_end_object(json);
@@ -47,8 +46,7 @@ static int write_machines(JsonWriter *json, const Registry *registry) {
 
         if (!machines)
                 return -ENOMEM;
-        json_key(json, "machines");
-        json_begin_array(json);
+        json_field_array(json, "machines");
         for (size_t i = 0; i < count; i++)
                 if ((machines[i]->present || machines[i]->listed) && write_machine(json, registry, machines[i]) < 0)
                         return -ENOMEM;
@@ -79,8 +77,7 @@ static void write_row(JsonWriter *json, const Registry *registry, const Picture 
         json_field_u64(json, "since", state ? state->record.since : 0);
         json_field_bool(json, "global", pictured && pictured->requirements->global);
         json_field_string(json, "application", recorder_application_of(unit->text).text);
-        json_key(json, "machines");
-        json_begin_array(json);
+        json_field_array(json, "machines");
         if (unit->machine)
                 json_write_string(json, slice_from(unit->machine));
         for (size_t slot = 0; pictured && pictured->requirements->global && slot < picture->n_slots; slot++)
@@ -102,8 +99,7 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
         if (!units)
                 return -ENOMEM;
         json_begin_array(&list);
-        json_key(json, "troubles");
-        json_begin_array(json);
+        json_field_array(json, "troubles");
         for (size_t i = 0; i < count; i++) {
                 _cleanup_(unit_condition_deinit) UnitCondition found = {0};
 
@@ -120,14 +116,12 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
         json_end_array(json);
         json_end_array(&list);
 
-        json_key(json, "units");
-        json_begin_object(json);
+        json_field_object(json, "units");
         for (Condition condition = 0; condition < CONDITIONS; condition++)
                 json_field_u64(json, condition_name(condition), counts[condition]);
         json_end_object(json);
 
-        json_key(json, "updating");
-        json_begin_array(json);
+        json_field_array(json, "updating");
         for (size_t i = 0; i < count; i++) {
                 const RegistryRoll *roll = registry_roll(registry, units[i]->name);
 
@@ -190,8 +184,7 @@ void fleet_names_handle(FleetApi *api, HttpRequest *request, const char *path) {
                 return;
         }
         json_begin_object(&json);
-        json_key(&json, "names");
-        json_begin_object(&json);
+        json_field_object(&json, "names");
         for (size_t i = 0; i < names.ids.length; i++)
                 json_field_string(&json, names.ids.items[i], names.names.items[i]);
         json_end_object(&json);

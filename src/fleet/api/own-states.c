@@ -47,8 +47,7 @@ void fleet_own_states_handle(FleetApi *api, HttpRequest *request, const char *pa
         json_field_string(&json, "name", unit->name);
         json_field_string(&json, "hash", unit->hash);
         json_field_string(&json, "desiredState", unit_state_to_string(unit->desired));
-        json_key(&json, "states");
-        json_begin_array(&json);
+        json_field_array(&json, "states");
         for (size_t i = 0; i < count; i++) {
                 const RegistryState *state = state_of(machines[i], path);
 

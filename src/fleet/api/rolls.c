@@ -58,8 +58,7 @@ static void list_rolls(FleetApi *api, HttpRequest *request) {
         if (count > 1)
                 qsort(sorted, count, sizeof(*sorted), compare_rolls);
         json_begin_object(&json);
-        json_key(&json, "rolls");
-        json_begin_array(&json);
+        json_field_array(&json, "rolls");
         for (size_t i = 0; i < count; i++)
                 write_roll(&json, sorted[i]);
         json_end_array(&json);

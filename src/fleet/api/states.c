@@ -81,8 +81,7 @@ static void list_states(FleetApi *api, HttpRequest *request) {
         rows = collect_rows(api->registry, buffer_string(&machine) ?: "", buffer_string(&unit) ?: "", &total);
         json_begin_object(&json);
         if (page.first < total) {
-                json_key(&json, "states");
-                json_begin_array(&json);
+                json_field_array(&json, "states");
                 for (size_t i = page.first; i < fleet_page_end(&page, total); i++)
                         write_row(&json, &rows[i]);
                 json_end_array(&json);

@@ -20,8 +20,7 @@ static void write_fields(JsonWriter *json, const Transfer *transfer) {
         json_field_string(json, "from", transfer->from);
         json_field_string(json, "to", transfer->to);
         json_field_string(json, "copy", transfer->copy);
-        json_key(json, "volumes");
-        json_begin_array(json);
+        json_field_array(json, "volumes");
         json_object_foreach (transfer->volumes, name, value)
                 json_write_string(json, slice_from(name));
         json_end_array(json);

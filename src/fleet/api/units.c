@@ -73,8 +73,7 @@ static void list_units(FleetApi *api, HttpRequest *request) {
         units = fleet_sorted_units(api->registry, &total);
         json_begin_object(&json);
         if (page.first < total) {
-                json_key(&json, "units");
-                json_begin_array(&json);
+                json_field_array(&json, "units");
                 for (size_t i = page.first; i < fleet_page_end(&page, total); i++)
                         fleet_write_unit(&json, api->registry, units[i], NULL);
                 json_end_array(&json);

@@ -127,8 +127,7 @@ static void write_machine(const FleetApi *api, JsonWriter *json) {
         json_field_bool(json, "memoryLimits", can_limit_memory());
         if (api->agent)
                 agent_list_disks(api->agent, &disks);
-        json_key(json, "disks");
-        json_begin_array(json);
+        json_field_array(json, "disks");
         for (size_t i = 0; i < disks.length; i++) {
                 json_begin_object(json);
                 json_field_string(json, "path", disks.items[i].path);
@@ -149,8 +148,7 @@ static void survey_answer(Survey *survey) {
         json_field_string(&json, "machine", survey->api->machine);
         json_field_u64(&json, "time", clock_monotonic());
         write_machine(survey->api, &json);
-        json_key(&json, "units");
-        json_begin_array(&json);
+        json_field_array(&json, "units");
         for (size_t i = 0; i < survey->length; i++)
                 write_unit(&json, &survey->units[i]);
         json_end_array(&json);

@@ -19,8 +19,7 @@ static void write_lines(JsonWriter *json, Slice lines) {
         Slice line;
         size_t count = 0;
 
-        json_key(json, "lines");
-        json_begin_array(json);
+        json_field_array(json, "lines");
         while (lines.length > 0 && slice_split(&lines, '\n', &line) && count < LINES_MAX)
                 if (line.length > 0) {
                         json_write_string(json, line);

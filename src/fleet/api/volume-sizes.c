@@ -55,15 +55,13 @@ static void measure(uv_work_t *work) {
         Usec end = clock_monotonic() + MEASURE_MSEC * USEC_PER_MSEC;
 
         json_begin_object(&json);
-        json_key(&json, "sizes");
-        json_begin_object(&json);
+        json_field_object(&json, "sizes");
         for (size_t i = 0; i < measuring->names.length; i++) {
                 Usec now = clock_monotonic(), share = (end - min_of(now, end)) / (measuring->names.length - i);
                 uint64_t bytes = 0;
                 bool whole = add_up(measuring->paths.items[i], now + share, &bytes);
 
-                json_key(&json, measuring->names.items[i]);
-                json_begin_object(&json);
+                json_field_object(&json, measuring->names.items[i]);
                 json_field_u64(&json, "bytes", bytes);
                 json_field_bool(&json, "whole", whole);
                 json_end_object(&json);

@@ -29,8 +29,7 @@ static int write_users(JsonWriter *json, const Picture *picture, const char *vol
 }
 
 static void write_data_on(JsonWriter *json, const VolumeCase *volume) {
-        json_key(json, "dataOn");
-        json_begin_array(json);
+        json_field_array(json, "dataOn");
         for (size_t i = 0; i < volume->n_witnesses; i++) {
                 const VolumeWitness *witness = &volume->witnesses[i];
 
@@ -81,8 +80,7 @@ static int write_absent(JsonWriter *json, const Registry *registry) {
 
         if (registry_take_census(registry, &census) < 0)
                 return -ENOMEM;
-        json_key(json, "away");
-        json_begin_array(json);
+        json_field_array(json, "away");
         for (size_t i = 0; i < census.length; i++) {
                 const RegistryMachine *machine = registry_machine(registry, census.entries[i].id);
 
@@ -108,8 +106,7 @@ static int write_volumes(JsonWriter *json, const Registry *registry, const Pictu
                         return -ENOMEM;
         }
         string_list_sort(&names);
-        json_key(json, "volumes");
-        json_begin_array(json);
+        json_field_array(json, "volumes");
         for (size_t i = 0; i < names.length; i++)
                 if (write_volume(json, registry, picture, names.items[i]) < 0)
                         return -ENOMEM;
@@ -121,8 +118,7 @@ static int write_volumes(JsonWriter *json, const Registry *registry, const Pictu
 }
 
 static int write_waits(JsonWriter *json, const Registry *registry, const Picture *picture) {
-        json_key(json, "waiting");
-        json_begin_array(json);
+        json_field_array(json, "waiting");
         for (size_t i = 0; picture->with_volumes.length > 0 && i < picture->units.length; i++) {
                 const PictureUnit *unit = picture->units.items[i];
                 _cleanup_volume_wait_ VolumeWait wait = {0};

@@ -232,8 +232,7 @@ int chronicle_answer(const Chronicle *chronicle, const ChronicleQuery *query, Js
         }
         if (matches.length > 1)
                 qsort(matches.items, matches.length, sizeof(*matches.items), compare_matches);
-        json_key(json, "events");
-        json_begin_array(json);
+        json_field_array(json, "events");
         for (size_t i = 0; i < matches.length; i++) {
                 const Match *match = &matches.items[i];
                 char id[EVENT_TEXT_MAX];

@@ -85,8 +85,7 @@ int document_list_blocks(const Registry *registry, const char *machine, uint32_t
 }
 
 static void write_blocks(JsonWriter *json, const uint32_t *blocks, size_t count) {
-        json_key(json, "blocks");
-        json_begin_array(json);
+        json_field_array(json, "blocks");
         for (size_t i = 0; i < count; i++)
                 json_write_string(json, slice_from(address_text(blocks[i], 24).text));
         json_end_array(json);
@@ -151,8 +150,7 @@ static int write_machines(Draft *draft) {
                         return -ENOMEM;
         }
         string_list_sort(&peers);
-        json_key(&draft->json, "peers");
-        json_begin_array(&draft->json);
+        json_field_array(&draft->json, "peers");
         for (size_t i = 0; i < peers.length; i++)
                 if (write_peer(draft, map_get(tunnels, slice_from(peers.items[i]))) < 0)
                         return -ENOMEM;
@@ -223,8 +221,7 @@ static void write_member(JsonWriter *json, const Member *member) {
 
         json_begin_object(json);
         json_field_string(json, "address", address_text(member->address, 0).text);
-        json_key(json, "networks");
-        json_begin_array(json);
+        json_field_array(json, "networks");
         for (size_t i = 0; i < networking->n_networks; i++) {
                 json_write_string(json, slice_from(networking->networks[i].name));
                 internal &= networking->networks[i].internal;
@@ -233,8 +230,7 @@ static void write_member(JsonWriter *json, const Member *member) {
         if (member->own) {
                 json_field_string(json, "unit", member->own->unit);
                 json_field_bool(json, "internal", internal);
-                json_key(json, "names");
-                json_begin_array(json);
+                json_field_array(json, "names");
                 for (size_t i = 0; i < networking->n_networks; i++)
                         for (size_t k = 0; k < networking->networks[i].names.length; k++)
                                 json_write_string(json, slice_from(networking->networks[i].names.items[k]));
@@ -312,8 +308,7 @@ static size_t write_service(Draft *draft, size_t at) {
         json_field_string(json, "address", address_text(address_plan_service(plan, best->service->number), 0).text);
         json_field_slice(json, "network", (Slice){holder, (size_t)(blank - holder)});
         json_field_string(json, "name", blank + 1);
-        json_key(json, "instances");
-        json_begin_array(json);
+        json_field_array(json, "instances");
         for (; at < draft->n_offers && draft->offers[at].service == best->service; at++)
                 if (draft->offers[at].address && draft->offers[at].fitness == best->fitness)
                         json_write_string(json, slice_from(address_text(draft->offers[at].address, 0).text));
@@ -337,13 +332,11 @@ int document_write(const Directory *directory, const char *machine, const Map *o
         lacks = write_machines(&draft) ?: find_members(&draft, own) ?: find_offers(&draft);
         if (lacks < 0)
                 return lacks;
-        json_key(json, "members");
-        json_begin_array(json);
+        json_field_array(json, "members");
         for (size_t i = 0; i < draft.n_members; i++)
                 write_member(json, &draft.members[i]);
         json_end_array(json);
-        json_key(json, "services");
-        json_begin_array(json);
+        json_field_array(json, "services");
         for (size_t at = 0; at < draft.n_offers;)
                 at = write_service(&draft, at);
         json_end_array(json);

@@ -79,8 +79,7 @@ int ledger_write(const Ledger *ledger, Buffer *to) {
 
         json_begin_object(&json);
         json_field_u64(&json, "format", NETWORK_FORMAT);
-        json_key(&json, "addresses");
-        json_begin_array(&json);
+        json_field_array(&json, "addresses");
         for (size_t i = 0; i < ledger->length; i++) {
                 json_begin_object(&json);
                 json_field_string(&json, "address", address_text(ledger->entries[i].address, 0).text);

@@ -43,8 +43,7 @@ int machine_record_write(const MachineRecord *record, Buffer *to) {
         json_begin_object(&json);
         json_field_string(&json, "ID", record->id);
         json_field_string(&json, "PublicIP", record->address);
-        json_key(&json, "Metadata");
-        json_begin_object(&json);
+        json_field_object(&json, "Metadata");
         for (size_t i = 0; i < record->n_metadata; i++)
                 json_field_string(&json, record->metadata[i].key, record->metadata[i].value);
         if (repeats)

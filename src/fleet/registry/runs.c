@@ -237,8 +237,7 @@ static int put_done(Registry *registry, const char *unit, const char *hash, bool
         json_begin_object(&json);
         json_field_u64(&json, "format", RUNS_FORMAT);
         json_field_u64(&json, "round", record->round + !adds);
-        json_key(&json, "hashes");
-        json_begin_array(&json);
+        json_field_array(&json, "hashes");
         for (size_t i = count - min_of(count, (size_t)DONE_HASHES_MAX); i < record->hashes.length; i++)
                 if (!str_equals(record->hashes.items[i], hash))
                         json_write_string(&json, slice_from(record->hashes.items[i]));

@@ -229,8 +229,7 @@ int bundle_write_json(Slice packed, Buffer *to, Error *error) {
                 return r;
         json_begin_object(&json);
         json_field_u64(&json, "format", FORMAT);
-        json_key(&json, "files");
-        json_begin_array(&json);
+        json_field_array(&json, "files");
         for (size_t i = 0; i < bundle.count; i++)
                 if (write_json_entry(&bundle.entries[i], &json) < 0)
                         return -ENOMEM;

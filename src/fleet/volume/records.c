@@ -224,11 +224,9 @@ int census_write(const Census *census, Buffer *to) {
 
         json_begin_object(&json);
         json_field_bool(&json, "incomplete", census->incomplete);
-        json_key(&json, "machines");
-        json_begin_object(&json);
+        json_field_object(&json, "machines");
         for (size_t i = 0; i < census->length; i++) {
-                json_key(&json, census->entries[i].id);
-                json_begin_object(&json);
+                json_field_object(&json, census->entries[i].id);
                 json_field_string(&json, "hostname", census->entries[i].hostname);
                 json_field_string(&json, "epoch", census->entries[i].epoch);
                 json_end_object(&json);

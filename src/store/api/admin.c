@@ -17,8 +17,7 @@ static void write_command_line(JsonWriter *json) {
         _cleanup_buffer_ Buffer words = BUFFER_INIT;
         Slice rest, word;
 
-        json_key(json, "cmdline");
-        json_begin_array(json);
+        json_field_array(json, "cmdline");
         if (process_command_line(&words) == 0 && buffer_length(&words) > 0) {
                 rest = (Slice){buffer_data(&words), buffer_length(&words) - 1};
                 while (slice_split(&rest, '\0', &word))
@@ -28,8 +27,7 @@ static void write_command_line(JsonWriter *json) {
 }
 
 static void write_raft(JsonWriter *json, const StoreStatus *status, const StoreMetrics *metrics) {
-        json_key(json, "raft.status");
-        json_begin_object(json);
+        json_field_object(json, "raft.status");
         json_field_hex(json, "id", status->member_id);
         json_field_u64(json, "term", status->raft_term);
         json_field_u64(json, "commit", metrics->committed);
@@ -55,8 +53,7 @@ void debug_vars_handle(Api *api, HttpRequest *request, Slice path) {
         json_begin_object(&json);
         write_command_line(&json);
         json_field_u64(&json, "file_descriptor_limit", figures.max_files);
-        json_key(&json, "memstats");
-        json_begin_object(&json);
+        json_field_object(&json, "memstats");
         json_field_u64(&json, "Alloc", memory.uordblks + memory.hblkhd);
         json_field_u64(&json, "Sys", memory.arena + memory.hblkhd);
         json_field_u64(&json, "HeapAlloc", memory.uordblks + memory.hblkhd);

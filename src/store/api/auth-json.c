@@ -194,10 +194,8 @@ static void write_names(JsonWriter *json, const char *key, const AuthNames *name
 }
 
 static void write_permissions(JsonWriter *json, const char *key, const AuthPermissions *permissions) {
-        json_key(json, key);
-        json_begin_object(json);
-        json_key(json, "kv");
-        json_begin_object(json);
+        json_field_object(json, key);
+        json_field_object(json, "kv");
         write_names(json, "read", &permissions->read);
         write_names(json, "write", &permissions->write);
         json_end_object(json);

@@ -86,8 +86,7 @@ static void roles_list(Api *api, HttpRequest *http) {
         if (!check_query(api, http))
                 return;
         json_begin_object(&json);
-        json_key(&json, "roles");
-        json_begin_array(&json);
+        json_field_array(&json, "roles");
         for (size_t i = 0; i < names.length; i++) {
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
                 const AuthRole *role;
@@ -142,8 +141,7 @@ static int write_user(Api *api, JsonWriter *json, const AuthUser *user, bool str
                         return r;
                 }
                 if (!any) {
-                        json_key(json, "roles");
-                        json_begin_array(json);
+                        json_field_array(json, "roles");
                 }
                 any = true;
                 json_write_raw(json, buffer_slice(&text));

@@ -247,13 +247,11 @@ static void respond_guard(Api *api, HttpRequest *request) {
 
         json_begin_object(&json);
         json_field_string(&json, "mode", guard_mode_name(guard->mode));
-        json_key(&json, "keys");
-        json_begin_array(&json);
+        json_field_array(&json, "keys");
         for (size_t i = 0; i < guard->keys.length; i++)
                 json_write_string(&json, keys_trim_path(slice_from(guard->keys.items[i])));
         json_end_array(&json);
-        json_key(&json, "visitors");
-        json_begin_array(&json);
+        json_field_array(&json, "visitors");
         for (size_t i = 0; i < guard->n_visitors; i++) {
                 const GuardVisitor *visitor = &guard->visitors[i];
 

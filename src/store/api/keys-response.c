@@ -247,8 +247,7 @@ static void listing_write(KeysListing *listing, ViewStep step, const ViewNode *n
                         json_end_array(json);
         } else {
                 if (listing->entered) {
-                        json_key(json, "nodes");
-                        json_begin_array(json);
+                        json_field_array(json, "nodes");
                 }
                 write_node(json, node, listing->now);
         }

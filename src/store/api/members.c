@@ -62,8 +62,7 @@ static void members_list(Api *api, HttpRequest *request) {
         const char *substitute = find_substitute(api, request, room);
 
         json_begin_object(&json);
-        json_key(&json, "members");
-        json_begin_array(&json);
+        json_field_array(&json, "members");
         for (size_t i = 0; i < count; i++)
                 if (write_member_for(&json, &members[i], substitute) < 0) {
                         api_respond_no_memory(request);

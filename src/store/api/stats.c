@@ -92,8 +92,7 @@ void stats_self_handle(Api *api, HttpRequest *request, Slice path) {
         json_field_hex(&json, "id", status.member_id);
         json_field_string(&json, "state", leads ? "StateLeader" : "StateFollower");
         field_time(&json, "startTime", status.started);
-        json_key(&json, "leaderInfo");
-        json_begin_object(&json);
+        json_field_object(&json, "leaderInfo");
         json_field_hex(&json, "leader", status.leader_id);
         field_duration(&json, "uptime", clock_wall() - status.leader_since);
         field_time(&json, "startTime", status.leader_since);
@@ -112,18 +111,15 @@ static void write_follower(JsonWriter *json, const StoreFollower *follower) {
         char id[17];
 
         (void)snprintf(id, sizeof(id), "%" PRIx64, follower->id);
-        json_key(json, id);
-        json_begin_object(json);
-        json_key(json, "latency");
-        json_begin_object(json);
+        json_field_object(json, id);
+        json_field_object(json, "latency");
         field_double(json, "current", follower->latency);
         field_double(json, "average", follower->latency_average);
         field_double(json, "standardDeviation", follower->latency_deviation);
         field_double(json, "minimum", follower->latency_minimum);
         field_double(json, "maximum", follower->latency_maximum);
         json_end_object(json);
-        json_key(json, "counts");
-        json_begin_object(json);
+        json_field_object(json, "counts");
         json_field_u64(json, "fail", follower->fail);
         json_field_u64(json, "success", follower->success);
         json_end_object(json);
@@ -145,8 +141,7 @@ void stats_leader_handle(Api *api, HttpRequest *request, Slice path) {
         json_begin_object(&json);
         if (leads) {
                 json_field_hex(&json, "leader", status.member_id);
-                json_key(&json, "followers");
-                json_begin_object(&json);
+                json_field_object(&json, "followers");
                 for (size_t i = 0; i < count; i++)
                         write_follower(&json, &followers[i]);
                 json_end_object(&json);

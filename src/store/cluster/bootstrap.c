@@ -42,8 +42,7 @@ static int member_finish(BootstrapMember *member, const char *token) {
 
         qsort(member->urls, member->url_count, sizeof(*member->urls), compare_urls);
         json_begin_object(&writer);
-        json_key(&writer, "peerURLs");
-        json_begin_array(&writer);
+        json_field_array(&writer, "peerURLs");
         for (size_t i = 0; i < member->url_count; i++) {
                 url_format(&member->urls[i], text);
                 (void)buffer_append_string(&bytes, text);

@@ -36,8 +36,7 @@ static void write_removed(JsonWriter *json, const Tree *tree) {
         const Node *folder;
         Node *child;
 
-        json_key(json, "removed");
-        json_begin_array(json);
+        json_field_array(json, "removed");
         if (tree_find(tree, slice_from(TREE_SYSTEM "/removed_members"), &folder, NULL) == 0 && folder->dir)
                 while (children_next(&folder->children, &position, &child))
                         json_write_string(json, node_name(child));
@@ -50,8 +49,7 @@ int cluster_view_format(Buffer *buffer, uint64_t cluster, const Members *members
 
         json_begin_object(&json);
         json_field_hex(&json, "cluster", cluster);
-        json_key(&json, "members");
-        json_begin_array(&json);
+        json_field_array(&json, "members");
         for (size_t i = 0; i < members->length; i++)
                 write_member(&json, &members->items[i], state);
         json_end_array(&json);

@@ -327,8 +327,7 @@ static void respond_config(Proxy *proxy, HttpRequest *request) {
         char text[URL_TEXT_MAX];
 
         json_begin_object(&json);
-        json_key(&json, "endpoints");
-        json_begin_array(&json);
+        json_field_array(&json, "endpoints");
         for (size_t i = 0; i < proxy->endpoints.length; i++) {
                 url_format(&proxy->endpoints.items[i].url, text);
                 json_write_string(&json, slice_from(text));
