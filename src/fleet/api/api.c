@@ -232,61 +232,63 @@ typedef struct Route {
         void (*handle)(FleetApi *api, HttpRequest *request, const char *path);
         bool reads;  /* served to other machines, for GET */
         bool judges; /* served to those that have shown a certificate, for POST */
+        const char *only; /* the one method that it takes; NULL: the handler decides */
+        bool is_single;   /* nothing lies below it */
 } Route;
 
 static const Route routes[] = {
-        {"/fleet/v1", "units", fleet_units_handle, false, false},
-        {"/fleet/v1", "machines", fleet_machines_handle, false, false},
-        {"/fleet/v1", "state", fleet_states_handle, true, false},
-        {"/fleet/v1", "discovery", fleet_discovery_handle, false, false},
-        {"/v1-alpha", "units", fleet_units_handle, false, false},
-        {"/v1-alpha", "machines", fleet_machines_handle, false, false},
-        {"/v1-alpha", "state", fleet_states_handle, false, false},
-        {"/v1-alpha", "discovery", fleet_discovery_handle, false, false},
-        {"/faering/v1", "applications", fleet_applications_handle, false, false},
-        {"/faering/v1", "application-locks", fleet_application_locks_handle, false, false},
-        {"/faering/v1", "application-versions", fleet_application_versions_handle, false, false},
-        {"/faering/v1", "engine", fleet_engine_tunnel_handle, false, true},
-        {"/faering/v1", "entrance", fleet_entrance_handle, false, false},
-        {"/faering/v1", "entrance-certificates", fleet_entrance_certificates_handle, false, false},
-        {"/faering/v1", "entrance-orders", fleet_entrance_orders_handle, false, false},
-        {"/faering/v1", "image-servers", fleet_image_servers_handle, false, false},
-        {"/faering/v1", "changes", fleet_changes_handle, false, false},
-        {"/faering/v1", "copy-archive", fleet_copy_archive_handle, false, true},
-        {"/faering/v1", "copy-intake", fleet_copy_intake_handle, false, true},
-        {"/faering/v1", "done", fleet_done_handle, false, false},
-        {"/faering/v1", "instances", fleet_instances_handle, false, false},
-        {"/faering/v1", "transfers", fleet_transfers_handle, false, false},
-        {"/faering/v1", "trials", fleet_trials_handle, false, false},
-        {"/faering/v1", "events", fleet_events_handle, false, false},
-        {"/faering/v1", "explain", fleet_explain_handle, false, false},
-        {"/faering/v1", "files", fleet_files_handle, false, false},
-        {"/faering/v1", "files-key", fleet_files_key_handle, false, false},
-        {"/faering/v1", "logins", fleet_logins_handle, false, false},
-        {"/faering/v1", "machines", fleet_own_machines_handle, false, false},
-        {"/faering/v1", "moves", fleet_moves_handle, false, false},
-        {"/faering/v1", "names", fleet_names_handle, false, false},
-        {"/faering/v1", "network", fleet_network_handle, false, false},
-        {"/faering/v1", "routes", fleet_routes_handle, false, false},
-        {"/faering/v1", "tunnel", fleet_tunnel_state_handle, true, false},
-        {"/faering/v1", "overview", fleet_overview_handle, false, false},
-        {"/faering/v1", "plan", fleet_plan_handle, false, false},
-        {"/faering/v1", "programs", fleet_programs_handle, true, false},
-        {"/faering/v1", "rebalance", fleet_rebalance_handle, false, false},
-        {"/faering/v1", "rolls", fleet_rolls_handle, false, false},
-        {"/faering/v1", "sealed", fleet_sealed_handle, true, false},
-        {"/faering/v1", "secrets", fleet_secrets_handle, false, false},
-        {"/faering/v1", "states", fleet_own_states_handle, false, false},
-        {"/faering/v1", "usage", fleet_usage_handle, true, false},
-        {"/faering/v1", "verify", fleet_verify_handle, false, true},
-        {"/faering/v1", "volumes", fleet_volumes_handle, false, false},
-        {"/faering/v1", "volume-orders", fleet_volume_orders_handle, false, false},
-        {"/faering/v1", "volume-sizes", fleet_volume_sizes_handle, true, false},
-        {"/faering/v1", "waiting", fleet_waiting_handle, false, false},
-        {"/faering/v1", "whatif", fleet_whatif_handle, false, false},
-        {"/faering/v1", "logs", fleet_logs_handle, true, false},
-        {"/faering/v1", "status", fleet_status_handle, false, false},
-        {"", "metrics", fleet_metrics_handle, true, false},
+        {"/fleet/v1", "units", .handle = fleet_units_handle},
+        {"/fleet/v1", "machines", .handle = fleet_machines_handle},
+        {"/fleet/v1", "state", .handle = fleet_states_handle, .reads = true, .only = "GET"},
+        {"/fleet/v1", "discovery", .handle = fleet_discovery_handle},
+        {"/v1-alpha", "units", .handle = fleet_units_handle},
+        {"/v1-alpha", "machines", .handle = fleet_machines_handle},
+        {"/v1-alpha", "state", .handle = fleet_states_handle, .only = "GET"},
+        {"/v1-alpha", "discovery", .handle = fleet_discovery_handle},
+        {"/faering/v1", "applications", .handle = fleet_applications_handle},
+        {"/faering/v1", "application-locks", .handle = fleet_application_locks_handle},
+        {"/faering/v1", "application-versions", .handle = fleet_application_versions_handle},
+        {"/faering/v1", "engine", .handle = fleet_engine_tunnel_handle, .judges = true},
+        {"/faering/v1", "entrance", .handle = fleet_entrance_handle},
+        {"/faering/v1", "entrance-certificates", .handle = fleet_entrance_certificates_handle},
+        {"/faering/v1", "entrance-orders", .handle = fleet_entrance_orders_handle, .only = "POST"},
+        {"/faering/v1", "image-servers", .handle = fleet_image_servers_handle},
+        {"/faering/v1", "changes", .handle = fleet_changes_handle},
+        {"/faering/v1", "copy-archive", .handle = fleet_copy_archive_handle, .judges = true},
+        {"/faering/v1", "copy-intake", .handle = fleet_copy_intake_handle, .judges = true},
+        {"/faering/v1", "done", .handle = fleet_done_handle, .only = "DELETE"},
+        {"/faering/v1", "instances", .handle = fleet_instances_handle, .only = "GET", .is_single = true},
+        {"/faering/v1", "transfers", .handle = fleet_transfers_handle},
+        {"/faering/v1", "trials", .handle = fleet_trials_handle},
+        {"/faering/v1", "events", .handle = fleet_events_handle},
+        {"/faering/v1", "explain", .handle = fleet_explain_handle, .only = "GET"},
+        {"/faering/v1", "files", .handle = fleet_files_handle},
+        {"/faering/v1", "files-key", .handle = fleet_files_key_handle},
+        {"/faering/v1", "logins", .handle = fleet_logins_handle},
+        {"/faering/v1", "machines", .handle = fleet_own_machines_handle},
+        {"/faering/v1", "moves", .handle = fleet_moves_handle},
+        {"/faering/v1", "names", .handle = fleet_names_handle, .only = "GET", .is_single = true},
+        {"/faering/v1", "network", .handle = fleet_network_handle},
+        {"/faering/v1", "routes", .handle = fleet_routes_handle},
+        {"/faering/v1", "tunnel", .handle = fleet_tunnel_state_handle, .reads = true},
+        {"/faering/v1", "overview", .handle = fleet_overview_handle, .only = "GET", .is_single = true},
+        {"/faering/v1", "plan", .handle = fleet_plan_handle, .only = "POST"},
+        {"/faering/v1", "programs", .handle = fleet_programs_handle, .reads = true, .only = "GET", .is_single = true},
+        {"/faering/v1", "rebalance", .handle = fleet_rebalance_handle},
+        {"/faering/v1", "rolls", .handle = fleet_rolls_handle},
+        {"/faering/v1", "sealed", .handle = fleet_sealed_handle, .reads = true},
+        {"/faering/v1", "secrets", .handle = fleet_secrets_handle},
+        {"/faering/v1", "states", .handle = fleet_own_states_handle, .only = "GET"},
+        {"/faering/v1", "usage", .handle = fleet_usage_handle, .reads = true, .only = "GET", .is_single = true},
+        {"/faering/v1", "verify", .handle = fleet_verify_handle, .judges = true},
+        {"/faering/v1", "volumes", .handle = fleet_volumes_handle, .only = "GET", .is_single = true},
+        {"/faering/v1", "volume-orders", .handle = fleet_volume_orders_handle, .only = "POST"},
+        {"/faering/v1", "volume-sizes", .handle = fleet_volume_sizes_handle, .reads = true, .only = "GET", .is_single = true},
+        {"/faering/v1", "waiting", .handle = fleet_waiting_handle, .only = "GET", .is_single = true},
+        {"/faering/v1", "whatif", .handle = fleet_whatif_handle, .only = "GET"},
+        {"/faering/v1", "logs", .handle = fleet_logs_handle, .reads = true, .only = "GET"},
+        {"/faering/v1", "status", .handle = fleet_status_handle},
+        {"", "metrics", .handle = fleet_metrics_handle, .reads = true, .only = "GET", .is_single = true},
 };
 
 static bool route_matches(const Route *route, const char *path, const char **ret_rest) {
@@ -316,6 +318,19 @@ static bool changes_nothing(const Route *route, const HttpRequest *request) {
 
         return method == HTTP_METHOD_GET ||
                (method == HTTP_METHOD_POST && (route->judges || route->handle == fleet_plan_handle));
+}
+
+static void follow_route(const Route *route, FleetApi *api, HttpRequest *request, const char *path) {
+        char refusal[64];
+
+        if (route->is_single && *path) {
+                fleet_fail(request, 404, "");
+        } else if (route->only && !slice_equals(http_request_method_text(request), slice_from(route->only))) {
+                (void)snprintf(refusal, sizeof(refusal), "only %s supported against this resource", route->only);
+                fleet_fail(request, 405, refusal);
+        } else {
+                route->handle(api, request, path);
+        }
 }
 
 /* What watches over the cluster is answered also while the store is away. */
@@ -350,7 +365,7 @@ void fleet_api_handle(void *userdata, HttpRequest *request) {
                         else if (http_request_client(request) == CLIENT_READ_ONLY && !changes_nothing(&routes[i], request))
                                 fleet_fail(request, 403, CLIENT_READ_ONLY_TEXT);
                         else
-                                routes[i].handle(api, request, rest[0] ? rest + 1 : rest);
+                                follow_route(&routes[i], api, request, rest[0] ? rest + 1 : rest);
                         return;
                 }
         if (str_equals(path, "/") || str_equals(path, "/fleet/v1") || str_equals(path, "/v1-alpha"))

@@ -201,9 +201,7 @@ static bool is_published(const FleetApi *api, const char *host) {
 }
 
 void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {
-        if (http_request_method(request) != HTTP_METHOD_POST)
-                fleet_fail(request, 405, "only POST supported against this resource");
-        else if (!is_published(api, path))
+        if (!is_published(api, path))
                 fleet_fail(request, 404, "that name is not published; see \"faering entrance list\"");
         else
                 serve_change(api, request, &(SealedWork){.run = run_renew, .words = {path}});

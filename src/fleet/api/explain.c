@@ -34,10 +34,6 @@ void fleet_explain_handle(FleetApi *api, HttpRequest *request, const char *path)
         Picture *picture = api->picture(api->userdata);
         const PictureUnit *unit = picture ? picture_unit(picture, path) : NULL;
 
-        if (http_request_method(request) != HTTP_METHOD_GET) {
-                fleet_fail(request, 405, "only GET supported against this resource");
-                return;
-        }
         if (!picture || (unit && schedule_explain(picture, unit, &explanation) < 0) ||
             (unit && fleet_volume_wait(api->registry, picture, unit, &wait) < 0)) {
                 fleet_fail(request, 500, "out of memory");

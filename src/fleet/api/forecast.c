@@ -122,10 +122,6 @@ void fleet_whatif_handle(FleetApi *api, HttpRequest *request, const char *path) 
         int has_only = url_query_get(http_request_query(request), "only", &only);
         int r;
 
-        if (http_request_method(request) != HTTP_METHOD_GET) {
-                fleet_fail(request, 405, "only GET supported against this resource");
-                return;
-        }
         if (fate < 0) {
                 fleet_fail(request, 404, "whatif must be node-loss, any-1, drain, cordon or uncordon");
                 return;
@@ -289,10 +285,6 @@ void fleet_plan_handle(FleetApi *api, HttpRequest *request, const char *path) {
         int r;
 
         (void)path;
-        if (http_request_method(request) != HTTP_METHOD_POST) {
-                fleet_fail(request, 405, "only POST supported against this resource");
-                return;
-        }
         body = json_loadb(text.data, text.length, 0, NULL);
         if (!json_is_object(body)) {
                 fleet_fail(request, 400, "the body must be a JSON object with units and destroy");

@@ -103,13 +103,10 @@ void fleet_instances_handle(FleetApi *api, HttpRequest *request, const char *pat
         _cleanup_buffer_ Buffer body = BUFFER_INIT, prefix = BUFFER_INIT, text = BUFFER_INIT;
         bool with_text = false;
 
-        if (*path)
-                fleet_fail(request, 404, "");
-        else if (http_request_method(request) != HTTP_METHOD_GET)
-                fleet_fail(request, 405, "only GET supported against this resource");
-        else if (url_query_get(http_request_query(request), "prefix", &prefix) < 0 ||
-                 (url_query_get(http_request_query(request), "text", &text) > 0 &&
-                  str_parse_bool(buffer_slice(&text), &with_text) < 0))
+        (void)path;
+        if (url_query_get(http_request_query(request), "prefix", &prefix) < 0 ||
+            (url_query_get(http_request_query(request), "text", &text) > 0 &&
+             str_parse_bool(buffer_slice(&text), &with_text) < 0))
                 fleet_fail(request, 400, "prefix must be percent-encoded, and text must be true or false");
         else if (write_instances(api, buffer_string(&prefix) ?: "", with_text, &body) < 0)
                 fleet_fail(request, 500, "out of memory");

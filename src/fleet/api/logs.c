@@ -167,9 +167,7 @@ void fleet_logs_handle(FleetApi *api, HttpRequest *request, const char *path) {
         uint64_t lines = LINES_DEFAULT;
         bool follow = false;
 
-        if (http_request_method(request) != HTTP_METHOD_GET)
-                fleet_fail(request, 405, "only GET supported against this resource");
-        else if (!api->supervisor)
+        if (!api->supervisor)
                 fleet_fail(request, 404, "unit does not exist");
         else if (!read_query(request, &lines, &follow) || !fleet_named_machine(api, request, &machine))
                 return;

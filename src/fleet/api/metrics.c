@@ -53,14 +53,7 @@ void fleet_metrics_respond(HttpRequest *request, const Buffer *text) {
 void fleet_metrics_handle(FleetApi *api, HttpRequest *request, const char *path) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        if (*path) {
-                fleet_fail(request, 404, "");
-                return;
-        }
-        if (http_request_method(request) != HTTP_METHOD_GET) {
-                fleet_fail(request, 405, "only GET supported against this resource");
-                return;
-        }
+        (void)path;
         api->metrics(api->userdata, &text);
         write_machines(api, &text);
         write_units(api, &text);

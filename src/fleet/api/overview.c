@@ -136,15 +136,6 @@ static int write_units(JsonWriter *json, const Registry *registry, const Picture
         return buffer_failed(&rows);
 }
 
-/* False after it was answered. */
-static bool check_request(HttpRequest *request, const char *path) {
-        if (*path)
-                fleet_fail(request, 404, "");
-        else if (http_request_method(request) != HTTP_METHOD_GET)
-                fleet_fail(request, 405, "only GET supported against this resource");
-        return !*path && http_request_method(request) == HTTP_METHOD_GET;
-}
-
 void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const bool is_readable = registry_is_readable(api->registry);
         const Picture *picture = is_readable ? api->picture(api->userdata) : NULL;
@@ -152,8 +143,7 @@ void fleet_overview_handle(FleetApi *api, HttpRequest *request, const char *path
         JsonWriter json = json_writer(&body);
         bool has_list = false;
 
-        if (!check_request(request, path))
-                return;
+        (void)path;
         if (url_query_get(http_request_query(request), "units", &units) > 0 &&
             str_parse_bool(buffer_slice(&units), &has_list) < 0) {
                 fleet_fail(request, 400, "units must be true or false");
@@ -177,8 +167,7 @@ void fleet_names_handle(FleetApi *api, HttpRequest *request, const char *path) {
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
 
-        if (!check_request(request, path))
-                return;
+        (void)path;
         if (registry_add_names(api->registry, &names) < 0) {
                 fleet_fail(request, 500, "out of memory");
                 return;

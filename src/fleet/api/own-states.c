@@ -34,10 +34,6 @@ void fleet_own_states_handle(FleetApi *api, HttpRequest *request, const char *pa
         JsonWriter json = json_writer(&body);
         size_t count = 0;
 
-        if (http_request_method(request) != HTTP_METHOD_GET) {
-                fleet_fail(request, 405, "only GET supported against this resource");
-                return;
-        }
         if (!unit || !registry_unit_is_complete(unit)) {
                 fleet_fail(request, 404, "unit does not exist");
                 return;

@@ -31,10 +31,7 @@ void fleet_programs_handle(FleetApi *api, HttpRequest *request, const char *path
         _cleanup_buffer_ Buffer name = BUFFER_INIT, body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
 
-        if (*path || http_request_method(request) != HTTP_METHOD_GET) {
-                fleet_fail(request, *path ? 404 : 405, *path ? "" : "only GET supported against this resource");
-                return;
-        }
+        (void)path;
         if (url_query_get(http_request_query(request), "name", &name) <= 0 || !buffer_string(&name)) {
                 fleet_fail(request, 400, "name must be the path or the name of a program");
                 return;

@@ -114,9 +114,7 @@ static void get_state(FleetApi *api, HttpRequest *request, const char *name) {
 }
 
 void fleet_states_handle(FleetApi *api, HttpRequest *request, const char *path) {
-        if (http_request_method(request) != HTTP_METHOD_GET)
-                fleet_fail(request, 405, "only GET supported against this resource");
-        else if (*path)
+        if (*path)
                 get_state(api, request, path);
         else
                 list_states(api, request);

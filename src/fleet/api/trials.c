@@ -240,9 +240,7 @@ void fleet_done_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const PictureUnit *pictured = unit && picture ? picture_unit(picture, path) : NULL;
         TrialWrite *write;
 
-        if (http_request_method(request) != HTTP_METHOD_DELETE)
-                fleet_fail(request, 405, "only DELETE supported against this resource");
-        else if (!picture)
+        if (!picture)
                 fleet_fail(request, 500, "out of memory");
         else if (!pictured || !pictured->requirements->once)
                 fleet_fail(request, 404, pictured ? "the unit does not have Once=" : "unit does not exist");

@@ -237,11 +237,8 @@ void fleet_usage_handle(FleetApi *api, HttpRequest *request, const char *path) {
         _cleanup_buffer_ Buffer units = BUFFER_INIT;
         bool with_units = true;
 
-        if (*path)
-                fleet_fail(request, 404, "");
-        else if (http_request_method(request) != HTTP_METHOD_GET)
-                fleet_fail(request, 405, "only GET supported against this resource");
-        else if (url_query_get(http_request_query(request), "units", &units) != 0 && str_parse_bool(buffer_slice(&units), &with_units) < 0)
+        (void)path;
+        if (url_query_get(http_request_query(request), "units", &units) != 0 && str_parse_bool(buffer_slice(&units), &with_units) < 0)
                 fleet_fail(request, 400, "units must be true or false");
         else if (!api->supervisor)
                 fleet_fail(request, 503, "faering-fleet is starting");

@@ -183,9 +183,7 @@ void fleet_volume_orders_handle(FleetApi *api, HttpRequest *request, const char 
         Slice text = http_request_body(request);
         json_auto_t *body = json_loadb(text.data, text.length, 0, NULL);
 
-        if (http_request_method(request) != HTTP_METHOD_POST)
-                fleet_fail(request, 405, "only POST supported against this resource");
-        else if (!json_is_object(body))
+        if (!json_is_object(body))
                 fleet_fail(request, 400, "the body must be a JSON object");
         else if (str_equals(path, "abandon"))
                 give_order(api, request, VOLUME_ORDER_ABANDON, body);

@@ -113,11 +113,8 @@ static int begin_measuring(FleetApi *api, HttpRequest *request) {
 void fleet_volume_sizes_handle(FleetApi *api, HttpRequest *request, const char *path) {
         const RegistryMachine *machine;
 
-        if (*path)
-                fleet_fail(request, 404, "");
-        else if (http_request_method(request) != HTTP_METHOD_GET)
-                fleet_fail(request, 405, "only GET supported against this resource");
-        else if (!fleet_named_machine(api, request, &machine))
+        (void)path;
+        if (!fleet_named_machine(api, request, &machine))
                 return;
         else if (machine && !str_equals(machine->id, api->machine) && !http_request_listener_data(request))
                 fleet_relay(api, request, machine,

@@ -143,20 +143,12 @@ static int write_waits(JsonWriter *json, const Registry *registry, const Picture
         return 0;
 }
 
-static void respond_with(FleetApi *api, HttpRequest *request, const char *path,
+static void respond_with(FleetApi *api, HttpRequest *request,
                          int (*write)(JsonWriter *json, const Registry *registry, const Picture *picture)) {
         const Picture *picture = api->picture(api->userdata);
         _cleanup_buffer_ Buffer body = BUFFER_INIT;
         JsonWriter json = json_writer(&body);
 
-        if (*path) {
-                fleet_fail(request, 404, "");
-                return;
-        }
-        if (http_request_method(request) != HTTP_METHOD_GET) {
-                fleet_fail(request, 405, "only GET supported against this resource");
-                return;
-        }
         json_begin_object(&json);
         if (!picture || write(&json, api->registry, picture) < 0) {
                 fleet_fail(request, 500, "out of memory");
@@ -167,9 +159,11 @@ static void respond_with(FleetApi *api, HttpRequest *request, const char *path,
 }
 
 void fleet_volumes_handle(FleetApi *api, HttpRequest *request, const char *path) {
-        respond_with(api, request, path, write_volumes);
+        (void)path;
+        respond_with(api, request, write_volumes);
 }
 
 void fleet_waiting_handle(FleetApi *api, HttpRequest *request, const char *path) {
-        respond_with(api, request, path, write_waits);
+        (void)path;
+        respond_with(api, request, write_waits);
 }
