@@ -1,5 +1,4 @@
 /* The files of this machine. Every change is on the disk when its function returns. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -9,13 +8,12 @@
 #include "cluster/rules/paths.h"
 #include "cluster/system-internal.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "os/run-program.h"
 
 #define READ_MAX ((size_t)16 << 20)
 
 enum { STORE_GROUP_MODE = 0640, COPY_SECONDS = 3600 };
-
-CLEANUP_DEFINE(DIR, closedir)
 
 const char *system_place(const System *system, const char *path, char room[static PATH_MAX]) {
         static const struct {

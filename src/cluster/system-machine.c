@@ -1,6 +1,5 @@
 /* What this machine is: its names, its hardware and its addresses. */
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <errno.h>
 #include <ifaddrs.h>
 #include <netdb.h>
@@ -10,6 +9,7 @@
 #include "cluster/system-internal.h"
 #include "net/address.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 #define CARDS "/sys/class/net"
 #define SOCKET_LIST_MAX ((size_t)64 << 20)
@@ -19,8 +19,6 @@
 #define SOMEWHERE_IPV6 "2001:db8:ffff:ffff::1"
 
 enum { LINE_MAX_BYTES = 4096, UUID_LENGTH = 36, UUID_DIFFERENT_DIGITS_MIN = 4, MAPPED_IPV4_OFFSET = 12 };
-
-CLEANUP_DEFINE(DIR, closedir)
 
 /* ---- names ---- */
 

@@ -1,10 +1,10 @@
 /* The files of contexts, below the user's configuration folder. */
-#include <dirent.h>
 #include <errno.h>
 
 #include "base/json.h"
 #include "context/context-internal.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 #define CONTEXT_FILE "context.json"
 #define CURRENT_FILE "current-context"
@@ -12,8 +12,6 @@
 #define READ_MAX ((size_t)16 << 20)
 
 enum { CONTEXT_VERSION = 1 };
-
-CLEANUP_DEFINE(DIR, closedir)
 
 int context_check_name(const char *name, Error *error) {
         if (str_equals(name, CONTEXT_DEFAULT))

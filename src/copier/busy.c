@@ -9,7 +9,6 @@
  */
 #include "copier/busy.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -17,6 +16,7 @@
 
 #include "base/array.h"
 #include "base/str.h"
+#include "os/folder.h"
 
 enum { WRITE_SEC = 60, TICK_MSEC = 20, COARSE_TICK_SEC = 2, NAME_SIZE = 320 };
 
@@ -74,7 +74,7 @@ static int read_mappings(Busy *busy, pid_t pid) {
 static int read_descriptors(Busy *busy, pid_t pid) {
         const struct dirent *entry;
         char path[NAME_SIZE];
-        DIR *folder;
+        _cleanup_(closedirp) DIR *folder = NULL;
         int r = 0;
 
         (void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
@@ -93,12 +93,11 @@ static int read_descriptors(Busy *busy, pid_t pid) {
                     S_ISREG(file.stx_mode))
                         r = index_add(&busy->written, file.stx_ino);
         }
-        (void)closedir(folder);
         return r;
 }
 
 int busy_read(Busy *busy) {
-        DIR *processes = opendir("/proc");
+        _cleanup_(closedirp) DIR *processes = opendir("/proc");
         const struct dirent *entry;
         uint64_t pid;
         int r = 0;
@@ -109,7 +108,6 @@ int busy_read(Busy *busy) {
         while (r == 0 && (entry = readdir(processes)))
                 if (str_parse_u64(slice_from(entry->d_name), INT32_MAX, &pid) >= 0)
                         r = read_descriptors(busy, (pid_t)pid) ?: read_mappings(busy, (pid_t)pid);
-        (void)closedir(processes);
         index_sort(&busy->written);
         index_sort(&busy->mapped);
         return r;

@@ -4,7 +4,6 @@
  */
 #include "copier/clear.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <libgen.h>
 #include <mntent.h>
@@ -19,6 +18,7 @@
 #include "copier/writers.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 static int unmark(Job *job, const char *name, Error *error) {
         return job->volumes.base.ops->mark(&job->volumes.base, name, 0, error);
@@ -27,7 +27,7 @@ static int unmark(Job *job, const char *name, Error *error) {
 /* A directory stays, since it may be a mount point. */
 static int empty_root(Job *job, const Root *root, Error *error) {
         const struct dirent *entry;
-        DIR *folder;
+        _cleanup_(closedirp) DIR *folder = NULL;
         int r = unmark(job, root->name, error)
                         ?: local_volumes_expect(&job->volumes, root->name, json_amount(job->json, "generation"), false,
                                                 error);
@@ -44,7 +44,6 @@ static int empty_root(Job *job, const Root *root, Error *error) {
                 if (!str_equals(entry->d_name, ".") && !str_equals(entry->d_name, ".."))
                         r = path ? file_remove_tree(path, error) : job_out_of_memory(error);
         }
-        (void)closedir(folder);
         r = r ?: shelf_sync(root->files, error);
         if (r == 0)
                 local_volumes_expect_nothing(root->files);

@@ -1,5 +1,4 @@
 /* Keeps the state of a session between its requests, and receives into a new stored copy. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -15,6 +14,7 @@
 #include "copier/shelf.h"
 #include "copier/view.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 #define NOTE "session.json"
 
@@ -97,7 +97,7 @@ static int check_token(const Session *session, Error *error) {
 
 /* The copy that has most of the volumes, and of these the newest. */
 static json_t *find_basis(const Session *session) {
-        DIR *shelf = opendir(session->job->shelf);
+        _cleanup_(closedirp) DIR *shelf = opendir(session->job->shelf);
         json_t *best = json_string("");
         const struct dirent *entry;
         size_t most = 0;
@@ -119,8 +119,6 @@ static json_t *find_basis(const Session *session) {
                 newest = copy_rank(&copy);
                 (void)json_string_set(best, entry->d_name);
         }
-        if (shelf)
-                (void)closedir(shelf);
         return best;
 }
 

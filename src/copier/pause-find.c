@@ -1,5 +1,4 @@
 /* Finds the containers and units that can write to some volumes, and the control groups that freeze them. */
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -7,9 +6,8 @@
 #include "base/path.h"
 #include "copier/pause-internal.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "os/freezer.h"
-
-CLEANUP_DEFINE(DIR, closedir)
 
 static int read_groups(pid_t pid, Buffer *text) {
         char path[64];

@@ -1,5 +1,4 @@
 /* The caller's side of a pause: finds what to pause, writes the note, and leaves the rest to the guard. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -13,6 +12,7 @@
 #include "base/path.h"
 #include "base/random.h"
 #include "copier/pause-internal.h"
+#include "os/folder.h"
 
 #define NOTE_PREFIX "pause-"
 #define FIND_TIME (10 * USEC_PER_SEC)
@@ -30,8 +30,6 @@ struct Pause {
         pid_t guard; /* 0: there is nothing to pause */
         int link, lock;
 };
-
-CLEANUP_DEFINE(DIR, closedir)
 
 static void pause_free(Pause *pause) {
         string_list_deinit(&pause->volumes);

@@ -1,7 +1,6 @@
 /* A copy appears and vanishes by one rename, so it is whole or absent. */
 #include "copier/shelf.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -14,6 +13,7 @@
 #include "fleet/agent/disk-room.h"
 #include "fleet/unit/resources.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 #define TRASH ".trash-"
 
@@ -29,7 +29,7 @@ int shelf_lock(const char *folder, int how, Error *error) {
 
 /* Deletes what begins with `prefix`, has not changed for `seconds`, and is not locked. */
 static void tidy(const char *folder, const char *prefix, time_t seconds) {
-        DIR *opened = opendir(folder);
+        _cleanup_(closedirp) DIR *opened = opendir(folder);
         const struct dirent *entry;
 
         while (opened && (entry = readdir(opened))) {
@@ -45,8 +45,6 @@ static void tidy(const char *folder, const char *prefix, time_t seconds) {
                     (seconds == 0 || status.st_mtime + seconds < time(NULL)))
                         (void)file_remove_tree(path, NULL); /* the next job tries again */
         }
-        if (opened)
-                (void)closedir(opened);
 }
 
 int shelf_prepare(const char *shelf, Error *error) {

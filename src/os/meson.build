@@ -7,6 +7,7 @@ os_sources = files(
   'cgroup-place.c',
   'cgroup.c',
   'file.c',
+  'folder.c',
   'freezer.c',
   'libsystemd.c',
   'link.c',
@@ -24,4 +25,4 @@ os_dependencies = [base_dep, libuv, libsystemd_headers, libdl, libmnl]
 libos = static_library('os', os_sources, include_directories: source_root, dependencies: os_dependencies)
 os_dep = declare_dependency(link_with: libos, dependencies: os_dependencies)
 
-unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'link', 'neighbor', 'process', 'socket-holder', 'socket-owner']}]
+unit_tests += [{'folder': 'os', 'dependencies': [os_dep], 'names': ['cgroup', 'file', 'folder', 'link', 'neighbor', 'process', 'socket-holder', 'socket-owner']}]

@@ -2,7 +2,6 @@
 #include "os/socket-holder.h"
 
 #include <assert.h>
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -13,8 +12,7 @@
 #include "base/array.h"
 #include "base/cleanup.h"
 #include "os/file.h"
-
-CLEANUP_DEFINE(DIR, closedir)
+#include "os/folder.h"
 
 enum { LINK_ROOM = 64 };
 

@@ -1,7 +1,6 @@
 #include "os/socket-owner.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libmnl/libmnl.h>
@@ -17,6 +16,7 @@
 #include "base/buffer.h"
 #include "os/cgroup-place.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 enum {
         ID_DIGITS = 64,
@@ -119,7 +119,7 @@ bool cgroup_path_is_container(Slice path) {
 
 /* Looks for the folder with this inode, which is the group's id, and appends its path. 1: found. */
 static int find_group(const char *folder, uint64_t id, unsigned depth, Buffer *path) {
-        DIR *opened = depth < DEPTH_MAX ? opendir(folder) : NULL;
+        _cleanup_(closedirp) DIR *opened = depth < DEPTH_MAX ? opendir(folder) : NULL;
         struct dirent *entry;
         int r = 0;
 
@@ -137,7 +137,6 @@ static int find_group(const char *folder, uint64_t id, unsigned depth, Buffer *p
                 else
                         r = find_group(below, id, depth + 1, path);
         }
-        (void)closedir(opened);
         return r;
 }
 

@@ -1,12 +1,12 @@
 #include "update/disk.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
 
 #include "os/file.h"
+#include "os/folder.h"
 #include "unitfile/environment-file.h"
 
 #define ENTRIES "/boot/EFI/Linux"
@@ -15,8 +15,6 @@
 #define RUNTIME "/run/faering/update"
 
 enum { RESERVE_BYTES = 256 << 10 };
-
-CLEANUP_DEFINE(DIR, closedir)
 
 static char *read_text(const char *path) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;

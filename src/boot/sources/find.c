@@ -1,10 +1,10 @@
 #include "boot/sources/find.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <net/if.h>
 
 #include "os/file.h"
+#include "os/folder.h"
 #include "os/run-program.h"
 
 #define DMI "/sys/class/dmi/id"
@@ -38,19 +38,6 @@ static Slice read_field(const char *folder, const char *name, Buffer *to) {
         return slice_trim(buffer_slice(to));
 }
 
-static int read_labels(const char *folder, StringList *labels) {
-        DIR *stream = opendir(folder);
-        const struct dirent *entry;
-        int r = 0;
-
-        while (stream && r >= 0 && (entry = readdir(stream)))
-                if (entry->d_name[0] != '.')
-                        r = string_list_add(labels, entry->d_name);
-        if (stream)
-                (void)closedir(stream);
-        return r;
-}
-
 /* systemd and faering-init say it of themselves, Docker and Podman by a file. */
 static bool is_container(void) {
         static const char *const signs[] = {"/run/systemd/container", "/run/faering/init.sock", "/.dockerenv",
@@ -76,7 +63,7 @@ static int read_facts(const char *folder, Texts *texts, MachineFacts *facts) {
                                 .asset_tag = read_field(dmi, "chassis_asset_tag", &texts->asset_tag),
                                 .cmdline = read_field(folder ?: "/proc", "cmdline", &texts->cmdline),
                                 .container = folder ? access(container, F_OK) == 0 : is_container()};
-        return read_labels(labels, &facts->labels);
+        return folder_list(labels, "", &facts->labels, NULL) == -ENOMEM ? -ENOMEM : 0;
 }
 
 /* ---- what follows ---- */

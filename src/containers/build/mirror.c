@@ -1,7 +1,6 @@
 /* A mirror's name has all that is known of it: "KEY-SELECTION-NUMBER". A lock on its folder says that it is taken. */
 #include "containers/build/mirror.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -9,12 +8,11 @@
 #include <sys/stat.h>
 
 #include "os/file.h"
+#include "os/folder.h"
 
 #define FOLDER "mirrors"
 
 enum { DIGITS = 16 };
-
-CLEANUP_DEFINE(DIR, closedir)
 
 int mirror_list(const ImageStore *store, StringList *ret) {
         _cleanup_free_ char *folder = image_store_temporary_path(store, FOLDER);

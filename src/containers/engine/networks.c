@@ -1,7 +1,6 @@
 #include "containers/engine/networks.h"
 
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -17,6 +16,7 @@
 #include "containers/network/subnet.h"
 #include "containers/runtime/json-fields.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "os/link.h"
 
 #define RECORD_ENDING ".json"
@@ -206,7 +206,7 @@ static int load_one(Engine *engine, const char *path, Error *error) {
 int networks_load(Engine *engine, Error *error) {
         _cleanup_free_ char *path = folder_path(engine);
         struct dirent *entry;
-        DIR *directory = path ? opendir(path) : NULL;
+        _cleanup_(closedirp) DIR *directory = path ? opendir(path) : NULL;
         int r = 0;
 
         if (!directory)
@@ -219,7 +219,6 @@ int networks_load(Engine *engine, Error *error) {
                 if (is_record_name(entry->d_name))
                         r = file ? load_one(engine, file, error) : -ENOMEM;
         }
-        (void)closedir(directory);
         return r;
 }
 

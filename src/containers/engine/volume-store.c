@@ -1,6 +1,5 @@
 #include "containers/engine/volume-store.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -13,6 +12,7 @@
 #include "containers/runtime/spec.h"
 #include "containers/runtime/volume-options.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 #define OUTGOING ".out-" /* no volume's name begins with a dot */
 
@@ -139,7 +139,7 @@ int volume_make_anonymous(Engine *engine, json_t *labels, json_t *options, char 
 
 int volume_list(const char *state_dir, StringList *ret, Error *error) {
         _cleanup_free_ char *path = volume_path(state_dir, "", "");
-        DIR *folder = path ? opendir(path) : NULL;
+        _cleanup_(closedirp) DIR *folder = path ? opendir(path) : NULL;
         struct dirent *entry;
         int r = 0;
 
@@ -148,14 +148,13 @@ int volume_list(const char *state_dir, StringList *ret, Error *error) {
         while (r >= 0 && (entry = readdir(folder)))
                 if (volume_exists(state_dir, entry->d_name))
                         r = string_list_add(ret, entry->d_name);
-        (void)closedir(folder);
         string_list_sort(ret);
         return r;
 }
 
 void volume_sweep(const char *state_dir) {
         _cleanup_free_ char *path = volume_path(state_dir, "", "");
-        DIR *folder = path ? opendir(path) : NULL;
+        _cleanup_(closedirp) DIR *folder = path ? opendir(path) : NULL;
         struct dirent *entry;
 
         while (folder && (entry = readdir(folder))) {
@@ -164,8 +163,6 @@ void volume_sweep(const char *state_dir) {
                 if (old && str_starts_with(entry->d_name, OUTGOING))
                         (void)file_remove_tree(old, NULL);
         }
-        if (folder)
-                (void)closedir(folder);
 }
 
 /* ---- on their way out ---- */

@@ -1,21 +1,19 @@
 /* Second names for the files of large images; see large.h. Each step leaves a valid store if the power fails. */
 #include "containers/image/large.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
 #include "os/file.h"
+#include "os/folder.h"
 
 /* The limits of release 0.2.0. They never change. */
 enum { OLD_LAYERS_MAX = 64, OLD_LIST_MAX = 4096, OLD_STRING_MAX = 65536, OLD_VALUES_MAX = 65536 };
 #define OLD_LAYER_SIZE_MAX (UINT64_C(64) << 30)
 
 static const char *const folders[] = {"sha256", "layers"};
-
-CLEANUP_DEFINE(DIR, closedir)
 
 static bool is_long(const char *string) {
         return string && strlen(string) > OLD_STRING_MAX;

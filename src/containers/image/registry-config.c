@@ -1,7 +1,6 @@
 /* Reads Docker's settings for registries. What they mean is decided in host-rules.c. */
 #include "containers/image/registry-config.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -9,6 +8,7 @@
 
 #include "base/encode.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 #define SYSTEM_AUTHORITIES "/etc/ssl/certs/ca-certificates.crt"
 
@@ -125,7 +125,7 @@ void registry_certificates_deinit(RegistryCertificates *certificates) {
 
 /* Not by glob(3): the folder of an IPv6 address has brackets in its name. */
 static int list_files(const char *folder, StringList *paths, Error *error) {
-        DIR *directory = opendir(folder);
+        _cleanup_(closedirp) DIR *directory = opendir(folder);
         const struct dirent *entry;
         int r = 0;
 
@@ -133,7 +133,6 @@ static int list_files(const char *folder, StringList *paths, Error *error) {
                 return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot read %s", folder);
         while (r >= 0 && (entry = readdir(directory)))
                 r = string_list_take(paths, str_printf("%s/%s", folder, entry->d_name));
-        (void)closedir(directory);
         string_list_sort(paths);
         return r;
 }

@@ -1,6 +1,5 @@
 #include "containers/runtime/changes.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
@@ -8,6 +7,8 @@
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 #include <unistd.h>
+
+#include "os/folder.h"
 
 /* Made by the runtime for what is always mounted. */
 static const char *const mount_points[] = {
@@ -75,12 +76,10 @@ static bool is_in_image(const Search *search, const char *path, struct stat *ret
 static bool only_leads_to_mounts(const Search *search, const char *path) {
         _cleanup_free_ char *real = str_printf("%s%s", search->upper, path);
         size_t length = strlen(path), held = 0, entries = 0;
-        DIR *folder = real ? opendir(real) : NULL;
+        _cleanup_(closedirp) DIR *folder = real ? opendir(real) : NULL;
 
         while (folder && readdir(folder))
                 entries++;
-        if (folder)
-                (void)closedir(folder);
         for (size_t i = 0; search->left_out && i < search->left_out->length; i++) {
                 const char *one = search->left_out->items[i];
 

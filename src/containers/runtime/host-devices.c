@@ -1,7 +1,6 @@
 #include "containers/runtime/host-devices.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -9,6 +8,7 @@
 
 #include "base/json.h"
 #include "containers/runtime/json-fields.h"
+#include "os/folder.h"
 
 enum { DEPTH_MAX = 8 };
 
@@ -41,7 +41,7 @@ static bool is_left_out(const char *name) {
 }
 
 static int add_folder(json_t *devices, const char *source, const char *target, const char *access, unsigned depth) {
-        DIR *folder = depth < DEPTH_MAX ? opendir(source) : NULL;
+        _cleanup_(closedirp) DIR *folder = depth < DEPTH_MAX ? opendir(source) : NULL;
         struct dirent *entry;
         int r = 0;
 
@@ -61,7 +61,6 @@ static int add_folder(json_t *devices, const char *source, const char *target, c
                 else if (is_device(&info))
                         r = add_device(devices, &info, to, access);
         }
-        (void)closedir(folder);
         return r;
 }
 

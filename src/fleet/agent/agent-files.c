@@ -1,7 +1,6 @@
 /* Fetches, unpacks and removes the bundles of units; see agent-files.h. */
 #include "fleet/agent/agent-files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <pwd.h>
 
@@ -12,6 +11,7 @@
 #include "fleet/secrets/unpack.h"
 #include "fleet/unit/text-files.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "unitfile/specifier.h"
 
 /* A voter may be a moment behind, so the first failures are not worth a word. */
@@ -23,8 +23,6 @@ struct UnitFiles {
         unsigned failures;
         char *why; /* it waits; NULL: that is not told yet */
 };
-
-CLEANUP_DEFINE(DIR, closedir)
 
 void agent_enable_files(Agent *agent, SecretService *sealing) {
         agent->sealing = sealing;

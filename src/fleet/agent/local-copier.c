@@ -4,7 +4,6 @@
  */
 #include "fleet/agent/local-copier.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <sys/mman.h>
@@ -16,6 +15,7 @@
 #include "base/log.h"
 #include "net/stream.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "os/process.h"
 
 enum { NEWS_MAX = 64 << 10, UNPROTECTED = 0 };
@@ -224,7 +224,7 @@ static void cancel_job(CopierJob *job, bool unheard) {
 }
 
 static json_t *read_copies(const char *shelf) {
-        DIR *folder = opendir(shelf);
+        _cleanup_(closedirp) DIR *folder = opendir(shelf);
         const struct dirent *entry;
         json_t *copies;
 
@@ -243,7 +243,6 @@ static json_t *read_copies(const char *shelf) {
                         log_warning("%s is left alone: %s", path,
                                     r == -EPROTONOSUPPORT ? "a later release wrote it" : "it is damaged");
         }
-        (void)closedir(folder);
         return copies;
 }
 

@@ -9,7 +9,6 @@
  */
 #include "fleet/agent/volume-disk.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -21,6 +20,7 @@
 #include "base/volume-files.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
+#include "os/folder.h"
 
 #define WITH_ATTRIBUTE " attribute"
 #define INCOMING_ATTRIBUTE "trusted.faering.incoming"
@@ -98,7 +98,7 @@ static int read_attribute(const char *path, uint64_t *ret, Error *error) {
 
 /* Appends the subdirectories. 1: there is something else, or there are too many. */
 static int list_folders(const char *path, StringList *folders, Error *error) {
-        DIR *folder = opendir(path);
+        _cleanup_(closedirp) DIR *folder = opendir(path);
         const struct dirent *entry;
         struct stat status;
         int r = 0;
@@ -115,7 +115,6 @@ static int list_folders(const char *path, StringList *folders, Error *error) {
                 else if (string_list_take(folders, str_printf("%s/%s", path, entry->d_name)) < 0)
                         r = out_of_memory(error);
         }
-        (void)closedir(folder);
         return r;
 }
 

@@ -3,7 +3,6 @@
  * and a link points at the one in force; the unit waits for that link. HAProxy tells the digest that it runs, so a task
  * that was cut short is simply done again.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <openssl/sha.h>
@@ -17,13 +16,12 @@
 #include "entrance/settings.h"
 #include "fleet/entrance/task.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "os/run-program.h"
 
 #define CURRENT ENTRANCE_HOME "/current"
 #define STATS_SOCKET ENTRANCE_HOME "/" HAPROXY_STATS_SOCKET
 #define JAIL ENTRANCE_HOME "/" HAPROXY_JAIL
-
-CLEANUP_DEFINE(DIR, closedir)
 
 enum {
         MARK_BYTES = 8,

@@ -1,7 +1,6 @@
 /* Connects a receiver's ledgers with the store, the disk and the network. A ledger is saved before its message is sent. */
 #include "notify/service/receiver.h"
 
-#include <dirent.h>
 #include <errno.h>
 
 #include "base/json.h"
@@ -12,6 +11,7 @@
 #include "fleet/secrets/store.h"
 #include "notify/message.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "status/daemons.h"
 
 enum { RESULT_SEC = 60 };
@@ -115,14 +115,13 @@ int receivers_update(Receiver **list, const Ui *ui, const json_t *records) {
 }
 
 void receivers_sweep_files(const json_t *records) {
-        DIR *directory = opendir(NOTIFY_DIRECTORY);
+        _cleanup_(closedirp) DIR *directory = opendir(NOTIFY_DIRECTORY);
 
         if (!directory)
                 return;
         for (const struct dirent *file = readdir(directory); file; file = readdir(directory))
                 if (notify_records_is_orphan(records, file->d_name))
                         (void)unlinkat(dirfd(directory), file->d_name, 0);
-        (void)closedir(directory);
 }
 
 /* ---- messages ---- */

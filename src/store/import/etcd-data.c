@@ -1,6 +1,5 @@
 #include "store/import/etcd-data.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -9,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/protobuf.h"
 #include "os/file.h"
+#include "os/folder.h"
 #include "store/import/etcd-tree.h"
 
 #define FILE_MAX ((size_t)4 << 30)
@@ -41,22 +41,6 @@ int etcd_data_check_free(const char *directory, Error *error) {
                                  "store name another --data-dir",
                                  directory);
         return 0;
-}
-
-/* Names in a folder that end so, in order. */
-static int list_names(const char *folder, const char *end, StringList *ret, Error *error) {
-        DIR *opened = opendir(folder);
-        struct dirent *entry;
-        int r = 0;
-
-        if (!opened)
-                return errno == ENOENT ? 0 : error_set_errno(error, -errno, "cannot look into %s", folder);
-        while (r >= 0 && (entry = readdir(opened)))
-                if (str_ends_with(entry->d_name, end))
-                        r = string_list_add(ret, entry->d_name);
-        (void)closedir(opened);
-        string_list_sort(ret);
-        return r;
 }
 
 /* ---- the snapshot ---- */
@@ -100,7 +84,7 @@ static int parse_snapshot(Slice file, SnapshotHead *ret) {
 /* As etcd does it: the newest one that is whole. The log behind an older one is there, too. */
 static int load_snapshot(const char *folder, Tree *tree, EtcdData *data, Error *error) {
         _cleanup_string_list_ StringList names = {0};
-        int r = list_names(folder, ".snap", &names, error);
+        int r = folder_list(folder, ".snap", &names, error);
 
         for (size_t i = names.length; r >= 0 && i-- > 0;) {
                 _cleanup_free_ char *path = str_printf("%s/%s", folder, names.items[i]);
@@ -159,7 +143,7 @@ static int read_log(const char *folder, Tree *tree, EtcdData *data, Error *error
         _cleanup_string_list_ StringList names = {0};
         _cleanup_etcd_wal_ EtcdWal wal = {.from = data->index, .commit = data->index};
         _cleanup_free_ Buffer *files = NULL;
-        int r = list_names(folder, ".wal", &names, error);
+        int r = folder_list(folder, ".wal", &names, error);
 
         if (r >= 0 && names.length > WAL_FILES_MAX)
                 return error_set(error, -E2BIG, "%s has %zu files: more than %d", folder, names.length, WAL_FILES_MAX);

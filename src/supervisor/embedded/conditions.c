@@ -1,7 +1,6 @@
 #include "supervisor/embedded/conditions.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
@@ -16,6 +15,7 @@
 #include <unistd.h>
 
 #include "os/file.h"
+#include "os/folder.h"
 #include "unitfile/value.h"
 #include "unitfile/word.h"
 
@@ -46,18 +46,6 @@ static bool glob_finds(const char *pattern) {
         bool any = glob(pattern, GLOB_NOSORT, NULL, &found) == 0;
 
         globfree(&found);
-        return any;
-}
-
-static bool has_entries(const char *path) {
-        DIR *folder = opendir(path);
-        const struct dirent *entry;
-        bool any = false;
-
-        while (folder && !any && (entry = readdir(folder)))
-                any = !str_equals(entry->d_name, ".") && !str_equals(entry->d_name, "..");
-        if (folder)
-                (void)closedir(folder);
         return any;
 }
 
@@ -250,7 +238,7 @@ static bool holds(const UnitCondition *one, const ConditionFacts *facts) {
                 amount = count_cpus();
                 return compare(&value, order_amount, &amount, ">=");
         case CONDITION_DIRECTORY_NOT_EMPTY:
-                return has_entries(value);
+                return folder_has_entries(value);
         case CONDITION_ENVIRONMENT:
                 return is_in_environment(value);
         case CONDITION_FILE_IS_EXECUTABLE:

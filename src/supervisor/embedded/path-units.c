@@ -2,7 +2,6 @@
  * The watches of path units, by inotify: each path itself, the nearest folder above it that is there (in which it may appear), and
  * those above that one (which may be moved away). After each event the watches are made anew and the conditions looked at.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <glob.h>
 #include <limits.h>
@@ -11,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "os/file.h"
+#include "os/folder.h"
 #include "supervisor/embedded/internal.h"
 
 typedef struct PathWatch {
@@ -92,19 +92,6 @@ static void watch_all(PathWatches *watches) {
 
 /* ---- conditions ---- */
 
-static bool is_not_empty(const char *path) {
-        DIR *folder = opendir(path);
-        const struct dirent *entry;
-        bool found = false;
-
-        if (!folder)
-                return false;
-        while (!found && (entry = readdir(folder)))
-                found = !str_equals(entry->d_name, ".") && !str_equals(entry->d_name, "..");
-        (void)closedir(folder);
-        return found;
-}
-
 static bool matches(const char *pattern) {
         glob_t found = {0};
         bool any = glob(pattern, GLOB_NOSORT | GLOB_BRACE, NULL, &found) == 0 && found.gl_pathc > 0;
@@ -124,7 +111,7 @@ static bool holds(PathWatch *watch, bool first) {
         case PATH_EXISTS_GLOB:
                 return matches(path);
         case PATH_NOT_EMPTY:
-                return is_not_empty(path);
+                return folder_has_entries(path);
         case PATH_CHANGED:
         case PATH_MODIFIED:
                 exists = access(path, F_OK) == 0;
