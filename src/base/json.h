@@ -66,3 +66,21 @@ static inline json_t *json_find(const json_t *array, const char *key, const char
                         return json_array_get(array, i);
         return NULL;
 }
+
+/* The position of the member's value among `words`, or `count`. */
+static inline size_t json_word(const json_t *object, const char *key, const char *const *words, size_t count) {
+        size_t i = 0;
+
+        while (i < count && !str_equals(json_text(object, key), words[i]))
+                i++;
+        return i;
+}
+
+/* A new array of these texts. One that is not UTF-8 is left out. */
+static inline json_t *json_from_list(const StringList *list) {
+        json_t *array = json_array();
+
+        for (size_t i = 0; i < list->length; i++)
+                (void)json_array_append_new(array, json_string(list->items[i]));
+        return array;
+}

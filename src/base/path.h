@@ -11,3 +11,10 @@ static inline bool path_is_within(const char *path, const char *folder) {
                 length--;
         return strncmp(path, folder, length) == 0 && (path[length] == '/' || path[length] == '\0');
 }
+
+/* What follows the last slash, or all of it. */
+static inline const char *path_base_name(const char *path) {
+        const char *slash = strrchr(path, '/');
+
+        return slash ? slash + 1 : path;
+}

@@ -14,6 +14,8 @@ static void test_members_are_read(void **state) {
         assert_string_equal(json_text(object, "name"), "web");
         assert_true(json_int(object, "port") == -80);
         assert_true(json_flag(object, "on"));
+        assert_int_equal(json_word(object, "name", (const char *[]){"db", "web"}, 2), 1);
+        assert_int_equal(json_word(object, "port", (const char *[]){"db", "web"}, 2), 2);
         assert_string_equal(json_item(json_object_get(object, "list"), 1), "b");
 }
 
@@ -52,6 +54,15 @@ static void test_numbers_stay_in_their_range(void **state) {
         assert_int_equal(json_count(object, "high"), 0);
 }
 
+static void test_list_becomes_an_array_without_what_is_not_utf8(void **state) {
+        json_auto_t *array =
+                json_from_list(&(StringList){.items = (char *[]){(char[]){"\xff"}, (char[]){"a"}}, .length = 2});
+
+        (void)state;
+        assert_int_equal(json_array_size(array), 1);
+        assert_string_equal(json_item(array, 0), "a");
+}
+
 static void test_lists_are_searched(void **state) {
         json_auto_t *list = json_pack("[i, s, {s:s}, {s:s}]", 1, "a", "name", "b", "name", "b");
 
@@ -69,6 +80,7 @@ int main(void) {
                 cmocka_unit_test(test_what_is_missing_or_of_another_type_is_empty),
                 cmocka_unit_test(test_slice_keeps_a_nul),
                 cmocka_unit_test(test_numbers_stay_in_their_range),
+                cmocka_unit_test(test_list_becomes_an_array_without_what_is_not_utf8),
                 cmocka_unit_test(test_lists_are_searched),
         };
 

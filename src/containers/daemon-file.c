@@ -56,7 +56,7 @@ static int take_mtu(json_t *file, ContainersSettings *settings, Error *error) {
 
 /* Takes `value`; NULL: the file has none. One that would make every container fail is left out. */
 static void add_default(json_t *defaults, const char *member, json_t *value) {
-        _cleanup_json_ json_t *body =
+        json_auto_t *body =
                 json_pack("{s:s, s:[s], s:{s:o}}", "Image", "any", "Cmd", "any", "HostConfig", member, value);
         _cleanup_container_spec_ ContainerSpec spec = {0};
         Error error = ERROR_NONE;
@@ -85,8 +85,7 @@ static json_t *take_defaults(json_t *file) {
                                               {"cgroup-parent", "CgroupParent"},
                                               {"default-ipc-mode", "IpcMode"},
                                               {"default-cgroupns-mode", "CgroupnsMode"}};
-        _cleanup_json_ json_t *limits = take_value(file, "default-ulimits"),
-                              *strict = take_value(file, "no-new-privileges");
+        json_auto_t *limits = take_value(file, "default-ulimits"), *strict = take_value(file, "no-new-privileges");
         json_t *defaults = json_object(), *list = json_array(), *limit;
         const char *name;
         uint64_t bytes;
@@ -112,7 +111,7 @@ static json_t *take_defaults(json_t *file) {
 
 static int read_file(const char *path, ContainersSettings *settings, Error *error) {
         const bool owns_addresses = settings->config_file || !docker_is_installed(); /* else they are dockerd's */
-        _cleanup_json_ json_t *file = NULL;
+        json_auto_t *file = NULL;
         const char *key;
         json_t *value;
         int r = registry_config_load_file(path, &file, error);

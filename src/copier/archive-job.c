@@ -7,17 +7,12 @@
 #include <sys/stat.h>
 
 #include "base/json.h"
+#include "base/path.h"
 #include "base/random.h"
 #include "copier/archive.h"
 #include "copier/shelf.h"
 #include "fleet/unit/volume-name.h"
 #include "os/file.h"
-
-static const char *base_name(const char *volume) {
-        const char *slash = strrchr(volume, '/');
-
-        return slash ? slash + 1 : volume;
-}
 
 /* Where a copy has the files of a volume. For one inside another, the way there must have no symbolic link. */
 static int find_files(const char *folder, json_t *volumes, const char *volume, char **ret, Error *error) {
@@ -71,7 +66,7 @@ static int pack(Job *job, const char *volume, const char *id, Error *error) {
         if (!json_object_get(manifest.volumes, volume))
                 return error_set(error, -ENOENT, "copy %s does not have volume %s", id, volume);
         r = find_files(folder, manifest.volumes, volume, &files, error)
-                    ?: archive_pack(files, base_name(volume), write_piece, STDOUT_FILENO, error);
+                    ?: archive_pack(files, path_base_name(volume), write_piece, STDOUT_FILENO, error);
         if (r < 0)
                 return error_prefix(error, r, "copy %s", id);
         job_tell(json_pack("{sb}", "done", true));
@@ -98,7 +93,7 @@ static int unpack_files(const char *volume, const char *path, uint64_t *ret_byte
         if (volume_is_path(volume) && stat(volume, &status) == 0)
                 spec.must_be_file = !S_ISDIR(status.st_mode);
         else if (volume_is_path(volume))
-                spec.file_name = base_name(volume);
+                spec.file_name = path_base_name(volume);
         return archive_unpack(STDIN_FILENO, &spec, ret_bytes, error);
 }
 

@@ -232,7 +232,7 @@ int clear_set_aside(Job *job, Error *error) {
                 r = set_root_aside(job, &roots.items[i], folder, error);
         return r
                        ?: commit_aside(job, &roots, folder, id,
-                                       (CopyReason)field_word(job->json, "reason", copy_reason_names, COPY_SET_ASIDE),
+                                       (CopyReason)json_word(job->json, "reason", copy_reason_names, COPY_SET_ASIDE),
                                        error);
 }
 

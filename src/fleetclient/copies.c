@@ -111,13 +111,7 @@ bool copies_depend_on(const json_t *volume, const StringList *machines) {
 }
 
 json_t *copies_find(const json_t *copies, const char *id) {
-        json_t *copy;
-        size_t i;
-
-        json_array_foreach (copies, i, copy)
-                if (str_equals(json_text(copy, "id"), id))
-                        return copy;
-        return NULL;
+        return json_find(copies, "id", id);
 }
 
 static bool looks_like_id(const char *text) {

@@ -5,16 +5,11 @@
 #include <limits.h>
 #include <sys/stat.h>
 
+#include "base/path.h"
 #include "unitfile/name.h"
 
 const char *const unit_folders_system[] = {"/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system",
                                            NULL};
-
-static const char *base_name(const char *path) {
-        const char *slash = strrchr(path, '/');
-
-        return slash ? slash + 1 : path;
-}
 
 /* ---- one name ---- */
 
@@ -34,9 +29,9 @@ static int look_at(const char *path, const char *name, char **ret_target) {
         link[n] = '\0';
         if (str_equals(link, "/dev/null"))
                 return UNIT_FOUND_MASKED;
-        if (str_equals(base_name(link), name) || !unit_name_is_valid(slice_from(base_name(link))))
+        if (str_equals(path_base_name(link), name) || !unit_name_is_valid(slice_from(path_base_name(link))))
                 return UNIT_FOUND_FILE; /* linked from a place of its own */
-        *ret_target = strdup(base_name(link));
+        *ret_target = strdup(path_base_name(link));
         return *ret_target ? UNIT_FOUND_FILE : -ENOMEM;
 }
 

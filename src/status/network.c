@@ -33,13 +33,7 @@ static void judge_member(Judge *judge, const json_t *network, const json_t *mach
 }
 
 static bool finds_silent(const Judge *judge, const char *id, const char *other) {
-        const json_t *name;
-        size_t i;
-
-        json_array_foreach (json_object_get(tunnel_of(judge, id), "silent"), i, name)
-                if (str_equals(json_as_text(name), other))
-                        return true;
-        return false;
+        return json_has_text(json_object_get(tunnel_of(judge, id), "silent"), other);
 }
 
 /* A machine that is down, or has a problem of its own, has been reported. */

@@ -56,7 +56,7 @@ bool shelf_has(const Shelf *shelf, const char *volume, uint64_t stamp) {
 
         json_object_foreach (shelf->copies, id, value)
                 if (stamp ? shelf_stamp(shelf, id, volume) == stamp
-                          : field_word(value, "reason", copy_reason_names, COPY_REASONS) <= COPY_DEPLOY)
+                          : json_word(value, "reason", copy_reason_names, COPY_REASONS) <= COPY_DEPLOY)
                         return true;
         json_object_foreach (shelf->asides, id, value)
                 if (stamp && json_amount(value, volume) == stamp)

@@ -22,13 +22,7 @@ bool former_owns(const json_t *site, const json_t *container) {
 }
 
 const json_t *former_volume(const json_t *site, const char *name) {
-        const json_t *volume;
-        size_t i;
-
-        json_array_foreach (json_object_get(site, "volumes"), i, volume)
-                if (str_equals(json_text(volume, "Name"), name))
-                        return volume;
-        return NULL;
+        return json_find(json_object_get(site, "volumes"), "Name", name);
 }
 
 /* The project that was started from this folder counts. Of several, it is the one with the application's name. */

@@ -91,16 +91,6 @@ static int survey(Takeover *takeover, json_t *names) {
 
 /* ---- named volumes ---- */
 
-static const json_t *find_mount(const json_t *container, const char *key, const char *value) {
-        const json_t *mount;
-        size_t i;
-
-        json_array_foreach (json_object_get(container, "Mounts"), i, mount)
-                if (str_equals(json_text(mount, key), value))
-                        return mount;
-        return NULL;
-}
-
 /* A volume that a person has put on a machine is not Compose's, and fleet uses it where it is. */
 static const json_t *find_composed(const json_t *site, const char *name) {
         const json_t *volume = former_volume(site, name), *container;
@@ -109,7 +99,7 @@ static const json_t *find_composed(const json_t *site, const char *name) {
         if (str_equals(json_text(site, "name"), FORMER_DOCKER) || *docker_label(volume, FORMER_LABEL "version"))
                 return volume;
         json_array_foreach (json_object_get(site, "containers"), i, container)
-                if (former_owns(site, container) && find_mount(container, "Name", name))
+                if (former_owns(site, container) && json_find(json_object_get(container, "Mounts"), "Name", name))
                         return volume;
         return NULL;
 }

@@ -118,7 +118,7 @@ static int take_oracle(const json_t *json, Metadata *metadata, Buffer *user_data
 }
 
 int metadata_parse_oracle_cards(Slice text, Metadata *metadata, Error *error) {
-        _cleanup_json_ json_t *cards = json_loadb(text.data, text.length, 0, NULL);
+        json_auto_t *cards = json_loadb(text.data, text.length, 0, NULL);
         const json_t *first = json_array_get(cards, 0);
 
         if (!json_is_array(cards))

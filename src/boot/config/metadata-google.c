@@ -19,7 +19,7 @@ int google_parse_switch(Slice text) {
 static bool has_expired(const char *key, time_t now) {
         static const char mark[] = " google-ssh ";
         const char *comment = strstr(key, mark);
-        _cleanup_json_ json_t *json = comment ? json_loads(comment + strlen(mark), 0, NULL) : NULL;
+        json_auto_t *json = comment ? json_loads(comment + strlen(mark), 0, NULL) : NULL;
         struct tm parts = {0};
         const char *rest = strptime(member(json, "expireOn").data, "%Y-%m-%dT%H:%M:%S", &parts);
         struct tm zone = {0};

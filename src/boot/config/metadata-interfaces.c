@@ -61,7 +61,7 @@ static json_t *split_words(char *rest) {
 static int take_line(Converter *converter, char *line) {
         char *rest = NULL;
         const char *name = strtok_r(line, BLANKS, &rest);
-        _cleanup_json_ json_t *words = NULL;
+        json_auto_t *words = NULL;
         json_t *value, *into = converter->subnet;
 
         if (!name || *name == '#' || str_equals(name, "auto") || str_starts_with(name, "allow-"))
@@ -87,7 +87,7 @@ static int take_line(Converter *converter, char *line) {
 }
 
 int interfaces_convert(Slice text, char **ret, Error *error) {
-        _cleanup_json_ json_t *top = json_pack("{s:i, s:[]}", "version", 1, "config");
+        json_auto_t *top = json_pack("{s:i, s:[]}", "version", 1, "config");
         Converter converter = {.config = json_object_get(top, "config"), .device = top, .subnet = top};
         Slice line;
 

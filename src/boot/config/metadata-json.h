@@ -5,11 +5,6 @@
 #include "base/json.h"
 #include "boot/config/metadata.h"
 
-static inline void json_dropp(json_t **json) {
-        json_decref(*json);
-}
-#define _cleanup_json_ _cleanup_(json_dropp)
-
 static inline Slice member(const json_t *object, const char *name) {
         return json_as_slice(json_object_get(object, name));
 }

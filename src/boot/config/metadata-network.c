@@ -97,7 +97,7 @@ bool metadata_only_infers(const Metadata *metadata, Address address, const char 
 }
 
 int metadata_parse_drive_addresses(Slice text, Metadata *metadata, Error *error) {
-        _cleanup_json_ json_t *json = metadata_load_object(text, "ec2/latest/meta-data.json", error);
+        json_auto_t *json = metadata_load_object(text, "ec2/latest/meta-data.json", error);
         _cleanup_metadata_ Metadata found = {0};
 
         if (!json)

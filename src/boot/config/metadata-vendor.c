@@ -38,14 +38,14 @@ static int join(Metadata *metadata, const json_t *texts) {
 }
 
 int metadata_take_vendor_data(Metadata *metadata, json_t *value) {
-        _cleanup_json_ json_t *texts = json_array();
+        json_auto_t *texts = json_array();
         int r = texts ? collect(metadata, "the vendor-data", value, texts) : -ENOMEM;
 
         return r < 0 ? r : join(metadata, texts);
 }
 
 static int collect_document(Metadata *metadata, const char *name, Slice text, json_t *texts) {
-        _cleanup_json_ json_t *json = NULL;
+        json_auto_t *json = NULL;
         json_error_t why;
 
         if (slice_trim(text).length == 0)
@@ -58,7 +58,7 @@ static int collect_document(Metadata *metadata, const char *name, Slice text, js
 }
 
 int metadata_parse_vendor_data(Slice first, Slice second, Metadata *metadata) {
-        _cleanup_json_ json_t *texts = json_array();
+        json_auto_t *texts = json_array();
         int r = texts ? collect_document(metadata, "vendor_data.json", first, texts) : -ENOMEM;
 
         if (r < 0)

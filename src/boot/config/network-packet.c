@@ -64,14 +64,6 @@ static int take_options(Interface *bond) {
         return r;
 }
 
-static int copy_list(const StringList *from, StringList *to) {
-        int r = 0;
-
-        for (size_t i = 0; i < from->length && r >= 0; i++)
-                r = string_list_add(to, from->items[i]);
-        return r;
-}
-
 /* The cards carry no addresses; they are numbered as they come. */
 static int take_cards(const json_t *cards, Interface *bond, Network *network, Error *error) {
         size_t i;
@@ -90,7 +82,7 @@ static int take_cards(const json_t *cards, Interface *bond, Network *network, Er
                 if (interface == bond)
                         return error_set(error, -EINVAL, "an interface is called %s, which is the name of the bond", bond->name);
                 interface->depth = (unsigned)i;
-                r = copy_list(&bond->nameservers, &interface->nameservers);
+                r = string_list_add_all(&interface->nameservers, &bond->nameservers);
         }
         return r;
 }

@@ -72,14 +72,6 @@ static int take_routes(const Reader *reader, const char *prefix, Interface *inte
         return r;
 }
 
-static int copy_list(const StringList *from, StringList *to) {
-        int r = 0;
-
-        for (size_t i = 0; i < from->length && r >= 0; i++)
-                r = string_list_add(to, from->items[i]);
-        return r;
-}
-
 static int take_identity(const Reader *reader, size_t number, Interface **ret) {
         Slice name = numbered(reader, "interface.", number, ".name"),
               mac = numbered(reader, "interface.", number, ".mac");
@@ -98,9 +90,9 @@ static int take_identity(const Reader *reader, size_t number, Interface **ret) {
 }
 
 static int take_static(const Reader *reader, Interface *interface) {
-        int r = copy_list(&reader->nameservers, &interface->nameservers);
+        int r = string_list_add_all(&interface->nameservers, &reader->nameservers);
 
-        return r < 0 ? r : copy_list(&reader->domains, &interface->domains);
+        return r < 0 ? r : string_list_add_all(&interface->domains, &reader->domains);
 }
 
 /* 1: there is such an interface; 0: it was the last. */

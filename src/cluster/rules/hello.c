@@ -254,13 +254,7 @@ static bool knows_more(const Reply *reply, const Self *self) {
 }
 
 static bool vouches_for(const Reply *witness, const Reply *reply) {
-        json_t *key;
-        size_t i;
-
-        json_array_foreach (json_object_get(witness->message.content, "keys"), i, key)
-                if (str_equals(json_as_text(key), reply->message.key))
-                        return true;
-        return false;
+        return json_has_text(json_object_get(witness->message.content, "keys"), reply->message.key);
 }
 
 /* A voter that was removed while this machine was off is still in its roster, and can say anything. The others disown it. */

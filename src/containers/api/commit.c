@@ -208,7 +208,7 @@ static int fill(Commit *commit, HttpRequest *request, const json_t *body, Error 
 void api_commit(ContainersApi *api, HttpRequest *request, const char *argument) {
         _cleanup_free_ char *name = api_query(request, "container");
         Container *container = api_container(api, request, name ?: "");
-        _cleanup_json_ json_t *body = container ? api_body(request) : NULL;
+        json_auto_t *body = container ? api_body(request) : NULL;
         Commit *commit = body ? calloc(1, sizeof(*commit)) : NULL;
         Error error = ERROR_NONE;
         int r;

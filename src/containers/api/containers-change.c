@@ -151,7 +151,7 @@ static EngineCall *call_with_warnings(HttpRequest *request, const StringList *wa
 
 void api_container_update(ContainersApi *api, HttpRequest *request, const char *argument) {
         Container *container = api_container(api, request, argument);
-        _cleanup_json_ json_t *body = container ? api_body(request) : NULL;
+        json_auto_t *body = container ? api_body(request) : NULL;
         _cleanup_string_list_ StringList warnings = {0};
         EngineCall *call;
 
@@ -302,7 +302,7 @@ void api_containers_prune(ContainersApi *api, HttpRequest *request, const char *
         static const char *const known[] = {"label", "label!", "until", NULL};
         _cleanup_free_ Container **list = calloc(api->engine->by_id.length + 1, sizeof(*list));
         Prune *prune = calloc(1, sizeof(*prune));
-        _cleanup_json_ json_t *filters = NULL;
+        json_auto_t *filters = NULL;
         Error error = ERROR_NONE;
         WallUsec until;
         size_t count = 0;

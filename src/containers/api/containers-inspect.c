@@ -148,7 +148,7 @@ static void write_networks(JsonWriter *json, const Container *container) {
 }
 
 static void write_ports(JsonWriter *json, const Container *container) {
-        _cleanup_json_ json_t *ports = container_is_running(container)
+        json_auto_t *ports = container_is_running(container)
                                                ? api_ports_describe(container->ports, container->n_ports, &container->spec.exposed)
                                                : json_object();
 
@@ -317,7 +317,7 @@ static void write_head(JsonWriter *json, const Container *container) {
 
 /* With the defaults that are in force. Clients and templates count on the members that Docker always has. */
 static void write_host_config(JsonWriter *json, const Container *container) {
-        _cleanup_json_ json_t *host = json_copy(container->host_config);
+        json_auto_t *host = json_copy(container->host_config);
         const ContainerSpec *spec = &container->spec;
 
         spec_defaults_add_host(host);
@@ -348,7 +348,7 @@ void api_write_sizes(JsonWriter *json, const Container *container, const Sizes *
 }
 
 void api_write_container(JsonWriter *json, const Container *container, const Sizes *sizes) {
-        _cleanup_json_ json_t *config = json_copy(container->config);
+        json_auto_t *config = json_copy(container->config);
 
         spec_defaults_add_config(config);
         json_begin_object(json);

@@ -72,7 +72,7 @@ static bool passes(const json_t *filters, const char *text) {
         } rows[] = {{"event", action_matches}, {"container", actor_matches}, {"network", actor_matches},
                     {"volume", actor_matches}, {"image", image_matches},     {"type", type_matches},
                     {"scope", scope_matches}};
-        _cleanup_json_ json_t *event = json_object_size(filters) > 0 ? json_loads(text, 0, NULL) : NULL;
+        json_auto_t *event = json_object_size(filters) > 0 ? json_loads(text, 0, NULL) : NULL;
 
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
                 if (!filters_any(filters, rows[i].name, rows[i].matches, event))

@@ -199,7 +199,7 @@ static bool passes(const json_t *filters, int dangling, Row *row) {
 void api_networks(ContainersApi *api, HttpRequest *request, const char *argument) {
         static const char *const known[] = {"dangling", "driver", "id", "label", "name", "scope", "type", NULL};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        _cleanup_json_ json_t *filters = NULL;
+        json_auto_t *filters = NULL;
         JsonWriter json = json_writer(&text);
         Error error = ERROR_NONE;
         int dangling;
@@ -261,7 +261,7 @@ void api_network_inspect(ContainersApi *api, HttpRequest *request, const char *a
 /* ---- changes ---- */
 
 void api_network_create(ContainersApi *api, HttpRequest *request, const char *argument) {
-        _cleanup_json_ json_t *body = api_body(request);
+        json_auto_t *body = api_body(request);
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         JsonWriter json = json_writer(&text);
         Error error = ERROR_NONE, warning = ERROR_NONE;
@@ -303,7 +303,7 @@ void api_network_remove(ContainersApi *api, HttpRequest *request, const char *ar
 }
 
 static void change_endpoint(ContainersApi *api, HttpRequest *request, const char *name, bool connect) {
-        _cleanup_json_ json_t *body = api_body(request);
+        json_auto_t *body = api_body(request);
         Error error = ERROR_NONE;
         Container *container;
         Network *network;
@@ -354,7 +354,7 @@ static Network *find_unused(const Engine *engine, const json_t *filters, WallUse
 void api_networks_prune(ContainersApi *api, HttpRequest *request, const char *argument) {
         static const char *const known[] = {"label", "label!", "until", NULL};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        _cleanup_json_ json_t *filters = NULL;
+        json_auto_t *filters = NULL;
         JsonWriter json = json_writer(&text);
         Error error = ERROR_NONE;
         Network *network;

@@ -13,7 +13,7 @@
 static void test_hosts_and_networks_are_apart_and_passwords_are_masked(void **state) {
         _cleanup_registry_config_ RegistryConfig config = {
                 .proxies = {.http = strdup("http://me:p@ss@proxy:3128"), .https = strdup("me:secret@proxy")}};
-        _cleanup_json_ json_t *info = NULL;
+        json_auto_t *info = NULL;
         const json_t *registries;
 
         (void)state;

@@ -24,8 +24,8 @@ static uint64_t count_users(const Engine *engine, const char *name) {
 
 void api_write_volume(JsonWriter *json, const Engine *engine, const char *name, const Sizes *sizes) {
         _cleanup_free_ char *files = volume_files(engine->settings->state_dir, name);
-        _cleanup_json_ json_t *labels = volume_labels(engine->settings->state_dir, name);
-        _cleanup_json_ json_t *options = volume_options(engine->settings->state_dir, name);
+        json_auto_t *labels = volume_labels(engine->settings->state_dir, name);
+        json_auto_t *options = volume_options(engine->settings->state_dir, name);
         char created[40];
 
         api_format_time(volume_created(engine->settings->state_dir, name), created);
@@ -58,7 +58,7 @@ static bool driver_matches(void *userdata, const char *value) {
 }
 
 static bool has_labels(const Engine *engine, const json_t *filters, const char *name) {
-        _cleanup_json_ json_t *labels = volume_labels(engine->settings->state_dir, name);
+        json_auto_t *labels = volume_labels(engine->settings->state_dir, name);
 
         return filters_labels(filters, filters_object_has_label, labels);
 }
@@ -73,7 +73,7 @@ void api_volumes(ContainersApi *api, HttpRequest *request, const char *argument)
         static const char *const known[] = {"dangling", "driver", "label", "name", NULL};
         _cleanup_string_list_ StringList names = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        _cleanup_json_ json_t *filters = NULL;
+        json_auto_t *filters = NULL;
         JsonWriter json = json_writer(&text);
         Error error = ERROR_NONE;
         int dangling, r;
@@ -132,7 +132,7 @@ static int check_volume(const json_t *body, Error *error) {
 }
 
 void api_volume_create(ContainersApi *api, HttpRequest *request, const char *argument) {
-        _cleanup_json_ json_t *body = api_body(request);
+        json_auto_t *body = api_body(request);
         json_t *labels = json_object_get(body, "Labels"), *options = json_object_get(body, "DriverOpts");
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         JsonWriter json = json_writer(&text);
@@ -254,8 +254,8 @@ static int prune_candidates(const Engine *engine, const json_t *filters, bool al
         int r = volume_list(engine->settings->state_dir, &names, error);
 
         for (size_t i = 0; r >= 0 && i < names.length; i++) {
-                _cleanup_json_ json_t *labels = volume_labels(engine->settings->state_dir, names.items[i]);
-                _cleanup_json_ json_t *options = volume_options(engine->settings->state_dir, names.items[i]);
+                json_auto_t *labels = volume_labels(engine->settings->state_dir, names.items[i]);
+                json_auto_t *options = volume_options(engine->settings->state_dir, names.items[i]);
 
                 if ((all || json_object_get(labels, VOLUME_ANONYMOUS_LABEL)) && json_object_size(options) == 0 &&
                     !engine_find_volume_user(engine, names.items[i], NULL) &&
@@ -269,7 +269,7 @@ static int prune_candidates(const Engine *engine, const json_t *filters, bool al
 void api_volumes_prune(ContainersApi *api, HttpRequest *request, const char *argument) {
         static const char *const known[] = {"all", "label", "label!", NULL};
         _cleanup_(removal_freep) Removal *removal = calloc(1, sizeof(*removal));
-        _cleanup_json_ json_t *filters = NULL;
+        json_auto_t *filters = NULL;
         Error error = ERROR_NONE;
         int all = -1, r;
 

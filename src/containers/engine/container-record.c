@@ -52,7 +52,7 @@ static int record_version(const Container *container) {
 }
 
 static char *record_format(Container *container) {
-        _cleanup_json_ json_t *record = json_pack(
+        json_auto_t *record = json_pack(
                 "{s:i, s:s, s:s, s:I, s:s, s:s, s:O, s:O, s:o, s:o, s:s, s:{s:i, s:i, s:i, s:b, s:s, s:I, s:I, s:I, "
                 "s:b, s:b, s:b, s:b, s:b}, s:o}",
                 "Version", record_version(container), "Id", container->id, "Name", container->name, "Created",
@@ -73,7 +73,7 @@ static char *record_format(Container *container) {
 /* Release 0.2.0 does not start if a config.json is above RECORD_MAX, as it is with some 20,000 ports. Such a record gets
  * a file of its own. What stays in config.json makes that release log the container and leave it alone. */
 static int save_large(const Container *container, const char *path, const char *text, Error *error) {
-        _cleanup_json_ json_t *pointer =
+        json_auto_t *pointer =
                 json_pack("{s:i, s:s, s:s, s:s, s:s, s:b}", "Version", record_version(container), "Id", container->id, "Name",
                           container->name, "Image", container->image_id, "ImageName", container->image_name, "Large", true);
         _cleanup_free_ char *large = str_printf("%s/" LARGE_RECORD, container->directory),
@@ -246,7 +246,7 @@ static int load_fields(json_t *record, Container *container, Error *error) {
 
 static int check_version(const char *path, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        _cleanup_json_ json_t *record = NULL;
+        json_auto_t *record = NULL;
         json_int_t version;
 
         if (file_read(path, RECORD_MAX, &text, NULL) < 0)
@@ -278,7 +278,7 @@ int container_check_versions(const char *state_dir, Error *error) {
 
 static int read_record(const char *path, size_t max, json_t **ret, Error *error) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
-        _cleanup_json_ json_t *record = NULL;
+        json_auto_t *record = NULL;
         json_error_t problem;
         int r = file_read(path, max, &text, error);
 
@@ -295,7 +295,7 @@ static int read_record(const char *path, size_t max, json_t **ret, Error *error)
 
 int container_load(Engine *engine, char *directory, Container **ret, Error *error) {
         _cleanup_free_ char *path = str_printf("%s/config.json", directory), *large = str_printf("%s/" LARGE_RECORD, directory);
-        _cleanup_json_ json_t *record = NULL;
+        json_auto_t *record = NULL;
         Container *container = NULL;
         int r = path && large ? read_record(path, RECORD_MAX, &record, error) : -ENOMEM;
 

@@ -215,14 +215,6 @@ int endpoints_parse(Container *container, const json_t *body, Error *error) {
 
 /* ---- record ---- */
 
-static json_t *list_to_json(const StringList *list) {
-        json_t *array = json_array();
-
-        for (size_t i = 0; i < list->length; i++)
-                (void)json_array_append_new(array, json_string(list->items[i]));
-        return array;
-}
-
 json_t *endpoints_to_json(const Container *container) {
         json_t *array = json_array();
 
@@ -233,7 +225,7 @@ json_t *endpoints_to_json(const Container *container) {
                                          endpoint->network, "Address", endpoint->address, "Address6",
                                          endpoint->address6, "Fixed", endpoint->fixed, "Mac", endpoint->mac, "Index",
                                          (int)endpoint->index, "Up", endpoint->up, "Aliases",
-                                         list_to_json(&endpoint->aliases), "Links", list_to_json(&endpoint->links),
+                                         json_from_list(&endpoint->aliases), "Links", json_from_list(&endpoint->links),
                                          "IPAMConfig", endpoint->ipam, "DriverOpts", endpoint->options));
                 if (endpoint->internal)
                         (void)json_object_set_new(json_array_get(array, i), "Internal", json_true());

@@ -31,14 +31,6 @@ static void random_hex(char text[static CONTAINER_ID_LENGTH + 1]) {
 
 /* ---- what is shown later ---- */
 
-static void set_list(json_t *object, const char *key, const StringList *list) {
-        json_t *array = json_array();
-
-        for (size_t i = 0; i < list->length; i++)
-                (void)json_array_append_new(array, json_string(list->items[i]));
-        (void)json_object_set_new(object, key, array);
-}
-
 static bool is_empty(const json_t *object, const char *key) {
         const json_t *value = json_object_get(object, key);
 
@@ -51,9 +43,9 @@ static void complete_command(json_t *config, const ImageConfig *image) {
         bool own_entry = entry && !json_is_null(entry);
 
         if (!own_entry && image->has_entrypoint)
-                set_list(config, "Entrypoint", &image->entrypoint);
+                (void)json_object_set_new(config, "Entrypoint", json_from_list(&image->entrypoint));
         if (!own_entry && is_empty(config, "Cmd"))
-                set_list(config, "Cmd", &image->command);
+                (void)json_object_set_new(config, "Cmd", json_from_list(&image->command));
 }
 
 static void complete_set(json_t *config, const char *key, const StringList *names) {
@@ -115,7 +107,7 @@ static void complete(Container *container, const ImageConfig *image) {
         ContainerSpec *spec = &container->spec;
         json_t *config = container->config, *host = container->host_config, *log = json_object_get(host, "LogConfig");
 
-        set_list(config, "Env", &spec->environment);
+        (void)json_object_set_new(config, "Env", json_from_list(&spec->environment));
         complete_set(config, "ExposedPorts", &spec->exposed);
         complete_set(config, "Volumes", &image->volumes);
         complete_labels(config, image);

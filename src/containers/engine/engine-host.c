@@ -248,7 +248,7 @@ static int write_probe(const char *directory, const char *state_dir, Error *erro
         _cleanup_free_ char *group = str_printf("/" CGROUP_NAME "/probe-%08x", crc32c(0, state_dir, strlen(state_dir)));
         _cleanup_free_ char *root = str_printf("%s/root", directory), *file = str_printf("%s/config.json", directory),
                             *text = NULL;
-        _cleanup_json_ json_t *config = group ? probe_config(group) : NULL;
+        json_auto_t *config = group ? probe_config(group) : NULL;
         int r;
 
         text = config ? json_dumps(config, 0) : NULL;

@@ -5,7 +5,7 @@
 
 static char *event_json(const char *type, const char *action, const char *id, json_t *attributes, WallUsec at) {
         const bool has_old_fields = str_equals(type, "container") || str_equals(type, "image");
-        _cleanup_json_ json_t *event = json_pack(
+        json_auto_t *event = json_pack(
                 "{s:s*, s:s*, s:O*, s:s, s:s, s:{s:s, s:o}, s:s, s:I, s:I}", "status", has_old_fields ? action : NULL,
                 "id", has_old_fields ? id : NULL, "from", json_object_get(attributes, "image"), "Type", type, "Action",
                 action, "Actor", "ID", id, "Attributes", attributes, "scope", "local", "time",

@@ -300,7 +300,7 @@ static int write_process(Exec *exec, Error *error) {
                             *root = str_printf("%s/merged", container->directory), *text = NULL;
         _cleanup_free_ ImageUser *user = calloc(1, sizeof(*user));
         _cleanup_close_ int root_fd = root ? open(root, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-        _cleanup_json_ json_t *process = NULL;
+        json_auto_t *process = NULL;
         const BundleInput input = {.spec = &container->spec,
                                    .host = &container->engine->host,
                                    .id = container->id,

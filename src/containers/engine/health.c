@@ -141,8 +141,7 @@ static void on_exec_started(EngineCall *call, int r, const Error *error) {
 }
 
 static void check(HealthMonitor *monitor) {
-        _cleanup_json_ json_t *body =
-                json_pack("{s:O, s:b, s:b}", "Cmd", monitor->command, "AttachStdout", 1, "AttachStderr", 1);
+        json_auto_t *body = json_pack("{s:O, s:b, s:b}", "Cmd", monitor->command, "AttachStdout", 1, "AttachStderr", 1);
         Error error = ERROR_NONE;
 
         monitor->begin = clock_wall();

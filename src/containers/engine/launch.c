@@ -232,9 +232,9 @@ static int write_bundle(Container *container, const StringList *environment, Err
         _cleanup_free_ BundleMount *mounts = calloc(container->n_volumes + HOST_BINDS, sizeof(*mounts));
         _cleanup_free_ ImageUser *user = calloc(1, sizeof(*user));
         _cleanup_free_ char *ipc = NULL, *shared_memory = NULL;
-        _cleanup_json_ json_t *devices = NULL;
+        json_auto_t *devices = NULL;
         _cleanup_close_ int root_fd = root ? open(root, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-        _cleanup_json_ json_t *config = NULL;
+        json_auto_t *config = NULL;
         char *paths[HOST_BINDS] = {0};
         BundleInput input = {.spec = &container->spec,
                              .host = &engine->host,

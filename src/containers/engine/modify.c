@@ -143,8 +143,7 @@ static int check_cpu_conflicts(const Container *container, const json_t *body, E
 }
 
 static int merge(const Container *container, const json_t *body, json_t **ret, Error *error) {
-        _cleanup_json_ json_t *result = json_deep_copy(container->host_config),
-                              *alone = json_pack("{s:O}", "HostConfig", body);
+        json_auto_t *result = json_deep_copy(container->host_config), *alone = json_pack("{s:O}", "HostConfig", body);
         const json_t *pids = json_object_get(body, "PidsLimit");
         const char *key;
         json_t *value;
@@ -182,7 +181,7 @@ static int adopt(Container *container, json_t *host_config, Error *error) {
 }
 
 static void on_updated(Container *container, void *userdata, int r, const Error *error) {
-        _cleanup_json_ json_t *host_config = userdata;
+        json_auto_t *host_config = userdata;
         Error text = *error;
 
         if (r >= 0)
@@ -192,7 +191,7 @@ static void on_updated(Container *container, void *userdata, int r, const Error 
 
 /* The runtime leaves alone what an update does not name. */
 static void add_lifted_limits(const ContainerSpec *before, const ContainerSpec *after, json_t *resources) {
-        _cleanup_json_ json_t *no_quota = json_pack("{s:{s:i}}", "cpu", "quota", -1);
+        json_auto_t *no_quota = json_pack("{s:{s:i}}", "cpu", "quota", -1);
 
         if (before->pids > 0 && after->pids <= 0)
                 (void)json_object_set_new(resources, "pids", json_pack("{s:i}", "limit", PIDS_MAX));
@@ -204,7 +203,7 @@ static int tell_runtime(Container *container, json_t *host_config, Error *error)
         _cleanup_free_ char *path = str_printf("%s/resources.json", container->directory), *text = NULL;
         const char *const argv[] = {"update", "--resources", path, NULL};
         _cleanup_container_spec_ ContainerSpec spec = {0};
-        _cleanup_json_ json_t *resources = NULL;
+        json_auto_t *resources = NULL;
         int r = container_spec_parse(container->config, host_config, NULL, &spec, error);
 
         if (r < 0)
@@ -221,7 +220,7 @@ static int tell_runtime(Container *container, json_t *host_config, Error *error)
 }
 
 void engine_update(Container *container, const json_t *body, EngineCall *call) {
-        _cleanup_json_ json_t *host_config = NULL;
+        json_auto_t *host_config = NULL;
         Error error = ERROR_NONE;
         int r = merge(container, body, &host_config, &error);
 

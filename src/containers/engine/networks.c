@@ -65,7 +65,7 @@ static bool needs_later_version(const Network *network) {
 static int save(const Engine *engine, const Network *network, Error *error) {
         _cleanup_free_ char *folder = folder_path(engine), *path = record_path(engine, network), *text = NULL;
         char subnet6[ADDRESS6_TEXT + 4] = "";
-        _cleanup_json_ json_t *record =
+        json_auto_t *record =
                 json_pack("{s:i, s:s, s:s, s:I, s:b, s:s, s:s, s:O, s:O, s:O}", "Version", RECORD_VERSION, "Id",
                           network->id, "Name", network->name, "Created", (json_int_t)network->created, "Internal",
                           network->internal, "Link", network->link, "Address", network->address, "Labels",
@@ -108,7 +108,7 @@ static bool was_chosen(const json_t *record) {
 
 static int read_record(const char *path, Network **ret, Error *error) {
         _cleanup_(network_freep) Network *network = calloc(1, sizeof(*network));
-        _cleanup_json_ json_t *record = json_load_file(path, 0, NULL);
+        json_auto_t *record = json_load_file(path, 0, NULL);
         json_int_t version = json_int(record, "Version");
 
         if (!network)

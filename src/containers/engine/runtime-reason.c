@@ -11,7 +11,7 @@ void runtime_reason_find(const char *log, char ret[static RUNTIME_REASON_MAX]) {
 
         (void)snprintf(ret, RUNTIME_REASON_MAX, "%s", log);
         while (rest.data && slice_split(&rest, '\n', &line)) {
-                _cleanup_json_ json_t *entry = json_loadb(line.data, line.length, 0, NULL);
+                json_auto_t *entry = json_loadb(line.data, line.length, 0, NULL);
 
                 if (json_text(entry, "msg")[0])
                         (void)snprintf(ret, RUNTIME_REASON_MAX, "%s", json_text(entry, "msg"));

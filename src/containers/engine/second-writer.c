@@ -37,7 +37,7 @@ bool container_is_of_compose(const Container *container) {
 /* Where the files of a mount lie, without a slash at the end. Returns NULL without memory. */
 static char *find_files(const Engine *engine, const ContainerVolume *mount) {
         const char *state_dir = engine->settings->state_dir;
-        _cleanup_json_ json_t *options = mount->name ? volume_options(state_dir, mount->name) : NULL;
+        json_auto_t *options = mount->name ? volume_options(state_dir, mount->name) : NULL;
         const bool binds_device = json_text(options, "device")[0] == '/' && strstr(json_text(options, "o"), "bind");
         const char *path = binds_device ? json_text(options, "device") : mount->source;
         size_t length = strlen(path);

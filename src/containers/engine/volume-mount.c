@@ -28,7 +28,7 @@ static const char *find_subpath(const char *source) {
 }
 
 char *volume_source(const EngineSettings *settings, const char *name, const char *subpath) {
-        _cleanup_json_ json_t *options = volume_options(settings->state_dir, name);
+        json_auto_t *options = volume_options(settings->state_dir, name);
 
         return options || subpath ? mount_point(settings, name, subpath ?: "")
                                   : volume_files(settings->state_dir, name);
@@ -71,7 +71,7 @@ static int mount_subpath(const char *files, const char *encoded, const char *tar
 int volume_mount(const EngineSettings *settings, const char *name, const char *source, Error *error) {
         _cleanup_free_ char *files = volume_files(settings->state_dir, name), *device = mount_point(settings, name, ""),
                             *folder = str_printf("%s/volumes/%s", settings->state_dir, name);
-        _cleanup_json_ json_t *options = volume_options(settings->state_dir, name);
+        json_auto_t *options = volume_options(settings->state_dir, name);
         const char *subpath = find_subpath(source);
         _cleanup_close_ int lock = -1;
         int r;

@@ -14,6 +14,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/path.h"
+
 #define WHITEOUT_PREFIX ".wh."
 #define WHITEOUT_OPAQUE ".wh..wh..opq"
 
@@ -159,12 +161,6 @@ static int read_rest(Unpack *unpack) {
 
 /* ---- entries ---- */
 
-static const char *base_name(const char *path) {
-        const char *slash = strrchr(path, '/');
-
-        return slash ? slash + 1 : path;
-}
-
 /* Makes the directories above a whiteout that the layer itself does not name. */
 static int make_parents(const char *path) {
         _cleanup_free_ char *part = strdup(path);
@@ -181,7 +177,7 @@ static int make_parents(const char *path) {
 }
 
 static int put_whiteout(Unpack *unpack, const char *path) {
-        const char *name = base_name(path);
+        const char *name = path_base_name(path);
         int directory_length = (int)(name - path), r;
         _cleanup_free_ char *target = NULL;
 
@@ -273,7 +269,7 @@ static int put_entry(Unpack *unpack, struct archive_entry *entry) {
                                  "the archive is damaged: an entry has no name that can be read");
         if (!path) /* the root's own mode and owner */
                 path = ".";
-        else if (unpack->whiteouts == LAYER_WHITEOUTS_TRANSLATE && str_starts_with(base_name(path), WHITEOUT_PREFIX))
+        else if (unpack->whiteouts == LAYER_WHITEOUTS_TRANSLATE && str_starts_with(path_base_name(path), WHITEOUT_PREFIX))
                 return put_whiteout(unpack, path);
         copy = strdup(path);
         if (!copy)

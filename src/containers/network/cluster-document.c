@@ -337,10 +337,7 @@ const ClusterService *cluster_document_service(const ClusterDocument *document, 
 }
 
 bool cluster_member_is_in(const ClusterMember *member, const char *network) {
-        for (size_t i = 0; i < json_array_size(member->networks); i++)
-                if (str_equals(json_string_value(json_array_get(member->networks, i)), network))
-                        return true;
-        return false;
+        return json_has_text(member->networks, network);
 }
 
 bool cluster_document_keeps(const ClusterDocument *document, const ClusterMember *earlier) {

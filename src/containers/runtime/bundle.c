@@ -15,14 +15,6 @@ enum { CPU_PERIOD = 100000, KERNEL_WITH_RECURSIVE_RO = 5 << 16 | 12 };
 /* The init program lies here in a container with --init. */
 #define INIT_TARGET "/sbin/faering-container-init"
 
-static json_t *string_array(const StringList *list) {
-        json_t *array = json_array();
-
-        for (size_t i = 0; i < list->length; i++)
-                (void)json_array_append_new(array, json_string(list->items[i]));
-        return array;
-}
-
 static json_t *constant_array(const char *const *items, size_t count) {
         json_t *array = json_array();
 
@@ -82,7 +74,7 @@ static json_t *process_user(const ImageUser *user) {
 /* execve() takes them from a user other than root, except those that the program's file has. With no-new-privileges it
  * gives only what was permitted before. */
 static json_t *process_capabilities(uint64_t chosen) {
-        _cleanup_json_ json_t *all = json_array();
+        json_auto_t *all = json_array();
 
         for (unsigned i = 0; i < CAPABILITY_COUNT; i++)
                 if (chosen >> i & 1)
@@ -112,7 +104,7 @@ static void set_apparmor(const BundleInput *input, bool privileged, json_t *proc
 
 static int make_process(const BundleInput *input, uint64_t capabilities, json_t **ret, Error *error) {
         const ContainerSpec *spec = input->spec;
-        _cleanup_json_ json_t *limits = NULL;
+        json_auto_t *limits = NULL;
         json_t *process;
         int r = ulimits_to_oci(spec, &input->host->ceilings, &limits, error);
 
@@ -135,7 +127,7 @@ static int make_process(const BundleInput *input, uint64_t capabilities, json_t 
 int bundle_exec_process(const BundleInput *input, const BundleExec *exec, json_t **ret, Error *error) {
         const ContainerSpec *spec = input->spec;
         bool privileged = spec->privileged || exec->privileged;
-        _cleanup_json_ json_t *limits = NULL;
+        json_auto_t *limits = NULL;
         uint64_t capabilities;
         int r = capability_choose(&spec->cap_add, &spec->cap_drop, privileged, input->host->capability_bound,
                                   &capabilities, error);
@@ -145,7 +137,7 @@ int bundle_exec_process(const BundleInput *input, const BundleExec *exec, json_t
         if (r < 0)
                 return r;
         *ret = json_pack("{s:b, s:o, s:o, s:o, s:s, s:o, s:O, s:b}", "terminal", exec->tty, "user",
-                         process_user(input->user), "args", string_array(exec->command), "env",
+                         process_user(input->user), "args", json_from_list(exec->command), "env",
                          process_environment(input, exec->environment, exec->tty), "cwd",
                          exec->directory ?: spec->directory ?: "/", "capabilities",
                          process_capabilities(capabilities), "rlimits", limits, "noNewPrivileges",
@@ -248,7 +240,7 @@ static void append_by_depth(json_t *mounts, json_t *more) {
 }
 
 static json_t *make_mounts(const BundleInput *input) {
-        _cleanup_json_ json_t *own = json_array();
+        json_auto_t *own = json_array();
         json_t *mounts = json_array();
 
         add_system_mounts(input, mounts);
@@ -398,7 +390,7 @@ static void add_devices(const BundleInput *input, json_t *devices, json_t *rules
 }
 
 static void add_block_limits(const BundleInput *input, json_t *resources) {
-        _cleanup_json_ json_t *block_io = json_copy(json_object_get(input->devices, "blockIO"));
+        json_auto_t *block_io = json_copy(json_object_get(input->devices, "blockIO"));
 
         (void)json_object_update(block_io, json_object_get(resources, "blockIO"));
         if (json_object_size(block_io) > 0)
@@ -482,7 +474,7 @@ json_t *bundle_read_only_paths(void) {
 static int make_linux(const BundleInput *input, uint64_t capabilities, json_t **ret) {
         const ContainerSpec *spec = input->spec;
         json_t *rules = make_device_rules(spec->privileged), *devices = json_array(), *resources;
-        _cleanup_json_ json_t *linux_part = NULL;
+        json_auto_t *linux_part = NULL;
 
         resources = json_pack("{s:o}", "devices", rules);
         (void)json_object_update_new(resources, bundle_resources(spec, input->host));
@@ -496,13 +488,13 @@ static int make_linux(const BundleInput *input, uint64_t capabilities, json_t **
         add_block_limits(input, resources);
         set_root_propagation(input, linux_part);
         if (!spec->privileged) {
-                json_t *hidden = spec->has_masked ? string_array(&spec->masked) : bundle_masked_paths();
+                json_t *hidden = spec->has_masked ? json_from_list(&spec->masked) : bundle_masked_paths();
 
                 if (!spec->has_masked)
                         mask_side_channels(input->host->cpus, hidden);
                 (void)json_object_set_new(linux_part, "maskedPaths", hidden);
                 (void)json_object_set_new(linux_part, "readonlyPaths",
-                                          spec->has_read_only_paths ? string_array(&spec->read_only_paths)
+                                          spec->has_read_only_paths ? json_from_list(&spec->read_only_paths)
                                                                     : bundle_read_only_paths());
                 if (!spec->no_seccomp)
                         (void)json_object_set_new(linux_part, "seccomp",
@@ -515,7 +507,7 @@ static int make_linux(const BundleInput *input, uint64_t capabilities, json_t **
 
 int bundle_config(const BundleInput *input, json_t **ret, Error *error) {
         const ContainerSpec *spec = input->spec;
-        _cleanup_json_ json_t *process = NULL, *linux_part = NULL;
+        json_auto_t *process = NULL, *linux_part = NULL;
         uint64_t capabilities;
         int r;
 

@@ -89,7 +89,7 @@ static int add_block_limit(json_t *block_io, const SpecBlockLimit *limit, Error 
 }
 
 int host_devices_find(const ContainerSpec *spec, json_t **ret, Error *error) {
-        _cleanup_json_ json_t *devices = json_array(), *block_io = json_object();
+        json_auto_t *devices = json_array(), *block_io = json_object();
         int r = 0;
 
         for (size_t i = 0; r >= 0 && i < spec->n_devices; i++) {

@@ -10,12 +10,6 @@
 
 enum { JSON_STRING_MAX = 131072 /* as the kernel takes a variable */, JSON_LIST_MAX = 4096 };
 
-static inline void cleanup_json(json_t **json) {
-        json_decref(*json);
-}
-
-#define _cleanup_json_ _cleanup_(cleanup_json)
-
 /* *ret is left as it is when the field is not given. An empty string counts as not given. */
 int json_field_get_string(const json_t *object, const char *key, char **ret, Error *error);
 int json_field_get_bool(const json_t *object, const char *key, bool *ret, Error *error);

@@ -38,7 +38,7 @@ void spec_defaults_add_host(json_t *host_config) {
 }
 
 void spec_defaults_drop_host(json_t *host_config) {
-        _cleanup_json_ json_t *empty = json_object();
+        json_auto_t *empty = json_object();
         const char *key;
         json_t *value;
 

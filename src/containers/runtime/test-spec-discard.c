@@ -11,7 +11,7 @@
 enum { VERSION_2 = ~(CGROUP_CAN_SWAPPINESS | CGROUP_CAN_SPARE_OOM) };
 
 static void check(int abilities, const char *asked, const char *left, size_t n_warnings) {
-        _cleanup_json_ json_t *host = json_loads(asked, 0, NULL);
+        json_auto_t *host = json_loads(asked, 0, NULL);
         _cleanup_string_list_ StringList warnings = {0};
         _cleanup_free_ char *text = NULL;
 

@@ -16,7 +16,7 @@ static void check(const char *name, int64_t soft, int64_t hard, const char *expe
         SpecLimit limit = {.name = (char *)(uintptr_t)name, .soft = soft, .hard = hard};
         const ContainerSpec spec = {.limits = &limit, .n_limits = 1};
         _cleanup_string_list_ StringList warnings = {0};
-        _cleanup_json_ json_t *list = NULL;
+        json_auto_t *list = NULL;
         _cleanup_free_ char *text = NULL;
 
         assert_int_equal(ulimits_to_oci(&spec, &ceilings, &list, NULL), expected ? 0 : -EINVAL);
@@ -37,7 +37,7 @@ static void test_a_limit_above_the_ceiling_is_lowered_with_a_warning(void **stat
 }
 
 static void test_no_limit_is_the_kernels_number(void **state) {
-        _cleanup_json_ json_t *others = json_pack("[s, I]", "\"hard\":9223372036854775807", (json_int_t)INT64_MAX);
+        json_auto_t *others = json_pack("[s, I]", "\"hard\":9223372036854775807", (json_int_t)INT64_MAX);
         _cleanup_free_ char *text = ulimits_dump_oci(others), *plain = json_dumps(others, JSON_COMPACT);
 
         (void)state;

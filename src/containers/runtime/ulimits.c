@@ -36,7 +36,7 @@ static uint64_t wanted(int64_t value) {
 }
 
 int ulimits_to_oci(const ContainerSpec *spec, const UlimitCeilings *ceilings, json_t **ret, Error *error) {
-        _cleanup_json_ json_t *array = json_array();
+        json_auto_t *array = json_array();
 
         for (size_t i = 0; i < spec->n_limits; i++) {
                 const SpecLimit *limit = &spec->limits[i];

@@ -191,13 +191,7 @@ static int run_renew(SecretStore *secrets, SecretJob *job) {
 }
 
 static bool is_published(const FleetApi *api, const char *host) {
-        const json_t *routes = api->entrance ? entrance_routes(api->entrance) : NULL, *route;
-        size_t i;
-
-        json_array_foreach (routes, i, route)
-                if (str_equals(json_text(route, "host"), host))
-                        return true;
-        return false;
+        return api->entrance && json_find(entrance_routes(api->entrance), "host", host);
 }
 
 void fleet_entrance_orders_handle(FleetApi *api, HttpRequest *request, const char *path) {

@@ -177,9 +177,9 @@ static int read_order(json_t *body, TransferOrder *ret, int *ret_check, Error *e
                            &only, "check", ret_check) < 0)
                 return error_set(error, -EBADMSG, "the body is no order: %s", fault.text);
         order.only = only;
-        order.kind = (TransferKind)field_word(body, "kind", transfer_kind_names, TRANSFER_KINDS);
+        order.kind = (TransferKind)json_word(body, "kind", transfer_kind_names, TRANSFER_KINDS);
         order.reason = json_object_get(body, "reason")
-                               ? (CopyReason)field_word(body, "reason", copy_reason_names, COPY_REASONS)
+                               ? (CopyReason)json_word(body, "reason", copy_reason_names, COPY_REASONS)
                                : COPY_REQUEST;
         if (order.kind == TRANSFER_KINDS)
                 return error_set(error, -EBADMSG, "the kind must be copy, move, rewind, recover or discard");

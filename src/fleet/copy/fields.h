@@ -5,15 +5,6 @@
 #include "base/json.h"
 #include "base/str.h"
 
-/* The position of the member's value among `words`, or `count`. */
-static inline size_t field_word(const json_t *object, const char *key, const char *const *words, size_t count) {
-        size_t i = 0;
-
-        while (i < count && !str_equals(json_text(object, key), words[i]))
-                i++;
-        return i;
-}
-
 /* Whether two objects have a key in common. */
 static inline bool fields_overlap(json_t *a, const json_t *b) {
         const char *key;

@@ -68,7 +68,7 @@ int copy_manifest_read(json_t *json, CopyManifest *ret) {
                 .json = json,
                 .id = json_text(json, "id"),
                 .warning = json_text(json, "warning"),
-                .reason = (CopyReason)field_word(json, "reason", copy_reason_names, COPY_REASONS),
+                .reason = (CopyReason)json_word(json, "reason", copy_reason_names, COPY_REASONS),
                 .at = (WallUsec)(min_of(json_amount(json, "at"), TIME_MAX) * USEC_PER_MSEC),
                 .after = (WallUsec)(min_of(json_amount(json, "after"), TIME_MAX) * USEC_PER_MSEC),
                 .keep = min_of(json_amount(json, "keepSec"), TIME_MAX) * USEC_PER_SEC,

@@ -3,6 +3,7 @@
  * A transfer is an order that takes the cluster several steps: a copy, a move, a return to a copy. A job is one machine's
  * work on one step. These are their records in the store (docs/formats/copies.md); steps.h has the decisions.
  */
+#include "base/json.h"
 #include "fleet/copy/manifest.h"
 #include "fleet/volume/records.h"
 
@@ -92,7 +93,7 @@ extern const char *const job_state_names[JOB_STATES];
 
 /* A job's record is used as JSON. `job` may be NULL, which counts as running. */
 static inline JobState job_state(const json_t *job) {
-        size_t state = field_word(job, "state", job_state_names, JOB_STATES);
+        size_t state = json_word(job, "state", job_state_names, JOB_STATES);
 
         return state == JOB_STATES ? JOB_RUNNING : (JobState)state;
 }

@@ -41,14 +41,6 @@ static int copy_text(const char *text, char **ret) {
         return text && !*ret ? -ENOMEM : 0;
 }
 
-static int copy_list(const StringList *from, StringList *to) {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < from->length; i++)
-                r = string_list_add(to, from->items[i]);
-        return r;
-}
-
 const UnitRequirements unit_requirements_plain = {
         .failures_within = UNIT_FAILURES_WITHIN_DEFAULT,
         .health_interval = UNIT_HEALTH_INTERVAL_DEFAULT,
@@ -75,9 +67,10 @@ static int copy_application_keys(const UnitRequirements *from, UnitRequirements 
         to->ports = from->n_ports ? calloc(from->n_ports, sizeof(*to->ports)) : NULL;
         to->needs = from->n_needs ? calloc(from->n_needs, sizeof(*to->needs)) : NULL;
         if ((from->n_ports && !to->ports) || (from->n_needs && !to->needs) || copy_text(from->fault, &to->fault) < 0 ||
-            copy_list(&from->together, &to->together) < 0 || copy_list(&from->files, &to->files) < 0 ||
-            copy_list(&from->machine_names, &to->machine_names) < 0 ||
-            copy_list(&from->copying.to, &to->copying.to) < 0 ||
+            string_list_add_all(&to->together, &from->together) < 0 ||
+            string_list_add_all(&to->files, &from->files) < 0 ||
+            string_list_add_all(&to->machine_names, &from->machine_names) < 0 ||
+            string_list_add_all(&to->copying.to, &from->copying.to) < 0 ||
             unit_networking_copy(&from->networking, &to->networking) < 0 ||
             copy_text(from->copying.before, &to->copying.before) < 0)
                 return -ENOMEM;
@@ -108,10 +101,11 @@ int unit_requirements_copy(const UnitRequirements *from, UnitRequirements *ret) 
             (r = copy_application_keys(from, &result)) < 0 || (r = copy_text(from->spread, &result.spread)) < 0 ||
             (r = copy_text(from->spread_group, &result.spread_group)) < 0 ||
             (r = copy_text(from->health_check, &result.health_check)) < 0 ||
-            (r = copy_list(&from->peers, &result.peers)) < 0 ||
-            (r = copy_list(&from->conflicts, &result.conflicts)) < 0 ||
-            (r = copy_list(&from->replaces, &result.replaces)) < 0 ||
-            (r = copy_list(&from->volumes, &result.volumes)) < 0 || (r = copy_list(&from->avoids, &result.avoids)) < 0)
+            (r = string_list_add_all(&result.peers, &from->peers)) < 0 ||
+            (r = string_list_add_all(&result.conflicts, &from->conflicts)) < 0 ||
+            (r = string_list_add_all(&result.replaces, &from->replaces)) < 0 ||
+            (r = string_list_add_all(&result.volumes, &from->volumes)) < 0 ||
+            (r = string_list_add_all(&result.avoids, &from->avoids)) < 0)
                 return r;
         result.metadata = calloc(from->n_metadata + 1, sizeof(*result.metadata));
         if (!result.metadata)
@@ -119,7 +113,7 @@ int unit_requirements_copy(const UnitRequirements *from, UnitRequirements *ret) 
         for (size_t i = 0; i < from->n_metadata; i++) {
                 result.n_metadata++;
                 if ((r = copy_text(from->metadata[i].key, &result.metadata[i].key)) < 0 ||
-                    (r = copy_list(&from->metadata[i].values, &result.metadata[i].values)) < 0)
+                    (r = string_list_add_all(&result.metadata[i].values, &from->metadata[i].values)) < 0)
                         return r;
         }
         *ret = result;
@@ -513,7 +507,7 @@ int unit_text_volumes(Slice text, const char *name, StringList *volumes) {
         if (r < 0)
                 return r == -ENOMEM ? r : 0;
         r = unit_requirements_read(&file, name, &requirements);
-        return r < 0 || requirements.global ? r : copy_list(&requirements.volumes, volumes);
+        return r < 0 || requirements.global ? r : string_list_add_all(volumes, &requirements.volumes);
 }
 
 int unit_requirements_read(const UnitFile *file, const char *name, UnitRequirements *ret) {

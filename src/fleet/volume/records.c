@@ -20,15 +20,6 @@ static const char *const state_names[] = {
 static const char *const content_names[] = {
         [VOLUME_NOTHING] = "nothing", [VOLUME_EMPTY] = "empty", [VOLUME_DATA] = "data"};
 
-/* The position of the member's value among `words`, or `count`. */
-static size_t word_of(const json_t *object, const char *key, const char *const *words, size_t count) {
-        size_t i = 0;
-
-        while (i < count && !str_equals(json_text(object, key), words[i]))
-                i++;
-        return i;
-}
-
 static bool read_number(const json_t *object, const char *key, uint64_t max, uint64_t *ret) {
         const json_t *value = json_object_get(object, key);
 
@@ -67,7 +58,7 @@ int volume_record_write(const char *name, const VolumeRecord *record, Buffer *to
 }
 
 static VolumeState read_state(const json_t *object, uint64_t *ret_generation) {
-        size_t state = word_of(object, "state", state_names, ARRAY_SIZE(state_names));
+        size_t state = json_word(object, "state", state_names, ARRAY_SIZE(state_names));
         bool homeless = state == VOLUME_OPEN || state == VOLUME_RELEASED || state == VOLUME_REMOVED;
         const json_int_t format = json_int(object, "format");
 
@@ -127,7 +118,7 @@ int volume_report_write(const VolumeReport *report, Buffer *to) {
 
 int volume_report_read(const char *text, VolumeReport *ret) {
         json_auto_t *object = json_loads(text, 0, NULL);
-        size_t content = word_of(object, "content", content_names, ARRAY_SIZE(content_names));
+        size_t content = json_word(object, "content", content_names, ARRAY_SIZE(content_names));
         VolumeReport report = {0};
 
         if (content == ARRAY_SIZE(content_names) || !read_number(object, "asked", INT64_MAX, &report.asked) ||
@@ -205,17 +196,6 @@ int census_put(Census *census, const char *id, const char *hostname, const char 
         memmove(&census->entries[at + 1], &census->entries[at], (census->length - at) * sizeof(entry));
         census->entries[at] = entry;
         census->length++;
-        return 0;
-}
-
-int census_copy(const Census *census, Census *ret) {
-        _cleanup_census_ Census copy = {.incomplete = census->incomplete};
-
-        for (size_t i = 0; i < census->length; i++)
-                if (census_put(&copy, census->entries[i].id, census->entries[i].hostname, census->entries[i].epoch) < 0)
-                        return -ENOMEM;
-        *ret = copy;
-        copy = (Census){0};
         return 0;
 }
 

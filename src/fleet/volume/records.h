@@ -98,7 +98,6 @@ int census_read(const char *text, Census *ret);
 int census_put(Census *census, const char *id, const char *hostname, const char *epoch);
 void census_remove(Census *census, const char *id);
 const CensusEntry *census_find(const Census *census, const char *id);
-int census_copy(const Census *census, Census *ret);
 
 /* A volume's name as one part of a key, and back. Heap strings; NULL without memory. */
 char *volume_key_from_name(const char *name);

@@ -78,12 +78,8 @@ static int names_copy(const AuthNames *from, AuthNames *to) {
 
 /* In the order of the list, null if it was null. */
 static int names_clone(const AuthNames *from, AuthNames *to) {
-        int r = 0;
-
         to->is_set = from->is_set;
-        for (size_t i = 0; i < from->list.length && r == 0; i++)
-                r = string_list_add(&to->list, from->list.items[i]);
-        return r;
+        return string_list_add_all(&to->list, &from->list);
 }
 
 /* The first of `granted` that is there already or comes twice, or NULL. *ret_r: -ENOMEM. */

@@ -165,16 +165,6 @@ static int read_log(const char *folder, Tree *tree, EtcdData *data, Error *error
 
 /* ---- both ---- */
 
-static size_t count_keys(const Tree *tree) {
-        const Node *top = NULL;
-        size_t count = 0;
-
-        if (tree_find(tree, slice_from(TREE_KEYS), &top, NULL) == 0)
-                for (const Node *node = node_next(top, top); node; node = node_next(node, top))
-                        count++;
-        return count;
-}
-
 int etcd_data_read(const char *directory, Tree *tree, EtcdData *ret, Error *error) {
         _cleanup_free_ char *snap = str_printf("%s/member/snap", directory),
                             *wal = str_printf("%s/member/wal", directory);
@@ -195,6 +185,6 @@ int etcd_data_read(const char *directory, Tree *tree, EtcdData *ret, Error *erro
                 return error_set(error, -ENOENT,
                                  "%s holds nothing: this etcd has not received any data from its cluster yet",
                                  directory);
-        ret->keys = count_keys(tree);
+        ret->keys = tree_count_keys(tree);
         return 0;
 }

@@ -37,16 +37,6 @@ static int replace_members(Tree *tree, uint64_t id, const char *attributes) {
         return r > 0 ? -EBADMSG : r;
 }
 
-static size_t count_keys(const Tree *tree) {
-        const Node *top = NULL;
-        size_t count = 0;
-
-        if (tree_find(tree, slice_from(TREE_KEYS), &top, NULL) == 0)
-                for (const Node *node = node_next(top, top); node; node = node_next(node, top))
-                        count++;
-        return count;
-}
-
 /* ---- writing ---- */
 
 static int write_piece(SnapshotWriter *writer, bool last) {
@@ -151,7 +141,7 @@ int replica_backup(const ReplicaConfig *config, Disk *from, Disk *to, ReplicaBac
                 return error_set(error, -ENOENT,
                                  "there is nothing to back up: this member has not received any data from its cluster yet");
         *ret = (ReplicaBackup){.cut_bytes = alone.replica->recovery.cut_bytes,
-                               .keys = count_keys(&alone.replica->tree)};
+                               .keys = tree_count_keys(&alone.replica->tree)};
         r = replica_found_with(config, &alone.replica->tree, counts.applied_index, counts.applied_term, BACKUP_ATTRIBUTES, to, error);
         ret->index = alone.replica->tree.index;
         return r;

@@ -109,3 +109,13 @@ bool tree_equal(const Tree *a, const Tree *b, char **ret_where) {
                 return tree_differ(ret_where, NULL, "history");
         return true;
 }
+
+size_t tree_count_keys(const Tree *tree) {
+        const Node *top = NULL;
+        size_t count = 0;
+
+        if (tree_find(tree, slice_from(TREE_KEYS), &top, NULL) == 0)
+                for (const Node *node = node_next(top, top); node; node = node_next(node, top))
+                        count++;
+        return count;
+}

@@ -76,6 +76,9 @@ bool tree_next_expiry(const Tree *tree, WallUsec *ret_time);
  * those of gets. Walks the whole tree. */
 uint64_t tree_hash(const Tree *tree);
 
+/* The users' keys and directories. Walks the whole tree. */
+size_t tree_count_keys(const Tree *tree);
+
 /* Whether two trees are the same in that sense. On a difference ret_where (may be NULL) gets the path of the first node
  * that differs, or a word for what else does; the caller frees it. */
 bool tree_equal(const Tree *a, const Tree *b, char **ret_where);

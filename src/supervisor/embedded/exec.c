@@ -48,14 +48,6 @@ static int set_number(StringList *list, const char *name, long long value) {
         return string_list_take(list, str_printf("%s=%lld", name, value));
 }
 
-static int append_all(StringList *list, const StringList *more) {
-        int r = 0;
-
-        for (size_t i = 0; r >= 0 && i < more->length; i++)
-                r = string_list_add(list, more->items[i]);
-        return r;
-}
-
 static bool same_name(const char *a, const char *b) {
         size_t length = strcspn(a, "=");
 
@@ -343,7 +335,7 @@ static int make_environment(const Unit *unit, UnitProcessRole role, bool as_user
         if (r >= 0)
                 r = make_directories(unit, &setup->options, list, error);
         if (r >= 0)
-                r = append_all(list, &o->environment);
+                r = string_list_add_all(list, &o->environment);
         if (r >= 0)
                 r = read_environment_files(unit, list, error);
         if (r >= 0)
