@@ -13,7 +13,7 @@
 
 #include "base/json.h"
 #include "fleet/copy/fields.h"
-#include "fleet/network/ledger.h"
+#include "fleet/network/ipam.h"
 
 enum { TENANTS = 3, GUESTS = 12, CONTAINERS_MAX = 64, NAME_SIZE = 32 };
 
@@ -26,7 +26,7 @@ typedef struct Site {
         NetworkHost base; /* first */
         Machine *machine;
         Networking *networking;
-        Buffer ledger;
+        Buffer ipam;
         json_t *document, *coming;
         NetworkApplied applied; /* NULL: the daemon has ended */
         void *userdata;
@@ -164,36 +164,35 @@ static bool is_never_in_use(void *userdata, uint32_t address, const char *unit) 
 }
 
 /* Addresses that no guest has had come last, so the next guest gets one that was in use a moment ago. */
-static int read_ledger(NetworkHost *host, Buffer *to, Error *error) {
+static int read_ipam(NetworkHost *host, Buffer *to, Error *error) {
         const Site *site = (Site *)host;
-        _cleanup_(ledger_deinit) Ledger ledger = {0};
+        _cleanup_(ipam_deinit) Ipam ipam = {0};
 
-        if (buffer_length(&site->ledger) == 0)
+        if (buffer_length(&site->ipam) == 0)
                 return 0;
-        if (ledger_read(&ledger, buffer_slice(&site->ledger), error) < 0)
+        if (ipam_read(&ipam, buffer_slice(&site->ipam), error) < 0)
                 abort();
         for (unsigned i = 0; i < BLOCK_UNITS; i++) {
                 char name[NAME_SIZE];
 
                 (void)snprintf(name, sizeof(name), "earlier-%u", i);
-                if (!ledger_find(&ledger, name) && ledger.length < BLOCK_UNITS) {
-                        const uint32_t block =
-                                ledger.entries[0].address / BLOCK_SIZE_OF_MACHINE * BLOCK_SIZE_OF_MACHINE;
+                if (!ipam_find(&ipam, name) && ipam.length < BLOCK_UNITS) {
+                        const uint32_t block = ipam.entries[0].address / BLOCK_SIZE_OF_MACHINE * BLOCK_SIZE_OF_MACHINE;
                         uint32_t address;
 
-                        (void)ledger_take(&ledger, name, &(LedgerChoice){&block, 1, is_never_in_use, NULL}, &address);
+                        (void)ipam_take(&ipam, name, &(IpamChoice){&block, 1, is_never_in_use, NULL}, &address);
                 }
-                ledger_give_up(&ledger, name);
+                ipam_give_up(&ipam, name);
         }
-        return ledger_write(&ledger, to);
+        return ipam_write(&ipam, to);
 }
 
-static int write_ledger(NetworkHost *host, Slice text, Error *error) {
+static int write_ipam(NetworkHost *host, Slice text, Error *error) {
         Site *site = (Site *)host;
 
         (void)error;
-        buffer_clear(&site->ledger);
-        return buffer_append(&site->ledger, text.data, text.length);
+        buffer_clear(&site->ipam);
+        return buffer_append(&site->ipam, text.data, text.length);
 }
 
 /* The engine may take a document of which the daemon never hears. */
@@ -296,7 +295,7 @@ void network_begin(World *world) {
                 abort();
         random_seed(&tenants->chance, world->seed);
         for (size_t i = 0; i < world->plan.machines; i++)
-                tenants->sites[i] = (Site){.base = {read_ledger, write_ledger, apply},
+                tenants->sites[i] = (Site){.base = {read_ipam, write_ipam, apply},
                                            .machine = &world->machines[i],
                                            .arrival = TIMER_INIT(on_arrival)};
         tenants->order = TIMER_INIT(on_order);
@@ -307,7 +306,7 @@ void network_end(World *world) {
         for (size_t i = 0; world->tenants && i < world->plan.machines; i++) {
                 Site *site = &world->tenants->sites[i];
 
-                buffer_deinit(&site->ledger);
+                buffer_deinit(&site->ipam);
                 json_decref(site->document);
                 json_decref(site->coming);
         }

@@ -1,4 +1,4 @@
-/* Keeps the ledger in fleet's state directory, and talks to the container engine about the cluster network. */
+/* Keeps the address table in fleet's state directory, and talks to the container engine about the cluster network. */
 #include "fleet/agent/local-network.h"
 
 #include <errno.h>
@@ -9,23 +9,23 @@
 #include "fleet/copy/fields.h"
 #include "os/file.h"
 
-#define LEDGER_MAX ((size_t)8 << 20)
+#define IPAM_MAX ((size_t)8 << 20)
 #define ANSWER_TIME (30 * USEC_PER_SEC)
 
-static char *ledger_path(const NetworkHost *host) {
+static char *ipam_path(const NetworkHost *host) {
         return str_printf("%s/addresses.json", ((const LocalNetwork *)host)->state_dir);
 }
 
-static int read_ledger(NetworkHost *host, Buffer *to, Error *error) {
-        _cleanup_free_ char *path = ledger_path(host);
-        const int r = path ? file_read(path, LEDGER_MAX, to, error) : -ENOMEM;
+static int read_ipam(NetworkHost *host, Buffer *to, Error *error) {
+        _cleanup_free_ char *path = ipam_path(host);
+        const int r = path ? file_read(path, IPAM_MAX, to, error) : -ENOMEM;
 
         return r == -ENOENT ? 0 : min_of(r, 0);
 }
 
 /* It need not reach the disk: no container outlives a loss of power. */
-static int write_ledger(NetworkHost *host, Slice text, Error *error) {
-        _cleanup_free_ char *path = ledger_path(host);
+static int write_ipam(NetworkHost *host, Slice text, Error *error) {
+        _cleanup_free_ char *path = ipam_path(host);
 
         return path ? min_of(file_replace(path, 0644, text, false, error), 0) : -ENOMEM;
 }
@@ -82,5 +82,5 @@ static int apply(NetworkHost *host, Slice document, NetworkApplied applied, void
 }
 
 void local_network_init(LocalNetwork *network, const char *state_dir, HttpClient *http) {
-        *network = (LocalNetwork){.base = {read_ledger, write_ledger, apply}, .state_dir = state_dir, .http = http};
+        *network = (LocalNetwork){.base = {read_ipam, write_ipam, apply}, .state_dir = state_dir, .http = http};
 }

@@ -9,9 +9,9 @@ typedef struct NetworkHost NetworkHost;
 typedef void (*NetworkApplied)(void *userdata, const char *key, const char *problem);
 
 struct NetworkHost {
-        /* The text of the ledger. Reading appends nothing if there is none. */
-        int (*read_ledger)(NetworkHost *host, Buffer *to, Error *error);
-        int (*write_ledger)(NetworkHost *host, Slice text, Error *error);
+        /* The text of the address table. Reading appends nothing if there is none. */
+        int (*read_ipam)(NetworkHost *host, Buffer *to, Error *error);
+        int (*write_ipam)(NetworkHost *host, Slice text, Error *error);
 
         /* Gives the document to the container engine, one at a time. Unless it fails, `applied` is called once, and never from within. */
         int (*apply)(NetworkHost *host, Slice document, NetworkApplied applied, void *userdata);

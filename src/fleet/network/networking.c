@@ -7,7 +7,7 @@
 #include "base/json.h"
 #include "fleet/copy/fields.h"
 #include "fleet/network/document.h"
-#include "fleet/network/ledger.h"
+#include "fleet/network/ipam.h"
 #include "fleet/network/routes.h"
 
 #define GATHER (50 * USEC_PER_MSEC) /* a burst of events makes one document in this time */
@@ -25,9 +25,9 @@ struct Networking {
         Usec not_before;
         json_t *routes;
 
-        Ledger ledger;
-        bool ledger_read;
-        char *ledger_problem;
+        Ipam ipam;
+        bool ipam_read;
+        char *ipam_problem;
         Map members; /* unit → OwnMember */
 
         Buffer sent; /* the engine has that document, or is getting it. Empty: it is not known what it has */
@@ -73,10 +73,10 @@ Networking *networking_free(Networking *networking) {
                 member_free(entry->value);
         map_deinit(&networking->members);
         directory_deinit(&networking->directory);
-        ledger_deinit(&networking->ledger);
+        ipam_deinit(&networking->ipam);
         json_decref(networking->routes);
         buffer_deinit(&networking->sent);
-        free(networking->ledger_problem);
+        free(networking->ipam_problem);
         free(networking->key);
         free(networking->problem);
         free(networking);
@@ -104,34 +104,34 @@ static void set_problem(Networking *networking, char **problem, const char *text
 
 /* ---- members ---- */
 
-/* A damaged ledger is as none: the units that run are then started again. One of a later release is left alone. */
-static bool read_ledger(Networking *networking) {
+/* A damaged address table is as none: the units that run are then started again. One of a later release is left alone. */
+static bool read_ipam(Networking *networking) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         Error error = {"out of memory"};
         int r;
 
-        if (networking->ledger_read)
+        if (networking->ipam_read)
                 return true;
-        r = networking->host->read_ledger(networking->host, &text, &error);
+        r = networking->host->read_ipam(networking->host, &text, &error);
         if (r == 0 && buffer_length(&text) > 0)
-                r = ledger_read(&networking->ledger, buffer_slice(&text), &error);
+                r = ipam_read(&networking->ipam, buffer_slice(&text), &error);
         if (r < 0)
                 (void)error_prefix(&error, r, "cannot read addresses.json in fleet's state directory");
         if (r == -EBADMSG)
                 networking->events->note(networking->userdata, error.text);
-        networking->ledger_read = r == 0 || r == -EBADMSG;
-        set_problem(networking, &networking->ledger_problem, networking->ledger_read ? NULL : error.text);
-        networking->failed |= !networking->ledger_read;
-        return networking->ledger_read;
+        networking->ipam_read = r == 0 || r == -EBADMSG;
+        set_problem(networking, &networking->ipam_problem, networking->ipam_read ? NULL : error.text);
+        networking->failed |= !networking->ipam_read;
+        return networking->ipam_read;
 }
 
-static bool write_ledger(Networking *networking) {
+static bool write_ipam(Networking *networking) {
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         Error error = {"out of memory"};
-        const int r = ledger_write(&networking->ledger, &text)
-                              ?: networking->host->write_ledger(networking->host, buffer_slice(&text), &error);
+        const int r = ipam_write(&networking->ipam, &text)
+                              ?: networking->host->write_ipam(networking->host, buffer_slice(&text), &error);
 
-        set_problem(networking, &networking->ledger_problem, r < 0 ? error.text : NULL);
+        set_problem(networking, &networking->ipam_problem, r < 0 ? error.text : NULL);
         networking->failed |= r < 0;
         return r == 0;
 }
@@ -173,7 +173,7 @@ static uint32_t add_member(Networking *networking, const char *unit, const UnitN
 
 uint32_t networking_join(Networking *networking, const char *unit, const UnitNetworking *keys) {
         const OwnMember *member = map_get(&networking->members, slice_from(unit));
-        LedgerChoice choice = {.is_in_use = is_in_use, .userdata = networking};
+        IpamChoice choice = {.is_in_use = is_in_use, .userdata = networking};
         const char *machine = networking->self->id;
         _cleanup_free_ uint32_t *blocks = NULL;
         uint32_t address;
@@ -182,20 +182,20 @@ uint32_t networking_join(Networking *networking, const char *unit, const UnitNet
         assert(keys->n_networks > 0);
         if (member && registry_machine_owns(networking->registry, machine, member->address))
                 return member->address;
-        if (registry_network(networking->registry)->unreadable || !read_ledger(networking) ||
+        if (registry_network(networking->registry)->unreadable || !read_ipam(networking) ||
             document_list_blocks(networking->registry, machine, &blocks, &choice.n_blocks) < 0)
                 return member ? member->address : 0;
         if (choice.n_blocks == 0) /* the engine's document stays as it is, too */
                 return member ? member->address : 0;
         choice.blocks = blocks;
-        r = ledger_take(&networking->ledger, unit, &choice, &address);
-        if (r < 0 || ((r > 0 || networking->ledger_problem) && !write_ledger(networking)))
+        r = ipam_take(&networking->ipam, unit, &choice, &address);
+        if (r < 0 || ((r > 0 || networking->ipam_problem) && !write_ipam(networking)))
                 return 0;
         return add_member(networking, unit, keys, address);
 }
 
 uint32_t networking_rejoin(Networking *networking, const char *unit, const UnitNetworking *keys) {
-        const uint32_t address = read_ledger(networking) ? ledger_find(&networking->ledger, unit) : 0;
+        const uint32_t address = read_ipam(networking) ? ipam_find(&networking->ipam, unit) : 0;
 
         return address ? add_member(networking, unit, keys, address) : 0;
 }
@@ -205,7 +205,7 @@ void networking_part(Networking *networking, const char *unit) {
 
         if (!member)
                 return;
-        ledger_give_up(&networking->ledger, unit);
+        ipam_give_up(&networking->ipam, unit);
         member_free(member);
         touch(networking);
 }
@@ -342,7 +342,7 @@ void networking_registry_changed(Networking *networking, RegistryChange change, 
         networking->changed |= change != REGISTRY_MACHINE || is_in_use_before;
         /* An address may have become free. */
         networking->advanced |= change == REGISTRY_LOADED || change == REGISTRY_NETWORK ||
-                                (change == REGISTRY_STATE && networking->ledger.length >= BLOCK_UNITS);
+                                (change == REGISTRY_STATE && networking->ipam.length >= BLOCK_UNITS);
 }
 
 static void follow_changes(Networking *networking) {
@@ -408,7 +408,7 @@ bool networking_has_served(const Networking *networking, uint64_t ticket) {
 }
 
 const char *networking_problem(const Networking *networking) {
-        return registry_network(networking->registry)->unreadable ?: networking->ledger_problem ?: networking->problem;
+        return registry_network(networking->registry)->unreadable ?: networking->ipam_problem ?: networking->problem;
 }
 
 bool networking_has_advanced(Networking *networking) {

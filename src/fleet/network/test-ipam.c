@@ -1,4 +1,4 @@
-/* The ledger, and the plan of addresses that its blocks come from. */
+/* The address table, and the plan of addresses that its blocks come from. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/random.h"
-#include "fleet/network/ledger.h"
+#include "fleet/network/ipam.h"
 #include "fleet/registry/address-plan.h"
 
 enum { UNITS = 400 };
@@ -31,41 +31,41 @@ static bool is_in_use(void *userdata, uint32_t address, const char *unit) {
         return false;
 }
 
-static int start(Ledger *ledger, Running *running, unsigned unit) {
+static int start(Ipam *ipam, Running *running, unsigned unit) {
         char name[16];
 
         (void)snprintf(name, sizeof(name), "u%u", unit);
-        return ledger_take(ledger, name, &(LedgerChoice){&block, 1, is_in_use, running}, &running->address[unit]);
+        return ipam_take(ipam, name, &(IpamChoice){&block, 1, is_in_use, running}, &running->address[unit]);
 }
 
-static void stop(Ledger *ledger, Running *running, unsigned unit) {
+static void stop(Ipam *ipam, Running *running, unsigned unit) {
         char name[16];
 
         (void)snprintf(name, sizeof(name), "u%u", unit);
-        ledger_give_up(ledger, name);
+        ipam_give_up(ipam, name);
         running->address[unit] = 0;
 }
 
 static void test_the_address_that_is_free_for_longest_goes_first(void **state) {
-        _cleanup_(ledger_deinit) Ledger ledger = {0};
+        _cleanup_(ipam_deinit) Ipam ipam = {0};
         Running running = {0};
 
         (void)state;
         for (unsigned i = 0; i < BLOCK_UNITS; i++) {
-                assert_int_equal(start(&ledger, &running, i), 1);
+                assert_int_equal(start(&ipam, &running, i), 1);
                 assert_int_equal(running.address[i], block + BLOCK_FIRST_UNIT + i);
         }
-        assert_int_equal(start(&ledger, &running, 300), -ENOSPC);
-        stop(&ledger, &running, 7);
-        stop(&ledger, &running, 3);
-        assert_int_equal(start(&ledger, &running, 300), 1);
+        assert_int_equal(start(&ipam, &running, 300), -ENOSPC);
+        stop(&ipam, &running, 7);
+        stop(&ipam, &running, 3);
+        assert_int_equal(start(&ipam, &running, 300), 1);
         assert_int_equal(running.address[300], block + BLOCK_FIRST_UNIT + 7);
-        assert_int_equal(start(&ledger, &running, 3), 0);
+        assert_int_equal(start(&ipam, &running, 3), 0);
         assert_int_equal(running.address[3], block + BLOCK_FIRST_UNIT + 3);
 }
 
 static void test_no_address_is_given_twice(void **state) {
-        _cleanup_(ledger_deinit) Ledger ledger = {0};
+        _cleanup_(ipam_deinit) Ipam ipam = {0};
         Running running = {0};
         Random random;
 
@@ -76,27 +76,27 @@ static void test_no_address_is_given_twice(void **state) {
                 _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
                 if (running.address[unit] && random_chance(&random, 1, 2))
-                        stop(&ledger, &running, unit);
-                else if (start(&ledger, &running, unit) < 0)
-                        assert_int_equal(ledger.length, BLOCK_UNITS);
+                        stop(&ipam, &running, unit);
+                else if (start(&ipam, &running, unit) < 0)
+                        assert_int_equal(ipam.length, BLOCK_UNITS);
                 for (unsigned other = 0; running.address[unit] && other < UNITS; other++)
                         assert_true(other == unit || running.address[other] != running.address[unit]);
                 if (step % 500 != 0)
                         continue;
-                assert_int_equal(ledger_write(&ledger, &text), 0);
-                ledger_deinit(&ledger);
-                assert_int_equal(ledger_read(&ledger, buffer_slice(&text), NULL), 0);
+                assert_int_equal(ipam_write(&ipam, &text), 0);
+                ipam_deinit(&ipam);
+                assert_int_equal(ipam_read(&ipam, buffer_slice(&text), NULL), 0);
         }
 }
 
-static void test_a_later_ledger_is_refused_by_name(void **state) {
+static void test_a_later_table_is_refused_by_name(void **state) {
         Error error = ERROR_NONE;
-        Ledger ledger = {0};
+        Ipam ipam = {0};
 
         (void)state;
-        assert_int_equal(ledger_read(&ledger, slice_from("{\"format\":2}"), &error), -ENOTSUP);
+        assert_int_equal(ipam_read(&ipam, slice_from("{\"format\":2}"), &error), -ENOTSUP);
         assert_non_null(strstr(error.text, "format 2"));
-        assert_int_equal(ledger_read(&ledger, slice_from("{\"format\":1,\"addresses\":[{"), &error), -EBADMSG);
+        assert_int_equal(ipam_read(&ipam, slice_from("{\"format\":1,\"addresses\":[{"), &error), -EBADMSG);
 }
 
 static void test_ranges_are_checked(void **state) {
@@ -133,7 +133,7 @@ int main(void) {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(test_the_address_that_is_free_for_longest_goes_first),
                 cmocka_unit_test(test_no_address_is_given_twice),
-                cmocka_unit_test(test_a_later_ledger_is_refused_by_name),
+                cmocka_unit_test(test_a_later_table_is_refused_by_name),
                 cmocka_unit_test(test_ranges_are_checked),
         };
 
