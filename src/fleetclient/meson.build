@@ -16,4 +16,4 @@ fleetclient_dependencies = [context_dep, fleet_unit_dep, fleet_secrets_dep]
 libfleetclient = static_library('fleetclient', fleetclient_sources, include_directories: source_root, dependencies: fleetclient_dependencies)
 fleetclient_dep = declare_dependency(link_with: libfleetclient, dependencies: fleetclient_dependencies)
 
-unit_tests += [{'folder': 'fleetclient', 'dependencies': [fleetclient_dep], 'names': ['copies', 'gather']}]
+unit_tests += [{'folder': 'fleetclient', 'dependencies': [fleetclient_dep], 'names': ['copies', 'errors', 'gather']}]
