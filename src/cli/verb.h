@@ -15,12 +15,14 @@ enum {
         CLI_USAGE = UI_BAD_USAGE,
 };
 
+/* argv[0] is the verb. Returns the exit code, having said on stderr what went wrong. */
+typedef int VerbRun(void *group, int argc, char **argv);
+
 typedef struct Verb {
         const char *name;
         const char *arguments; /* "KEY [VALUE]"; "" for none */
         const char *summary;   /* one line */
-        /* argv[0] is the verb. Returns the exit code, having said on stderr what went wrong. */
-        int (*run)(void *group, int argc, char **argv);
+        VerbRun *run;
         const char *example; /* what follows the program's name */
 } Verb;
 

@@ -20,17 +20,17 @@ int app_open_named(App *app, FleetGroup *group, const char *verb, const Option *
 /* Prints an array of objects. `columns` has a heading and a key for each column, and ends with NULL. The exit code. */
 int app_print_rows(const json_t *rows, bool as_json, const char *const *columns);
 
-int app_verb_deploy(void *group, int argc, char **argv);
-int app_verb_diff(void *group, int argc, char **argv);
-int app_verb_exec(void *group, int argc, char **argv);
-int app_verb_list(void *group, int argc, char **argv);
-int app_verb_logs(void *group, int argc, char **argv);
-int app_verb_ps(void *group, int argc, char **argv);
-int app_verb_remove(void *group, int argc, char **argv);
-int app_verb_restart(void *group, int argc, char **argv);
-int app_verb_rollback(void *group, int argc, char **argv);
-int app_verb_run(void *group, int argc, char **argv);
-int app_verb_scale(void *group, int argc, char **argv);
-int app_verb_start(void *group, int argc, char **argv);
-int app_verb_stop(void *group, int argc, char **argv);
-int app_verb_versions(void *group, int argc, char **argv);
+VerbRun app_verb_deploy;
+VerbRun app_verb_diff;
+VerbRun app_verb_exec;
+VerbRun app_verb_list;
+VerbRun app_verb_logs;
+VerbRun app_verb_ps;
+VerbRun app_verb_remove;
+VerbRun app_verb_restart;
+VerbRun app_verb_rollback;
+VerbRun app_verb_run;
+VerbRun app_verb_scale;
+VerbRun app_verb_start;
+VerbRun app_verb_stop;
+VerbRun app_verb_versions;

@@ -9,8 +9,8 @@ extern const Verb backup_verbs[];
 /* Runs the verb argv[0]. */
 int backup_verb_main(const Verb *verb, int argc, char **argv);
 
-int backup_verb_backup(void *group, int argc, char **argv);
-int backup_verb_restore(void *group, int argc, char **argv);
+VerbRun backup_verb_backup;
+VerbRun backup_verb_restore;
 
 /* Parses a verb's options and one argument, which may be missing if `optional`: *ret_argument is then NULL; the caller's otherwise. 0, or -1 with
  * the exit code. */

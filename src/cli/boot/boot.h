@@ -11,10 +11,10 @@ extern const Verb boot_verbs[];
 
 int boot_group_main(const char *program, int argc, char **argv);
 
-int boot_verb_apply(void *group, int argc, char **argv);
-int boot_verb_plan(void *group, int argc, char **argv);
-int boot_verb_status(void *group, int argc, char **argv);
-int boot_verb_validate(void *group, int argc, char **argv);
+VerbRun boot_verb_apply;
+VerbRun boot_verb_plan;
+VerbRun boot_verb_status;
+VerbRun boot_verb_validate;
 
 /* ---- what the verbs share ---- */
 

@@ -51,19 +51,19 @@ int cluster_follow(System *system, int (*step)(System *system, void *userdata, E
 /* Makes a token and prints how it is used. */
 int cluster_print_token(const ClusterGroup *group, const char *verb, const TokenOffer *offer);
 
-int cluster_verb_init(void *group, int argc, char **argv);
-int cluster_verb_join(void *group, int argc, char **argv);
-int cluster_verb_assemble(void *group, int argc, char **argv);
+VerbRun cluster_verb_init;
+VerbRun cluster_verb_join;
+VerbRun cluster_verb_assemble;
 /* It gets a FleetGroup. */
-int cluster_verb_network(void *group, int argc, char **argv);
-int cluster_verb_status(void *group, int argc, char **argv);
-int cluster_verb_leave(void *group, int argc, char **argv);
-int cluster_verb_remove(void *group, int argc, char **argv);
-int cluster_verb_client_cert(void *group, int argc, char **argv);
-int cluster_verb_recover(void *group, int argc, char **argv);
-int cluster_verb_readdress(void *group, int argc, char **argv);
-int cluster_verb_keep(void *group, int argc, char **argv);
-int cluster_verb_renew(void *group, int argc, char **argv);
-int cluster_verb_restart(void *group, int argc, char **argv);
-int cluster_verb_token(void *group, int argc, char **argv);
-int cluster_verb_secure(void *group, int argc, char **argv);
+VerbRun cluster_verb_network;
+VerbRun cluster_verb_status;
+VerbRun cluster_verb_leave;
+VerbRun cluster_verb_remove;
+VerbRun cluster_verb_client_cert;
+VerbRun cluster_verb_recover;
+VerbRun cluster_verb_readdress;
+VerbRun cluster_verb_keep;
+VerbRun cluster_verb_renew;
+VerbRun cluster_verb_restart;
+VerbRun cluster_verb_token;
+VerbRun cluster_verb_secure;

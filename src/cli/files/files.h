@@ -8,8 +8,8 @@ extern const Verb files_verbs[], registry_verbs[];
 int files_group_main(const char *program, int argc, char **argv);
 int registry_group_main(const char *program, int argc, char **argv);
 
-int files_verb_allow_secrets(void *group, int argc, char **argv);
-int files_verb_disallow_secrets(void *group, int argc, char **argv);
+VerbRun files_verb_allow_secrets;
+VerbRun files_verb_disallow_secrets;
 
 /* ---- files-request.c ---- */
 

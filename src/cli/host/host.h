@@ -8,11 +8,11 @@ extern const Verb host_verbs[];
 
 int host_group_main(const char *program, int argc, char **argv);
 
-int host_verb_identity(void *userdata, int argc, char **argv);
-int host_verb_rollback(void *userdata, int argc, char **argv);
-int host_verb_status(void *userdata, int argc, char **argv);
-int host_verb_unlock(void *userdata, int argc, char **argv);
-int host_verb_update(void *userdata, int argc, char **argv);
+VerbRun host_verb_identity;
+VerbRun host_verb_rollback;
+VerbRun host_verb_status;
+VerbRun host_verb_unlock;
+VerbRun host_verb_update;
 
 /* verb_parse() for a verb with exactly `count` arguments. */
 int host_verb_parse(const char *program, const Option *options, int argc, char **argv, size_t count,

@@ -88,7 +88,7 @@ json_t *machine_in(const json_t *answer, const char *name);
 /* Whether the services of a machine that is up answer; `pid`: its first process. Otherwise `why` says what is missing. */
 bool machine_is_ready(MachineGroup *group, pid_t pid, Buffer *why);
 
-int machine_verb_down(void *group, int argc, char **argv);
-int machine_verb_exec(void *group, int argc, char **argv);
-int machine_verb_status(void *group, int argc, char **argv);
-int machine_verb_up(void *group, int argc, char **argv);
+VerbRun machine_verb_down;
+VerbRun machine_verb_exec;
+VerbRun machine_verb_status;
+VerbRun machine_verb_up;

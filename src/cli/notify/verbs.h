@@ -7,5 +7,5 @@ extern const Verb notify_verbs[];
 
 int notify_group_main(const char *program, int argc, char **argv);
 
-int notify_verb_add(void *group, int argc, char **argv);
-int notify_verb_remove(void *group, int argc, char **argv);
+VerbRun notify_verb_add;
+VerbRun notify_verb_remove;

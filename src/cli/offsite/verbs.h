@@ -16,10 +16,10 @@ static inline Offsite offsite_of_group(FleetGroup *group) {
          "IMAGE",  NULL, "run restic in this image if it is not installed (default: " OFFSITE_IMAGE_DEFAULT ")",       \
          &(image), NULL}
 
-int offsite_verb_fetch(void *group, int argc, char **argv);
-int offsite_verb_list(void *group, int argc, char **argv);
-int offsite_verb_off(void *group, int argc, char **argv);
-int offsite_verb_restore(void *group, int argc, char **argv);
-int offsite_verb_run(void *group, int argc, char **argv);
-int offsite_verb_set(void *group, int argc, char **argv);
-int offsite_verb_show(void *group, int argc, char **argv);
+VerbRun offsite_verb_fetch;
+VerbRun offsite_verb_list;
+VerbRun offsite_verb_off;
+VerbRun offsite_verb_restore;
+VerbRun offsite_verb_run;
+VerbRun offsite_verb_set;
+VerbRun offsite_verb_show;

@@ -10,21 +10,21 @@ extern const Verb volume_verbs[];
 
 int volume_group_main(const char *program, int argc, char **argv);
 
-int volume_verb_abandon(void *group, int argc, char **argv);
-int volume_verb_adopt(void *group, int argc, char **argv);
-int volume_verb_cancel(void *group, int argc, char **argv);
-int volume_verb_confirm(void *group, int argc, char **argv);
-int volume_verb_copies(void *group, int argc, char **argv);
-int volume_verb_copy(void *group, int argc, char **argv);
-int volume_verb_discard(void *group, int argc, char **argv);
-int volume_verb_export(void *group, int argc, char **argv);
-int volume_verb_forget(void *group, int argc, char **argv);
-int volume_verb_import(void *group, int argc, char **argv);
-int volume_verb_list(void *group, int argc, char **argv);
-int volume_verb_move(void *group, int argc, char **argv);
-int volume_verb_recover(void *group, int argc, char **argv);
-int volume_verb_remove(void *group, int argc, char **argv);
-int volume_verb_rewind(void *group, int argc, char **argv);
+VerbRun volume_verb_abandon;
+VerbRun volume_verb_adopt;
+VerbRun volume_verb_cancel;
+VerbRun volume_verb_confirm;
+VerbRun volume_verb_copies;
+VerbRun volume_verb_copy;
+VerbRun volume_verb_discard;
+VerbRun volume_verb_export;
+VerbRun volume_verb_forget;
+VerbRun volume_verb_import;
+VerbRun volume_verb_list;
+VerbRun volume_verb_move;
+VerbRun volume_verb_recover;
+VerbRun volume_verb_remove;
+VerbRun volume_verb_rewind;
 
 /* Sets "size" of each machine with data, and of the volume if its home is one of them. `known` keeps the machines' answers. */
 void volume_add_sizes(FleetGroup *group, json_t *volume, json_t *known);
