@@ -41,6 +41,14 @@ const Verb *verb_find(const Verb *verbs, const char *name, bool allow_prefix) {
         return found;
 }
 
+VerbCall verb_call(const Verb *verb, const char *program, int argc, char **argv) {
+        return (VerbCall){.verb = verb, .program = program, .argc = argc, .argv = argv};
+}
+
+int verb_run(VerbCall call, void *group) {
+        return call.verb->run(group, &call);
+}
+
 void cli_complain(const char *program, const char *format, ...) {
         va_list args;
 

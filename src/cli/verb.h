@@ -15,8 +15,10 @@ enum {
         CLI_USAGE = UI_BAD_USAGE,
 };
 
-/* argv[0] is the verb. Returns the exit code, having said on stderr what went wrong. */
-typedef int VerbRun(void *group, int argc, char **argv);
+typedef struct VerbCall VerbCall;
+
+/* Returns the exit code, having said on stderr what went wrong. */
+typedef int VerbRun(void *group, VerbCall *call);
 
 typedef struct Verb {
         const char *name;
@@ -25,6 +27,19 @@ typedef struct Verb {
         VerbRun *run;
         const char *example; /* what follows the program's name */
 } Verb;
+
+/* One use of a verb. */
+struct VerbCall {
+        const Verb *verb;
+        const char *program; /* what stands before the verb, such as "faering app" */
+        int argc;
+        char **argv; /* argv[0] is the verb as it was typed */
+};
+
+VerbCall verb_call(const Verb *verb, const char *program, int argc, char **argv);
+
+/* Runs the verb, and returns its exit code. */
+int verb_run(VerbCall call, void *group);
 
 /* A row with NULL name ends the table. NULL when there is none; ambiguous prefixes give NULL too. "ls" and "rm" also find
  * "list" and "remove". */

@@ -77,9 +77,9 @@ static int start(Control *control, const StringList *restarts) {
         return app_record_control(&control->app, restarts ? "restarted" : "started", &control->arguments, code);
 }
 
-int app_verb_start(void *group, int argc, char **argv) {
+int app_verb_start(void *group, VerbCall *call) {
         _cleanup_(control_deinit) Control control = {0};
-        const int code = control_open(&control, group, "start", argc, argv) ?: start(&control, NULL);
+        const int code = control_open(&control, group, "start", call->argc, call->argv) ?: start(&control, NULL);
 
         return max_of(code, 0);
 }
@@ -106,10 +106,10 @@ static int add_followers(Control *control, StringList *restarts) {
 }
 
 /* A job runs again only if it is named. */
-int app_verb_restart(void *group, int argc, char **argv) {
+int app_verb_restart(void *group, VerbCall *call) {
         _cleanup_(control_deinit) Control control = {0};
         _cleanup_string_list_ StringList restarts = {0};
-        const int code = control_open(&control, group, "restart", argc, argv);
+        const int code = control_open(&control, group, "restart", call->argc, call->argv);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -124,12 +124,12 @@ int app_verb_restart(void *group, int argc, char **argv) {
         return add_followers(&control, &restarts) ?: start(&control, &restarts);
 }
 
-int app_verb_scale(void *group, int argc, char **argv) {
+int app_verb_scale(void *group, VerbCall *call) {
         _cleanup_(control_deinit) Control control = {0};
         AppChange change = {.only = &control.services};
         json_auto_t *version = NULL;
         bool changes;
-        int code = control_open(&control, group, "scale", argc, argv);
+        int code = control_open(&control, group, "scale", call->argc, call->argv);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -165,12 +165,12 @@ static int preview_stop(const App *app, const StringList *units) {
         return CLI_OK;
 }
 
-int app_verb_stop(void *group, int argc, char **argv) {
+int app_verb_stop(void *group, VerbCall *call) {
         _cleanup_(control_deinit) Control control = {0};
         _cleanup_string_list_ StringList units = {0};
         const json_t *entry;
         const char *unit;
-        int code = control_open(&control, group, "stop", argc, argv);
+        int code = control_open(&control, group, "stop", call->argc, call->argv);
 
         if (code != 0)
                 return max_of(code, 0);

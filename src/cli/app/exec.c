@@ -136,7 +136,7 @@ static int list_words(const AppCommand *command, unsigned number, StringList *wo
                                    &(StringList){.items = arguments->items + 2, .length = arguments->length - 2});
 }
 
-int app_verb_exec(void *group, int argc, char **argv) {
+int app_verb_exec(void *group, VerbCall *call) {
         uint64_t number = 0;
         const Option options[] = {
                 {"instance", 0, OPTION_U64, "N", NULL, "which instance (default: the first that runs)", &number, NULL},
@@ -147,7 +147,7 @@ int app_verb_exec(void *group, int argc, char **argv) {
         _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_string_list_ StringList words = {0};
         const json_t *entry;
-        int code = app_command_read(&command, group, "exec", options, argc, argv);
+        int code = app_command_read(&command, group, "exec", options, call->argc, call->argv);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -159,6 +159,5 @@ int app_verb_exec(void *group, int argc, char **argv) {
         code = app_engine_open(&command.app, json_text(entry, "machine"), &engine);
         if (code != 0)
                 return code;
-        return containers_verb_exec(&(ContainersGroup){.program = command.app.ui->program, .docker = engine},
-                                    (int)words.length, words.items);
+        return containers_run_verb(command.app.ui->program, engine, &words);
 }

@@ -114,7 +114,7 @@ static void note_unasked(const App *app, const json_t *rows, const json_t *runni
                             buffer_string(&names) ?: "");
 }
 
-int app_verb_ps(void *group, int argc, char **argv) {
+int app_verb_ps(void *group, VerbCall *call) {
         static const char *const columns[] = {"SERVICE", "service", "INSTANCE", "instance", "MACHINE", "machine",
                                               "ADDRESS", "address", "STATE",    "state",    "AGE",     "since",
                                               "PORTS",   "ports",   "NOTE",     "why",      NULL};
@@ -127,7 +127,7 @@ int app_verb_ps(void *group, int argc, char **argv) {
         _cleanup_app_ App app = {0};
         const json_t *entry;
         const char *unit;
-        int code = app_open_named(&app, group, "ps", options, argc, argv, 1, &arguments);
+        int code = app_open_named(&app, group, "ps", options, call->argc, call->argv, 1, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -198,7 +198,7 @@ static json_t *describe_app(const App *app) {
                          app->pending ? "a deploy is under way, or has not ended well" : named ?: "");
 }
 
-int app_verb_list(void *userdata, int argc, char **argv) {
+int app_verb_list(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         static const char *const columns[] = {"NAME",  "name",  "VERSION", "version", "STATE", "state",
                                               "READY", "ready", "MACHINE", "machine", "AGE",   "since",
@@ -209,7 +209,7 @@ int app_verb_list(void *userdata, int argc, char **argv) {
         json_auto_t *heads = NULL, *rows = json_array();
         const json_t *head;
         const char *name;
-        int code = app_parse(group, "list", options, argc, argv, 0, 0, &arguments)
+        int code = app_parse(group, "list", options, call->argc, call->argv, 0, 0, &arguments)
                            ?: fleet_check(group, app_load_heads(&group->client, &heads, &group->error));
 
         if (code != 0)

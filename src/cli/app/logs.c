@@ -47,7 +47,7 @@ static int list_units(Selection *selection, StringList *units) {
         return 0;
 }
 
-int app_verb_logs(void *group, int argc, char **argv) {
+int app_verb_logs(void *group, VerbCall *call) {
         _cleanup_app_ App app = {0};
         Selection selection = {.app = &app};
         Journal journal = {
@@ -63,7 +63,7 @@ int app_verb_logs(void *group, int argc, char **argv) {
                 {0},
         };
         _cleanup_string_list_ StringList arguments = {0}, units = {0};
-        int code = app_open_named(&app, group, "logs", options, argc, argv, SIZE_MAX, &arguments);
+        int code = app_open_named(&app, group, "logs", options, call->argc, call->argv, SIZE_MAX, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);

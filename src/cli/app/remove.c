@@ -55,7 +55,7 @@ static int forget_versions(App *app) {
         return app_write_head(app) ?: app_prune(app);
 }
 
-int app_verb_remove(void *group, int argc, char **argv) {
+int app_verb_remove(void *group, VerbCall *call) {
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
         _cleanup_string_list_ StringList arguments = {0}, units = {0};
@@ -64,7 +64,7 @@ int app_verb_remove(void *group, int argc, char **argv) {
         Error error = ERROR_NONE;
         const json_t *entry;
         const char *unit;
-        int code = app_open_named(&app, group, "remove", options, argc, argv, 1, &arguments);
+        int code = app_open_named(&app, group, "remove", options, call->argc, call->argv, 1, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);

@@ -196,7 +196,7 @@ static int run_one_off(OneOff *run) {
         return app_remove_one_off(app, engine, run->unit.text) ?: code;
 }
 
-int app_verb_run(void *group, int argc, char **argv) {
+int app_verb_run(void *group, VerbCall *call) {
         _cleanup_(one_off_deinit) OneOff run = {0};
         bool unused;
         const Option options[] = {
@@ -208,7 +208,7 @@ int app_verb_run(void *group, int argc, char **argv) {
                 {0},
         };
         const App *app = &run.command.app;
-        const int code = app_command_read(&run.command, group, "run", options, argc, argv);
+        const int code = app_command_read(&run.command, group, "run", options, call->argc, call->argv);
 
         if (code != 0)
                 return max_of(code, 0);

@@ -44,7 +44,8 @@ int deploy_main(const char *program, int argc, char **argv) {
                 return CLI_FAILED;
         for (int i = 1; i < argc; i++)
                 if (str_equals(argv[i], "--print"))
-                        return fleet_group_init(&group, program) ?: app_verb_deploy(&group, argc, argv);
+                        return fleet_group_init(&group, program)
+                                       ?: verb_run(verb_call(deploy_verbs, "faering", argc, argv), &group);
         words[0] = argv[0];
         memcpy(words + 1, argv, (size_t)argc * sizeof(*words));
         return fleet_group_main_of(deploy_verbs, "", program, argc + 1, words);

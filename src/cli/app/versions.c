@@ -58,7 +58,7 @@ static int add_version(App *app, json_int_t number, json_t *rows) {
                        : 0;
 }
 
-int app_verb_versions(void *group, int argc, char **argv) {
+int app_verb_versions(void *group, VerbCall *call) {
         static const char *const columns[] = {"VERSION", "version", "STATE",    "state",   "AGE",     "time", "BY",
                                               "by",      "AFTER",   "previous", "CHANGED", "changed", NULL};
         bool as_json = false;
@@ -66,7 +66,7 @@ int app_verb_versions(void *group, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *rows = json_array();
         _cleanup_app_ App app = {0};
-        int code = app_open_named(&app, group, "versions", options, argc, argv, 1, &arguments);
+        int code = app_open_named(&app, group, "versions", options, call->argc, call->argv, 1, &arguments);
         const json_t *numbers = json_object_get(app.head, "versions");
 
         for (size_t i = 0; code == 0 && i < json_array_size(numbers); i++)
@@ -86,7 +86,7 @@ static int read_named(App *app, const char *text, json_t **ret) {
         return CLI_USAGE;
 }
 
-int app_verb_diff(void *group, int argc, char **argv) {
+int app_verb_diff(void *group, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         _cleanup_string_list_ StringList arguments = {0};
@@ -94,7 +94,7 @@ int app_verb_diff(void *group, int argc, char **argv) {
         _cleanup_app_ App app = {0};
         const char *service;
         json_t *phrases;
-        int code = app_open_named(&app, group, "diff", options, argc, argv, 3, &arguments);
+        int code = app_open_named(&app, group, "diff", options, call->argc, call->argv, 3, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -144,7 +144,7 @@ static int choose_target(App *app, const char *named, json_t **ret) {
         return CLI_FAILED;
 }
 
-int app_verb_rollback(void *group, int argc, char **argv) {
+int app_verb_rollback(void *group, VerbCall *call) {
         AppChange change = {0};
         bool no_copy = false, dry = false;
         const Option options[] = {APP_NO_COPY_OPTION(no_copy),
@@ -157,7 +157,7 @@ int app_verb_rollback(void *group, int argc, char **argv) {
         _cleanup_app_ App app = {0};
         Error error = {.text = "out of memory"};
         bool changes = false;
-        int code = app_parse(group, "rollback", options, argc, argv, 1, 2, &arguments)
+        int code = app_parse(group, "rollback", options, call->argc, call->argv, 1, 2, &arguments)
                            ?: app_open_in(&app, group, arguments.items[0], !dry);
 
         if (code != 0)

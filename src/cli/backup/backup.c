@@ -291,7 +291,7 @@ static void note_attempt(const Backup *backup, Usec every, const char *failure) 
                 cli_complain("faering", "backup: \"faering status\" will not know of this attempt: %s", error.text);
 }
 
-int backup_verb_backup(void *group, int argc, char **argv) {
+int backup_verb_backup(void *group, VerbCall *call) {
         _cleanup_(backup_deinit)
                 Backup backup = {.target = BACKUP_TARGET_INIT, .refusal = BUFFER_INIT_LIMIT(REFUSAL_MAX)};
         _cleanup_free_ char *path = NULL, *directory = NULL, *passphrase_file = NULL;
@@ -316,7 +316,7 @@ int backup_verb_backup(void *group, int argc, char **argv) {
         bool regular;
         int code, r;
 
-        if (backup_parse(verb, options, true, argc, argv, &path, &code) < 0)
+        if (backup_parse(verb, options, true, call->argc, call->argv, &path, &code) < 0)
                 return code;
         if (describes)
                 return describe(&backup, &error) < 0 ? backup_fail(verb, &error) : print_description(&backup);

@@ -18,7 +18,7 @@ const Verb backup_verbs[] = {
 int backup_verb_main(const Verb *verb, int argc, char **argv) {
         int code = verb->run == backup_verb_restore ? context_refuse(PROGRAM " restore", argc, argv) : CLI_OK;
 
-        return code ?: verb->run((void *)verb, argc, argv);
+        return code ?: verb_run(verb_call(verb, PROGRAM, argc, argv), (void *)verb);
 }
 
 int backup_parse(const Verb *verb, const Option *options, bool optional, int argc, char **argv, char **ret_argument,

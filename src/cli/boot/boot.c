@@ -32,5 +32,5 @@ int boot_group_main(const char *program, int argc, char **argv) {
                 verb_complain(boot_verbs, program, argv[1]);
                 return CLI_USAGE;
         }
-        return verb->run(&group, argc - 1, argv + 1);
+        return verb_run(verb_call(verb, program, argc - 1, argv + 1), &group);
 }

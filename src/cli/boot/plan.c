@@ -67,7 +67,7 @@ static int look(const BootGroup *group, BootSession *session, bool json, ApplyCo
         return r;
 }
 
-int boot_verb_plan(void *userdata, int argc, char **argv) {
+int boot_verb_plan(void *userdata, VerbCall *call) {
         const BootGroup *group = userdata;
         _cleanup_boot_arguments_ BootArguments arguments = {0};
         _cleanup_boot_session_ BootSession session = {.files.fd = -1};
@@ -77,7 +77,7 @@ int boot_verb_plan(void *userdata, int argc, char **argv) {
         ApplyCount count = {0};
         int code, json;
 
-        if (boot_arguments_parse(group, "plan", options, 1, argc, argv, &arguments, &code) < 0)
+        if (boot_arguments_parse(group, "plan", options, 1, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         json = boot_arguments_want_json(group, &arguments);
         if (json < 0)

@@ -86,7 +86,7 @@ static int print_state(const BootGroup *group, json_t *state, bool json) {
         return str_equals(outcome, "applied") ? CLI_OK : CLI_FAILED;
 }
 
-int boot_verb_status(void *userdata, int argc, char **argv) {
+int boot_verb_status(void *userdata, VerbCall *call) {
         const BootGroup *group = userdata;
         _cleanup_boot_arguments_ BootArguments arguments = {0};
         _cleanup_root_files_ RootFiles files = {.fd = -1};
@@ -96,7 +96,7 @@ int boot_verb_status(void *userdata, int argc, char **argv) {
         json_t *state;
         int code, json, r;
 
-        if (boot_arguments_parse(group, "status", options, 0, argc, argv, &arguments, &code) < 0)
+        if (boot_arguments_parse(group, "status", options, 0, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         json = boot_arguments_want_json(group, &arguments);
         if (json < 0)

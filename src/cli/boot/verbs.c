@@ -118,7 +118,7 @@ static bool can_be_planned(BootSession *session, const Report *report, Error *er
         return boot_session_plan(session, BOOT_WORKSPACE, error) >= 0;
 }
 
-int boot_verb_validate(void *userdata, int argc, char **argv) {
+int boot_verb_validate(void *userdata, VerbCall *call) {
         const BootGroup *group = userdata;
         _cleanup_boot_arguments_ BootArguments arguments = {0};
         _cleanup_boot_session_ BootSession session = {.files.fd = -1};
@@ -129,7 +129,7 @@ int boot_verb_validate(void *userdata, int argc, char **argv) {
         size_t lines = 0;
         int code;
 
-        if (boot_arguments_parse(group, "validate", options, 1, argc, argv, &arguments, &code) < 0)
+        if (boot_arguments_parse(group, "validate", options, 1, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         if (boot_arguments_open(&arguments, &session, &error) < 0 || boot_session_report(&session, &report) < 0 ||
             report_format(&report, REPORT_OURS, &text, &lines) < 0)
@@ -173,7 +173,7 @@ static void on_ended(void *userdata, const Step *step, int r, const char *result
                 printf("  a unit that fails does not stop faering boot\n");
 }
 
-int boot_verb_apply(void *userdata, int argc, char **argv) {
+int boot_verb_apply(void *userdata, VerbCall *call) {
         static const ApplyEvents events = {.done = on_step, .ended = on_ended};
         BootGroup *group = userdata;
         _cleanup_boot_arguments_ BootArguments arguments = {0};
@@ -188,7 +188,7 @@ int boot_verb_apply(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (boot_arguments_parse(group, "apply", options, 1, argc, argv, &arguments, &code) < 0)
+        if (boot_arguments_parse(group, "apply", options, 1, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         if (boot_arguments_plan(&arguments, &session, &error) < 0) {
                 code = boot_complain(group, &error);

@@ -49,7 +49,7 @@ static void print_table(const Clients *clients) {
         table_print(&table, TABLE_SPACES, true);
 }
 
-static int verb_list(void *userdata, int argc, char **argv) {
+static int verb_list(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_clients_ Clients clients = {0};
@@ -59,7 +59,7 @@ static int verb_list(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (cli_parse_exactly(group->verb, group->program, options, argc, argv, &arguments, 0, &code) < 0)
+        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         if (cluster_follow_context(group, &error) < 0 || self_read(group->system, &self, &error) < 0)
                 return cluster_fail(group, "list", &error);
@@ -121,7 +121,7 @@ static int revoke_named(System *system, const Self *self, const char *word, Clie
         return client_revoke(system, client, error);
 }
 
-static int verb_revoke(void *userdata, int argc, char **argv) {
+static int verb_revoke(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_buffer_ Buffer outdated = BUFFER_INIT, silent = BUFFER_INIT;
         _cleanup_string_list_ StringList arguments = {0};
@@ -136,7 +136,7 @@ static int verb_revoke(void *userdata, int argc, char **argv) {
         Client client = {0};
         int code;
 
-        if (cli_parse_exactly(group->verb, group->program, options, argc, argv, &arguments, 1, &code) < 0)
+        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 1, &code) < 0)
                 return code;
         if (cluster_follow_context(group, &error) < 0 || self_read(group->system, &self, &error) < 0 ||
             check_access(&self, &error) < 0 || find_gaps(group->system, &outdated, &silent, &error) < 0 ||

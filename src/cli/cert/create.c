@@ -134,11 +134,11 @@ static int create(const ClusterGroup *group, const Client *wish, Error *error) {
         return 0;
 }
 
-int cluster_verb_client_cert(void *userdata, int argc, char **argv) {
+int cluster_verb_client_cert(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         Client wish = {.lifetime = CLIENT_LIFETIME};
-        const bool renews = argc == 2 && str_equals(argv[1], "--renew");
+        const bool renews = call->argc == 2 && str_equals(call->argv[1], "--renew");
         bool signs = false;
         const Option options[] = {
                 CLIENT_OPTIONS(wish.read_only, wish.lifetime),
@@ -151,7 +151,7 @@ int cluster_verb_client_cert(void *userdata, int argc, char **argv) {
 
         if (renews)
                 return answer_context(group, NULL);
-        if (cli_parse_exactly(group->verb, group->program, options, argc, argv, &arguments, 1, &code) < 0)
+        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 1, &code) < 0)
                 return code;
         if (client_check_lifetime(wish.lifetime, &error) < 0) {
                 (void)cluster_fail(group, verb, &error);

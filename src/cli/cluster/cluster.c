@@ -142,7 +142,8 @@ int cluster_group_main_of(const Verb *verbs, const char *about, const char *prog
                 return CLI_FAILED;
         group.http = http_client_new(&group.loop, NULL);
         group.system = system_new(&(SystemConfig){.confirm = confirm, .userdata = &group});
-        code = group.http && group.system ? group.verb->run(&group, argc - 1, argv + 1) : CLI_FAILED;
+        code = group.http && group.system ? verb_run(verb_call(group.verb, program, argc - 1, argv + 1), &group)
+                                          : CLI_FAILED;
         (void)system_free(group.system);
         if (group.http)
                 http_client_close(group.http);

@@ -1,7 +1,7 @@
 /* init: founds a cluster on this machine. */
 #include "cli/cluster/cluster.h"
 
-int cluster_verb_init(void *userdata, int argc, char **argv) {
+int cluster_verb_init(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         _cleanup_free_ char *name = NULL, *address = NULL;
         _cleanup_string_list_ StringList arguments = {0};
@@ -14,7 +14,7 @@ int cluster_verb_init(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (cluster_parse(group, "init", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "init", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         r = cluster_take_machine(group, &error) ?: command_init(group->system, &(Newcomer){name, address}, &error);
         if (r != 0)

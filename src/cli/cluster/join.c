@@ -6,7 +6,7 @@
 #include "cluster/assemble/assemble.h"
 #include "cluster/rules/self.h"
 
-int cluster_verb_join(void *userdata, int argc, char **argv) {
+int cluster_verb_join(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         const Ui ui = cli_ui(group->program);
         _cleanup_free_ char *name = NULL, *address = NULL;
@@ -23,7 +23,7 @@ int cluster_verb_join(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (cluster_parse(group, "join", options, argc, argv, &arguments, 2, &code) < 0)
+        if (cluster_parse(group, "join", options, call->argc, call->argv, &arguments, 2, &code) < 0)
                 return code;
         if (token_parse(arguments.items[1], &token, &error) < 0 || cluster_take_machine(group, &error) < 0)
                 return cluster_fail(group, "join", &error);
@@ -31,7 +31,7 @@ int cluster_verb_join(void *userdata, int argc, char **argv) {
         return cluster_conclude(group, "join", r, &error);
 }
 
-int cluster_verb_assemble(void *userdata, int argc, char **argv) {
+int cluster_verb_assemble(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         _cleanup_free_ char *machines = NULL, *token = NULL;
         _cleanup_string_list_ StringList arguments = {0};
@@ -46,7 +46,7 @@ int cluster_verb_assemble(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (cluster_parse(group, "assemble", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "assemble", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         return cluster_conclude(group, "assemble", assemble_machine(group->system, &ui, machines, token, &error),
                                 &error);

@@ -80,7 +80,7 @@ static int keep(System *system, Error *error) {
         }
 }
 
-int cluster_verb_keep(void *userdata, int argc, char **argv) {
+int cluster_verb_keep(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *unit = NULL, *settings = NULL;
@@ -92,7 +92,7 @@ int cluster_verb_keep(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (cluster_parse(group, "keep", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "keep", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         if (settings && check_settings(settings, &error) < 0)
                 cli_complain(group->program, "warning: %s", error.text);

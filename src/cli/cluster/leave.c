@@ -25,7 +25,7 @@ static void end_network(ClusterGroup *group) {
                              json_text(answer.json, "message"));
 }
 
-int cluster_verb_leave(void *userdata, int argc, char **argv) {
+int cluster_verb_leave(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_self_ Self self = {0};
@@ -42,7 +42,7 @@ int cluster_verb_leave(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (cluster_parse(group, "leave", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "leave", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         leaving.yes = group->yes;
         if (cluster_take_machine(group, &error) < 0)
@@ -60,7 +60,7 @@ int cluster_verb_leave(void *userdata, int argc, char **argv) {
         return CLI_OK;
 }
 
-int cluster_verb_remove(void *userdata, int argc, char **argv) {
+int cluster_verb_remove(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         const Option options[] = {
@@ -70,9 +70,9 @@ int cluster_verb_remove(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (cluster_parse(group, "remove", options, argc, argv, &arguments, 1, &code) < 0)
+        if (cluster_parse(group, "remove", options, call->argc, call->argv, &arguments, 1, &code) < 0)
                 return code;
-        if (cluster_forward(group, argc, argv, arguments.items[0], &code))
+        if (cluster_forward(group, call->argc, call->argv, arguments.items[0], &code))
                 return code;
         files_key_keep();
         r = cluster_take_machine(group, &error)

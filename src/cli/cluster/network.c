@@ -132,7 +132,7 @@ static int change_network(FleetGroup *group, const json_t *network, const Networ
         return ask(group, change, &answer);
 }
 
-int cluster_verb_network(void *userdata, int argc, char **argv) {
+int cluster_verb_network(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(options_deinit) NetworkOptions given = {0};
         const Option options[] = {
@@ -149,8 +149,8 @@ int cluster_verb_network(void *userdata, int argc, char **argv) {
         const json_t *network;
         int code;
 
-        if (cli_parse_exactly(verb_find(cluster_verbs, "network", false), group->program, options, argc, argv,
-                              &arguments, 0, &code) < 0)
+        if (cli_parse_exactly(verb_find(cluster_verbs, "network", false), group->program, options, call->argc,
+                              call->argv, &arguments, 0, &code) < 0)
                 return code;
         code = ask(group, NULL, &before);
         if (code == 0 && (given.range || given.port || given.mtu))

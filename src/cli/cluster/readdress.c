@@ -2,7 +2,7 @@
 #include "cli/cluster/cluster.h"
 #include "cli/confirm.h"
 
-int cluster_verb_readdress(void *userdata, int argc, char **argv) {
+int cluster_verb_readdress(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList others = {0};
         _cleanup_free_ char *address = NULL;
@@ -19,8 +19,8 @@ int cluster_verb_readdress(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (verb_parse(verb_find(cluster_verbs, "readdress", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &others, &code) < 0)
+        if (verb_parse(verb_find(cluster_verbs, "readdress", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &others, &code) < 0)
                 return code;
         readdressing.address = address;
         r = cluster_take_machine(group, &error) ?: command_readdress(group->system, &readdressing, &error);

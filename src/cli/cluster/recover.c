@@ -3,7 +3,7 @@
 #include "cli/cluster/files-key.h"
 #include "cli/confirm.h"
 
-int cluster_verb_recover(void *userdata, int argc, char **argv) {
+int cluster_verb_recover(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         bool others_are_lost = false;
@@ -16,7 +16,7 @@ int cluster_verb_recover(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (cluster_parse(group, "recover", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "recover", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         files_key_keep();
         r = cluster_take_machine(group, &error)

@@ -12,7 +12,7 @@ static int follow(System *system, void *userdata, Error *error) {
         return renewal_follow(system, error);
 }
 
-int cluster_verb_renew(void *userdata, int argc, char **argv) {
+int cluster_verb_renew(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         bool follows = false;
@@ -24,9 +24,9 @@ int cluster_verb_renew(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (cluster_parse(group, "renew", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "renew", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
-        if (!follows && cluster_forward(group, argc, argv, NULL, &code))
+        if (!follows && cluster_forward(group, call->argc, call->argv, NULL, &code))
                 return code;
         files_key_keep();
         if (follows) /* without the lock, which the leading command has on its machine */

@@ -110,13 +110,13 @@ static int restart_in_turn(System *system, Error *error) {
         return r;
 }
 
-int cluster_verb_restart(void *userdata, int argc, char **argv) {
+int cluster_verb_restart(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
         int code;
 
-        if (cluster_parse(group, "restart", NULL, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "restart", NULL, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         return restart_in_turn(group->system, &error) < 0 ? cluster_fail(group, "restart", &error) : CLI_OK;
 }

@@ -197,7 +197,7 @@ static int look_and_close(ClusterGroup *group, bool convert, bool finish, Error 
         return r;
 }
 
-int cluster_verb_secure(void *userdata, int argc, char **argv) {
+int cluster_verb_secure(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         bool finish = false, look = false, follow = false, elsewhere;
@@ -214,7 +214,7 @@ int cluster_verb_secure(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (cluster_parse(group, "secure", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "secure", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         elsewhere = group->store;
         if (option_default(&group->store, STORECLIENT_LOCAL) < 0)

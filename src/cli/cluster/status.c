@@ -54,7 +54,7 @@ static json_t *to_json(const ClusterStatus *status) {
                          "notes", notes);
 }
 
-int cluster_verb_status(void *userdata, int argc, char **argv) {
+int cluster_verb_status(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
@@ -63,7 +63,7 @@ int cluster_verb_status(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (cluster_parse(group, "status", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "status", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         if (cluster_follow_context(group, &error) < 0 || command_status(group->system, &status, &error) != 0)
                 return cluster_fail(group, "status", &error);

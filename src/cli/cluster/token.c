@@ -52,7 +52,7 @@ static int print_new(void) {
         return CLI_OK;
 }
 
-int cluster_verb_token(void *userdata, int argc, char **argv) {
+int cluster_verb_token(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         TokenOffer offer = {.lifetime = TOKEN_LIFETIME};
@@ -70,7 +70,7 @@ int cluster_verb_token(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (cluster_parse(group, "token", options, argc, argv, &arguments, 0, &code) < 0)
+        if (cluster_parse(group, "token", options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         if (offer.lifetime < LIFETIME_MIN || offer.lifetime > LIFETIME_MAX) {
                 cli_complain(group->program, "token: --ttl must be from 1m to 168h");
@@ -82,7 +82,7 @@ int cluster_verb_token(void *userdata, int argc, char **argv) {
         }
         if (founding)
                 return print_new();
-        if (cluster_forward(group, argc, argv, NULL, &code))
+        if (cluster_forward(group, call->argc, call->argv, NULL, &code))
                 return code;
         offer.role = worker ? MACHINE_WORKER : MACHINE_VOTER;
         return cluster_print_token(group, "token", &offer);

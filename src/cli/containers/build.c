@@ -244,7 +244,7 @@ static int refuse(void *unused, const char *value, Error *error) {
 
 #define REFUSED(name, argument) {name, 0, OPTION_CALL, argument, NULL, NULL, NULL, refuse}
 
-int containers_verb_build(void *userdata, int argc, char **argv) {
+int containers_verb_build(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_(build_flags_deinit) BuildFlags flags = {0};
         _cleanup_string_list_ StringList arguments = {0};
@@ -308,8 +308,8 @@ int containers_verb_build(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "build", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &arguments, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "build", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &arguments, &code) < 0)
                 return code;
         flags.keep = !remove;
         if (arguments.length != 1) {

@@ -61,15 +61,15 @@ static int stop_or_restart(ContainersGroup *group, const char *what, int argc, c
         return action ? containers_each(group, &arguments, "POST", "containers", action) : CLI_FAILED;
 }
 
-int containers_verb_stop(void *group, int argc, char **argv) {
-        return stop_or_restart(group, "stop", argc, argv);
+int containers_verb_stop(void *group, VerbCall *call) {
+        return stop_or_restart(group, "stop", call->argc, call->argv);
 }
 
-int containers_verb_restart(void *group, int argc, char **argv) {
-        return stop_or_restart(group, "restart", argc, argv);
+int containers_verb_restart(void *group, VerbCall *call) {
+        return stop_or_restart(group, "restart", call->argc, call->argv);
 }
 
-int containers_verb_kill(void *userdata, int argc, char **argv) {
+int containers_verb_kill(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *signal = NULL, *action = NULL;
@@ -79,7 +79,7 @@ int containers_verb_kill(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (parse(group, options, argc, argv, &arguments, &code) < 0)
+        if (parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         if (!signal && stop_for_unit(group, &arguments, "KILL", NULL)) /* another signal need not mean an end */
                 return print_names(&arguments);
@@ -87,7 +87,7 @@ int containers_verb_kill(void *userdata, int argc, char **argv) {
         return action ? containers_each(group, &arguments, "POST", "containers", action) : CLI_FAILED;
 }
 
-int containers_verb_rm(void *userdata, int argc, char **argv) {
+int containers_verb_rm(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         bool force = false, volumes = false, link = false;
@@ -100,7 +100,7 @@ int containers_verb_rm(void *userdata, int argc, char **argv) {
         _cleanup_free_ char *action = NULL;
         int code;
 
-        if (parse(group, options, argc, argv, &arguments, &code) < 0)
+        if (parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         if (force && !link) /* only the engine can remove them, so the request still follows */
                 (void)stop_for_unit(group, &arguments, "KILL", NULL);
@@ -109,7 +109,7 @@ int containers_verb_rm(void *userdata, int argc, char **argv) {
         return action ? containers_each(group, &arguments, "DELETE", "containers", action) : CLI_FAILED;
 }
 
-int containers_verb_rename(void *userdata, int argc, char **argv) {
+int containers_verb_rename(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -117,7 +117,7 @@ int containers_verb_rename(void *userdata, int argc, char **argv) {
         _cleanup_free_ char *action = NULL, *target = NULL;
         int code;
 
-        if (parse(group, NULL, argc, argv, &arguments, &code) < 0)
+        if (parse(group, NULL, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         if (arguments.length != 2 || url_encode(&name, URL_SEGMENT, slice_from(arguments.items[1])) < 0) {
                 cli_complain(group->program, "rename needs a container and its new name");
@@ -131,12 +131,12 @@ int containers_verb_rename(void *userdata, int argc, char **argv) {
         return code;
 }
 
-int containers_verb_wait(void *userdata, int argc, char **argv) {
+int containers_verb_wait(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         int code, failed = CLI_OK;
 
-        if (parse(group, NULL, argc, argv, &arguments, &code) < 0)
+        if (parse(group, NULL, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         for (size_t i = 0; i < arguments.length; i++) {
                 _cleanup_free_ char *target = docker_target("containers", arguments.items[i], "/wait");
@@ -168,7 +168,7 @@ static int start_all(ContainersGroup *group, const StringList *names) {
         return code;
 }
 
-int containers_verb_start(void *userdata, int argc, char **argv) {
+int containers_verb_start(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         bool attach = false, interactive = false;
@@ -182,7 +182,7 @@ int containers_verb_start(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (parse(group, options, argc, argv, &arguments, &code) < 0)
+        if (parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         if ((attach || interactive) && arguments.length != 1) {
                 cli_complain(group->program, "you cannot start and attach multiple containers at once");

@@ -24,7 +24,7 @@ static void add_name(Buffer *target, const char *name) {
                 add(target, "tag", colon + 1);
 }
 
-int containers_verb_commit(void *userdata, int argc, char **argv) {
+int containers_verb_commit(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_free_ char *author = NULL, *message = NULL;
         _cleanup_string_list_ StringList names = {0}, changes = {0};
@@ -44,8 +44,8 @@ int containers_verb_commit(void *userdata, int argc, char **argv) {
         json_t *body;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "commit", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &names, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "commit", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &names, &code) < 0)
                 return code;
         if (names.length < 1 || names.length > 2) {
                 cli_complain(group->program, "commit needs a container, and the name of the image");
@@ -107,7 +107,7 @@ static int take_cpus(const char *text, json_t *body, Error *error) {
         return json_object_set_new(body, "NanoCpus", json_integer((json_int_t)(cpus * 1e9)));
 }
 
-int containers_verb_update(void *userdata, int argc, char **argv) {
+int containers_verb_update(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         struct {
                 const char *key;
@@ -169,8 +169,8 @@ int containers_verb_update(void *userdata, int argc, char **argv) {
                 options[i].target = &numbers[i].text;
         }
         memcpy(options + NUMBERS, others, sizeof(others));
-        if (verb_parse(verb_find(containers_verbs, "update", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &names, &code) >= 0) {
+        if (verb_parse(verb_find(containers_verbs, "update", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &names, &code) >= 0) {
                 for (size_t i = 0; r >= 0 && i < NUMBERS; i++)
                         r = take_number(numbers[i].option.name, numbers[i].text, numbers[i].is_size, numbers[i].key,
                                         body, &error);

@@ -201,7 +201,7 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
         }
         first = argc - (int)arguments.length + skip;
         argv[first] = (char *)(uintptr_t)verb->name;
-        return verb->run(group, argc - first, argv + first);
+        return verb_run(verb_call(verb, group->program, argc - first, argv + first), group);
 }
 
 static int exit_code(const ContainersGroup *group, int code) {
@@ -210,6 +210,13 @@ static int exit_code(const ContainersGroup *group, int code) {
         if (code == CONTAINERS_BAD_ARGUMENTS)
                 return as_docker ? CLI_FAILED : CLI_USAGE;
         return as_docker && code == CLI_USAGE && !group->passes_status ? CONTAINERS_EXIT_ENGINE : code;
+}
+
+int containers_run_verb(const char *program, DockerClient *docker, const StringList *words) {
+        const Verb *verb = verb_find(containers_verbs, words->items[0], false);
+
+        return verb_run(verb_call(verb, program, (int)words->length, words->items),
+                        &(ContainersGroup){.program = program, .docker = docker});
 }
 
 int containers_group_main(const char *program, int argc, char **argv) {

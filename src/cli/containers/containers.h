@@ -28,6 +28,9 @@ extern const Verb containers_verbs[];
 
 int containers_group_main(const char *program, int argc, char **argv);
 
+/* For another command that has an engine: runs the verb that the first of `words` names. The exit code. */
+int containers_run_verb(const char *program, DockerClient *docker, const StringList *words);
+
 /* Does the same to each of the arguments and prints those that it was done to. The exit code. */
 int containers_each(ContainersGroup *group, const StringList *names, const char *method, const char *kind,
                     const char *action);

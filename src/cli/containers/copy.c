@@ -290,7 +290,7 @@ static int copy_in(ContainersGroup *group, const char *from, const Place *to, bo
 
 /* ---- the verb ---- */
 
-int containers_verb_cp(void *userdata, int argc, char **argv) {
+int containers_verb_cp(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList names = {0};
         bool keep_owner = false, follow = false, quiet = false;
@@ -304,8 +304,8 @@ int containers_verb_cp(void *userdata, int argc, char **argv) {
         Place from = {0}, to = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "cp", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &names, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "cp", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &names, &code) < 0)
                 return code;
         if (names.length != 2 || parse_place(names.items[0], &from) < 0 || parse_place(names.items[1], &to) < 0 ||
             !from.container == !to.container) {

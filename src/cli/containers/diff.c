@@ -25,7 +25,7 @@ static int get(ContainersGroup *group, const char *kind, const char *name, const
         return target ? docker_request(group->docker, "GET", target, NULL, ret) : CLI_FAILED;
 }
 
-int containers_verb_diff(void *userdata, int argc, char **argv) {
+int containers_verb_diff(void *userdata, VerbCall *call) {
         static const char kinds[] = "CAD"; /* changed, added, deleted */
         _cleanup_string_list_ StringList names = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -33,7 +33,7 @@ int containers_verb_diff(void *userdata, int argc, char **argv) {
         size_t i;
         int code;
 
-        if (parse(userdata, NULL, OPTIONS_GNU, false, argc, argv, &names, &code) < 0)
+        if (parse(userdata, NULL, OPTIONS_GNU, false, call->argc, call->argv, &names, &code) < 0)
                 return code;
         code = get(userdata, "containers", names.items[0], "/changes", &answer);
         json_array_foreach (answer.json, i, change) {
@@ -45,7 +45,7 @@ int containers_verb_diff(void *userdata, int argc, char **argv) {
         return code;
 }
 
-int containers_verb_export(void *userdata, int argc, char **argv) {
+int containers_verb_export(void *userdata, VerbCall *call) {
         const ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList names = {0};
         _cleanup_free_ char *path = NULL, *target = NULL;
@@ -55,7 +55,7 @@ int containers_verb_export(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (parse(group, options, OPTIONS_GNU, false, argc, argv, &names, &code) < 0)
+        if (parse(group, options, OPTIONS_GNU, false, call->argc, call->argv, &names, &code) < 0)
                 return code;
         if (!path && isatty(STDOUT_FILENO)) {
                 cli_complain(group->program, "cowardly refusing to export to a terminal: give --output FILE");
@@ -79,7 +79,7 @@ static char *ps_options(const StringList *names) {
         return buffer_steal_string(&action, NULL);
 }
 
-int containers_verb_top(void *userdata, int argc, char **argv) {
+int containers_verb_top(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList names = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *action = NULL;
@@ -88,7 +88,7 @@ int containers_verb_top(void *userdata, int argc, char **argv) {
         size_t i, k;
         int code;
 
-        if (parse(userdata, NULL, OPTIONS_STOP_AT_ARGUMENT, true, argc, argv, &names, &code) < 0)
+        if (parse(userdata, NULL, OPTIONS_STOP_AT_ARGUMENT, true, call->argc, call->argv, &names, &code) < 0)
                 return code;
         action = ps_options(&names);
         code = action ? get(userdata, "containers", names.items[0], action, &answer) : CLI_FAILED;
@@ -131,7 +131,7 @@ static json_t *step_fields(const json_t *step, bool whole, bool human) {
                          buffer_string(&size) ?: "", "Comment", json_text(step, "Comment"));
 }
 
-int containers_verb_history(void *userdata, int argc, char **argv) {
+int containers_verb_history(void *userdata, VerbCall *call) {
         static const Column columns[] = {
                 {"ID", "IMAGE", false},  {"CreatedSince", "CREATED", false}, {"CreatedBy", "CREATED BY", false},
                 {"Size", "SIZE", false}, {"Comment", "COMMENT", false},      {0}};
@@ -152,7 +152,7 @@ int containers_verb_history(void *userdata, int argc, char **argv) {
         size_t i;
         int code;
 
-        if (parse(userdata, options, OPTIONS_GNU, false, argc, argv, &names, &code) < 0)
+        if (parse(userdata, options, OPTIONS_GNU, false, call->argc, call->argv, &names, &code) < 0)
                 return code;
         code = get(userdata, "images", names.items[0], "/history", &answer);
         if (code != CLI_OK)

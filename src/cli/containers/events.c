@@ -105,7 +105,7 @@ static int follow(ContainersGroup *group, const char *target, const char *format
         return code;
 }
 
-int containers_verb_events(void *userdata, int argc, char **argv) {
+int containers_verb_events(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, filters = {0};
         _cleanup_free_ char *since = NULL, *until = NULL, *format = NULL;
@@ -123,8 +123,8 @@ int containers_verb_events(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "events", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &arguments, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "events", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &arguments, &code) < 0)
                 return code;
         (void)buffer_append_string(&target, "/events?");
         if (containers_add_time(&target, "since", since) < 0 || containers_add_time(&target, "until", until) < 0 ||

@@ -58,7 +58,7 @@ static int print_images(const ContainersGroup *group, json_t *images, const char
         return code;
 }
 
-int containers_verb_images(void *userdata, int argc, char **argv) {
+int containers_verb_images(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         bool quiet = false, whole = false, no_header = false, all = false, digests = false;
         _cleanup_free_ char *output = NULL, *format = NULL;
@@ -84,7 +84,7 @@ int containers_verb_images(void *userdata, int argc, char **argv) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "images", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "images", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         (void)buffer_printf(&target, "/images/json?all=%d", all);
@@ -109,7 +109,7 @@ int containers_verb_images(void *userdata, int argc, char **argv) {
 
 /* ---- names ---- */
 
-int containers_verb_tag(void *userdata, int argc, char **argv) {
+int containers_verb_tag(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -118,7 +118,7 @@ int containers_verb_tag(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "tag", false), group->program, NULL, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "tag", false), group->program, NULL, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (arguments.length != 2) {
@@ -139,7 +139,7 @@ int containers_verb_tag(void *userdata, int argc, char **argv) {
         return CLI_FAILED;
 }
 
-int containers_verb_rmi(void *userdata, int argc, char **argv) {
+int containers_verb_rmi(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         bool force = false, no_prune = false;
@@ -150,7 +150,7 @@ int containers_verb_rmi(void *userdata, int argc, char **argv) {
         };
         int code, failed = CLI_OK;
 
-        if (verb_parse(verb_find(containers_verbs, "rmi", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "rmi", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         for (size_t i = 0; i < arguments.length; i++) {
@@ -187,7 +187,7 @@ static int format_version(ContainersGroup *group, const char *format) {
         return code;
 }
 
-int containers_verb_version(void *userdata, int argc, char **argv) {
+int containers_verb_version(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_free_ char *format = NULL;
         const Option options[] = {
@@ -200,7 +200,7 @@ int containers_verb_version(void *userdata, int argc, char **argv) {
         size_t at;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "version", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "version", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (format)
@@ -219,7 +219,7 @@ int containers_verb_version(void *userdata, int argc, char **argv) {
         return code;
 }
 
-int containers_verb_info(void *userdata, int argc, char **argv) {
+int containers_verb_info(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         static const char *const numbers[] = {
                 "Containers", "ContainersRunning", "ContainersPaused", "ContainersStopped", "Images",
@@ -238,7 +238,7 @@ int containers_verb_info(void *userdata, int argc, char **argv) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "info", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "info", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         code = docker_request(group->docker, "GET", "/info", NULL, &answer);

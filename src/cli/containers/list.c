@@ -179,7 +179,7 @@ static int print_rows(const ContainersGroup *group, json_t *list, const char *fo
         return code;
 }
 
-int containers_verb_ps(void *userdata, int argc, char **argv) {
+int containers_verb_ps(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         bool all = false, quiet = false, whole = false, no_header = false, last = false, sizes = false;
         _cleanup_free_ char *format = NULL, *output = NULL;
@@ -207,7 +207,7 @@ int containers_verb_ps(void *userdata, int argc, char **argv) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "ps", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "ps", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         count = last ? 1 : count;
@@ -239,7 +239,7 @@ static int compare_naturally(const void *a, const void *b) {
         return strverscmp(*(char *const *)a, *(char *const *)b);
 }
 
-int containers_verb_port(void *userdata, int argc, char **argv) {
+int containers_verb_port(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, lines = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -249,7 +249,7 @@ int containers_verb_port(void *userdata, int argc, char **argv) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "port", false), group->program, NULL, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "port", false), group->program, NULL, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (arguments.length < 1 || arguments.length > 2) {
@@ -335,7 +335,7 @@ static int print_inspected(ContainersGroup *group, json_t *found, const char *fo
         return CLI_OK;
 }
 
-int containers_verb_inspect(void *userdata, int argc, char **argv) {
+int containers_verb_inspect(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_free_ char *format = NULL, *type = NULL;
         bool size = false;
@@ -350,7 +350,7 @@ int containers_verb_inspect(void *userdata, int argc, char **argv) {
         json_t *found = json_array();
         int code, failed = CLI_OK;
 
-        if (verb_parse(verb_find(containers_verbs, "inspect", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "inspect", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0) {
                 json_decref(found);
                 return code;

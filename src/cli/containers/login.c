@@ -113,7 +113,7 @@ static bool log_in_again(ContainersGroup *group, const char *registry) {
         return log_in(group, registry, user, password) == CLI_OK;
 }
 
-int containers_verb_login(void *userdata, int argc, char **argv) {
+int containers_verb_login(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_free_ char *user = NULL, *password = NULL, *registry = NULL;
         bool from_stdin = false;
@@ -126,8 +126,8 @@ int containers_verb_login(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "login", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &arguments, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "login", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &arguments, &code) < 0)
                 return code;
         registry = docker_config_key(arguments.length > 0 ? arguments.items[0] : "");
         if (!registry)
@@ -138,15 +138,15 @@ int containers_verb_login(void *userdata, int argc, char **argv) {
         return code != CLI_OK ? code : log_in(group, registry, user, password);
 }
 
-int containers_verb_logout(void *userdata, int argc, char **argv) {
+int containers_verb_logout(void *userdata, VerbCall *call) {
         const ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *registry = NULL;
         Error error = ERROR_NONE;
         int code, r;
 
-        if (verb_parse(verb_find(containers_verbs, "logout", false), group->program, NULL, OPTIONS_GNU, argc, argv,
-                       &arguments, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "logout", false), group->program, NULL, OPTIONS_GNU, call->argc,
+                       call->argv, &arguments, &code) < 0)
                 return code;
         registry = docker_config_key(arguments.length > 0 ? arguments.items[0] : "");
         r = registry ? credentials_forget(registry, &error) : -ENOMEM;

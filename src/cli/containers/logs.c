@@ -78,7 +78,7 @@ static int show_logs(ContainersGroup *group, const char *target, bool raw) {
         return code;
 }
 
-int containers_verb_logs(void *userdata, int argc, char **argv) {
+int containers_verb_logs(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         bool follow = false, timestamps = false, details = false;
         _cleanup_free_ char *tail = NULL, *since = NULL, *until = NULL, *inspect = NULL, *text = NULL, *target = NULL;
@@ -97,7 +97,7 @@ int containers_verb_logs(void *userdata, int argc, char **argv) {
         _cleanup_buffer_ Buffer query = BUFFER_INIT;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "logs", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "logs", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (arguments.length != 1) {
@@ -200,7 +200,7 @@ static int exec_run(ContainersGroup *group, const ExecOptions *options, const St
         return code ? code : exec_start(group, json_text(answer.json, "Id"), options);
 }
 
-int containers_verb_exec(void *userdata, int argc, char **argv) {
+int containers_verb_exec(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         ExecOptions exec = {0};
         const Option options[] = {
@@ -221,7 +221,7 @@ int containers_verb_exec(void *userdata, int argc, char **argv) {
         int code;
 
         if (verb_parse(verb_find(containers_verbs, "exec", false), group->program, options, OPTIONS_STOP_AT_ARGUMENT,
-                       argc, argv, &arguments, &code) >= 0) {
+                       call->argc, call->argv, &arguments, &code) >= 0) {
                 if (arguments.length < 2) {
                         cli_complain(group->program, "exec needs a container and a command");
                         code = CONTAINERS_BAD_ARGUMENTS;

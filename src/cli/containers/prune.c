@@ -103,7 +103,7 @@ static int prune_build_cache(ContainersGroup *group, const StringList *filters, 
         return prune(group, &caches, filters, NULL, freed);
 }
 
-int containers_verb_prune(void *userdata, int argc, char **argv) {
+int containers_verb_prune(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         const bool of_images = str_equals(group->kind ?: "", "image"), of_all = str_equals(group->kind ?: "", "system");
         _cleanup_string_list_ StringList arguments = {0}, filters = {0};
@@ -120,8 +120,8 @@ int containers_verb_prune(void *userdata, int argc, char **argv) {
         uint64_t freed = 0;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "prune", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &arguments, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "prune", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &arguments, &code) < 0)
                 return code;
         if (str_equals(group->kind ?: "", "builder")) {
                 if (!force && !containers_confirm(all ? "all build cache" : "all dangling build cache"))
@@ -175,7 +175,7 @@ static void add_row(json_t *rows, const char *type, const Use *use) {
                                               buffer_string(&free_text) ?: ""));
 }
 
-int containers_verb_df(void *userdata, int argc, char **argv) {
+int containers_verb_df(void *userdata, VerbCall *call) {
         static const Column columns[] = {
                 {"Type", "TYPE", false}, {"TotalCount", "TOTAL", false},        {"Active", "ACTIVE", false},
                 {"Size", "SIZE", false}, {"Reclaimable", "RECLAIMABLE", false}, {0}};
@@ -193,8 +193,8 @@ int containers_verb_df(void *userdata, int argc, char **argv) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "df", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &arguments, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "df", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &arguments, &code) < 0)
                 return code;
         code = docker_request(group->docker, "GET", "/system/df", NULL, &answer);
         if (code != CLI_OK)

@@ -332,11 +332,11 @@ static int parse_and_create(ContainersGroup *group, const char *verb_name, int a
         return code;
 }
 
-int containers_verb_create(void *userdata, int argc, char **argv) {
+int containers_verb_create(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_containers_spec_ ContainersSpec spec = {0};
         _cleanup_free_ char *id = NULL;
-        int code = parse_and_create(group, "create", argc, argv, &spec, &id);
+        int code = parse_and_create(group, "create", call->argc, call->argv, &spec, &id);
 
         if (code == 0)
                 printf("%s\n", id);
@@ -512,11 +512,11 @@ static int run_attached(ContainersGroup *group, const ContainersSpec *spec, cons
         return code;
 }
 
-int containers_verb_run(void *userdata, int argc, char **argv) {
+int containers_verb_run(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_containers_spec_ ContainersSpec spec = {0};
         _cleanup_free_ char *id = NULL;
-        int code = parse_and_create(group, "run", argc, argv, &spec, &id);
+        int code = parse_and_create(group, "run", call->argc, call->argv, &spec, &id);
 
         if (code != 0)
                 return code < 0 ? CLI_OK : code;
@@ -554,7 +554,7 @@ int containers_follow(ContainersGroup *group, const char *name, bool starts, boo
         return run_attached(group, &spec, json_text(answer.json, "Id"), starts);
 }
 
-int containers_verb_attach(void *userdata, int argc, char **argv) {
+int containers_verb_attach(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         bool no_stdin = false, passes_signals = true;
         _cleanup_free_ char *keys = NULL;
@@ -568,7 +568,7 @@ int containers_verb_attach(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "attach", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "attach", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (arguments.length != 1) {

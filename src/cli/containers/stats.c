@@ -147,7 +147,7 @@ static int show(const ContainersGroup *group, const json_t *now, const json_t *b
         return code;
 }
 
-int containers_verb_stats(void *userdata, int argc, char **argv) {
+int containers_verb_stats(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList names = {0};
         _cleanup_free_ char *format = NULL;
@@ -163,8 +163,8 @@ int containers_verb_stats(void *userdata, int argc, char **argv) {
         json_t *before = NULL, *now = NULL;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "stats", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &names, &code) < 0)
+        if (verb_parse(verb_find(containers_verbs, "stats", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &names, &code) < 0)
                 return code;
         code = look(group, &names, all, &before);
         for (bool more = code == CLI_OK; more; more = code == CLI_OK && !once) {

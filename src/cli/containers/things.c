@@ -29,7 +29,7 @@ static int dispatch(ContainersGroup *group, const Verb *verbs, const char *what,
                 verb_complain(verbs, program, argv[1]);
                 return CLI_FAILED;
         }
-        return verb->run(group, argc - 1, argv + 1);
+        return verb_run(verb_call(verb, program, argc - 1, argv + 1), group);
 }
 
 /* At least `least` names. 0, or -1 with the exit code. */
@@ -158,8 +158,8 @@ static int show_networks(const ContainersGroup *group, const json_t *found, bool
         return code;
 }
 
-static int network_ls(void *group, int argc, char **argv) {
-        return list(group, network_verbs, "network", argc, argv, show_networks);
+static int network_ls(void *group, VerbCall *call) {
+        return list(group, network_verbs, "network", call->argc, call->argv, show_networks);
 }
 
 /* Gateways, ranges and addresses go to the subnet of their kind, IPv4 or IPv6. */
@@ -188,7 +188,7 @@ static json_t *pools_json(const StringList *subnets, const StringList *gateways,
         return pools;
 }
 
-static int network_create(void *userdata, int argc, char **argv) {
+static int network_create(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList names = {0}, labels = {0}, driver_options = {0};
         _cleanup_string_list_ StringList subnets = {0}, gateways = {0}, ranges = {0}, reserved = {0};
@@ -213,7 +213,7 @@ static int network_create(void *userdata, int argc, char **argv) {
         json_t *body;
         int code;
 
-        if (parse(group, network_verbs, "network", options, 1, argc, argv, &names, &code) < 0)
+        if (parse(group, network_verbs, "network", options, 1, call->argc, call->argv, &names, &code) < 0)
                 return code;
         body = json_pack("{s:s, s:s, s:b, s:b, s:o, s:o, s:{s:o}}", "Name", names.items[0], "Driver",
                          driver ?: "bridge", "Internal", internal, "EnableIPv6", ipv6, "Labels", pairs_json(&labels),
@@ -229,7 +229,7 @@ static int network_create(void *userdata, int argc, char **argv) {
         return code;
 }
 
-static int network_rm(void *userdata, int argc, char **argv) {
+static int network_rm(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         const Option options[] = {
                 {"force", 'f', OPTION_SWITCH, NULL, NULL, "ignore missing networks", &group->absent_is_fine, NULL},
@@ -237,12 +237,12 @@ static int network_rm(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList names = {0};
         int code;
 
-        if (parse(userdata, network_verbs, "network", options, 1, argc, argv, &names, &code) < 0)
+        if (parse(userdata, network_verbs, "network", options, 1, call->argc, call->argv, &names, &code) < 0)
                 return code;
         return containers_each(userdata, &names, "DELETE", "networks", "");
 }
 
-static int network_inspect(void *userdata, int argc, char **argv) {
+static int network_inspect(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList names = {0};
         _cleanup_free_ char *format = NULL;
         const Option options[] = {
@@ -252,7 +252,7 @@ static int network_inspect(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        return parse(userdata, network_verbs, "network", options, 1, argc, argv, &names, &code) < 0
+        return parse(userdata, network_verbs, "network", options, 1, call->argc, call->argv, &names, &code) < 0
                        ? code
                        : inspect_all(userdata, "networks", &names, format);
 }
@@ -267,7 +267,7 @@ static int network_change(ContainersGroup *group, const char *action, const Stri
         return code;
 }
 
-static int network_connect(void *userdata, int argc, char **argv) {
+static int network_connect(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList names = {0};
         _cleanup_containers_spec_ ContainersSpec spec = {0};
         const Option options[] = {
@@ -279,23 +279,23 @@ static int network_connect(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (parse(userdata, network_verbs, "network", options, 2, argc, argv, &names, &code) < 0)
+        if (parse(userdata, network_verbs, "network", options, 2, call->argc, call->argv, &names, &code) < 0)
                 return code;
         return network_change(userdata, "/connect", &names, containers_endpoint_build(&spec));
 }
 
-static int network_disconnect(void *userdata, int argc, char **argv) {
+static int network_disconnect(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList names = {0};
         bool force = false;
         const Option options[] = {{"force", 'f', OPTION_SWITCH, NULL, NULL, NULL, &force, NULL}, {0}};
         int code;
 
-        return parse(userdata, network_verbs, "network", options, 2, argc, argv, &names, &code) < 0
+        return parse(userdata, network_verbs, "network", options, 2, call->argc, call->argv, &names, &code) < 0
                        ? code
                        : network_change(userdata, "/disconnect", &names, json_object());
 }
 
-static int network_prune(void *userdata, int argc, char **argv) {
+static int network_prune(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList names = {0}, filters = {0};
         bool force = false;
         const Option options[] = {
@@ -304,7 +304,7 @@ static int network_prune(void *userdata, int argc, char **argv) {
                 {0}};
         int code;
 
-        if (parse(userdata, network_verbs, "network", options, 0, argc, argv, &names, &code) < 0)
+        if (parse(userdata, network_verbs, "network", options, 0, call->argc, call->argv, &names, &code) < 0)
                 return code;
         if (!force && !containers_confirm("all custom networks not used by at least one container"))
                 return CLI_OK;
@@ -323,8 +323,8 @@ static const Verb network_verbs[] = {
         {0},
 };
 
-int containers_verb_network(void *group, int argc, char **argv) {
-        return dispatch(group, network_verbs, "Networks of containers.", argc, argv);
+int containers_verb_network(void *group, VerbCall *call) {
+        return dispatch(group, network_verbs, "Networks of containers.", call->argc, call->argv);
 }
 
 /* ---- volumes ---- */
@@ -353,11 +353,11 @@ static int show_volumes(const ContainersGroup *group, const json_t *found, bool 
         return code;
 }
 
-static int volume_ls(void *group, int argc, char **argv) {
-        return list(group, volume_verbs, "volume", argc, argv, show_volumes);
+static int volume_ls(void *group, VerbCall *call) {
+        return list(group, volume_verbs, "volume", call->argc, call->argv, show_volumes);
 }
 
-static int volume_create(void *userdata, int argc, char **argv) {
+static int volume_create(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList names = {0}, labels = {0}, driver_options = {0};
         _cleanup_free_ char *name = NULL, *driver = NULL;
@@ -372,7 +372,7 @@ static int volume_create(void *userdata, int argc, char **argv) {
         json_t *body;
         int code;
 
-        if (parse(group, volume_verbs, "volume", options, 0, argc, argv, &names, &code) < 0)
+        if (parse(group, volume_verbs, "volume", options, 0, call->argc, call->argv, &names, &code) < 0)
                 return code;
         body = json_pack("{s:s, s:s, s:o, s:o}", "Name", names.length > 0 ? names.items[0] : name ?: "", "Driver",
                          driver ?: "local", "Labels", pairs_json(&labels), "DriverOpts", pairs_json(&driver_options));
@@ -383,19 +383,19 @@ static int volume_create(void *userdata, int argc, char **argv) {
         return code;
 }
 
-static int volume_rm(void *userdata, int argc, char **argv) {
+static int volume_rm(void *userdata, VerbCall *call) {
         bool force = false;
         const Option options[] = {{"force", 'f', OPTION_SWITCH, NULL, NULL, "ignore missing volumes", &force, NULL},
                                   {0}};
         _cleanup_string_list_ StringList names = {0};
         int code;
 
-        return parse(userdata, volume_verbs, "volume", options, 1, argc, argv, &names, &code) < 0
+        return parse(userdata, volume_verbs, "volume", options, 1, call->argc, call->argv, &names, &code) < 0
                        ? code
                        : containers_each(userdata, &names, "DELETE", "volumes", force ? "?force=1" : "");
 }
 
-static int volume_inspect(void *userdata, int argc, char **argv) {
+static int volume_inspect(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList names = {0};
         _cleanup_free_ char *format = NULL;
         const Option options[] = {
@@ -405,12 +405,12 @@ static int volume_inspect(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        return parse(userdata, volume_verbs, "volume", options, 1, argc, argv, &names, &code) < 0
+        return parse(userdata, volume_verbs, "volume", options, 1, call->argc, call->argv, &names, &code) < 0
                        ? code
                        : inspect_all(userdata, "volumes", &names, format);
 }
 
-static int volume_prune(void *userdata, int argc, char **argv) {
+static int volume_prune(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList names = {0}, filters = {0};
         bool all = false, force = false;
         const Option options[] = {
@@ -421,7 +421,7 @@ static int volume_prune(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (parse(userdata, volume_verbs, "volume", options, 0, argc, argv, &names, &code) < 0)
+        if (parse(userdata, volume_verbs, "volume", options, 0, call->argc, call->argv, &names, &code) < 0)
                 return code;
         if (!force && !containers_confirm(all ? "all local volumes not used by at least one container"
                                               : "anonymous local volumes not used by at least one container"))
@@ -438,8 +438,8 @@ static const Verb volume_verbs[] = {
         {0},
 };
 
-int containers_verb_volume(void *group, int argc, char **argv) {
-        return dispatch(group, volume_verbs, "Volumes of containers.", argc, argv);
+int containers_verb_volume(void *group, VerbCall *call) {
+        return dispatch(group, volume_verbs, "Volumes of containers.", call->argc, call->argv);
 }
 
 /* ---- pause ---- */
@@ -457,10 +457,10 @@ static int pause_or_resume(ContainersGroup *group, const char *action, int argc,
         return CONTAINERS_BAD_ARGUMENTS;
 }
 
-int containers_verb_pause(void *group, int argc, char **argv) {
-        return pause_or_resume(group, "/pause", argc, argv);
+int containers_verb_pause(void *group, VerbCall *call) {
+        return pause_or_resume(group, "/pause", call->argc, call->argv);
 }
 
-int containers_verb_unpause(void *group, int argc, char **argv) {
-        return pause_or_resume(group, "/unpause", argc, argv);
+int containers_verb_unpause(void *group, VerbCall *call) {
+        return pause_or_resume(group, "/unpause", call->argc, call->argv);
 }

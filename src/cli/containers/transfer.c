@@ -11,7 +11,7 @@ enum { LINE_MAX_BYTES = 65536 };
 
 /* ---- pull ---- */
 
-int containers_verb_push(void *userdata, int argc, char **argv) {
+int containers_verb_push(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         bool quiet = false, all = false;
         const Option options[] = {
@@ -25,7 +25,7 @@ int containers_verb_push(void *userdata, int argc, char **argv) {
         const char *version;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "push", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "push", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         version = arguments.length == 1 ? docker_find_version(arguments.items[0]) : NULL;
@@ -48,7 +48,7 @@ int containers_verb_push(void *userdata, int argc, char **argv) {
         return code;
 }
 
-int containers_verb_pull(void *userdata, int argc, char **argv) {
+int containers_verb_pull(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         bool quiet = false, all = false;
         _cleanup_free_ char *platform = NULL;
@@ -61,7 +61,7 @@ int containers_verb_pull(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "pull", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "pull", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (arguments.length != 1) {
@@ -92,7 +92,7 @@ static int send_file(ContainersGroup *group, const char *target, const char *pat
         return code;
 }
 
-int containers_verb_import(void *userdata, int argc, char **argv) {
+int containers_verb_import(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_string_list_ StringList changes = {0}, arguments = {0};
         _cleanup_free_ char *message = NULL;
@@ -107,7 +107,7 @@ int containers_verb_import(void *userdata, int argc, char **argv) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "import", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "import", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (arguments.length < 1 || arguments.length > 2) {
@@ -140,7 +140,7 @@ int containers_verb_import(void *userdata, int argc, char **argv) {
         return code;
 }
 
-int containers_verb_load(void *userdata, int argc, char **argv) {
+int containers_verb_load(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_free_ char *path = NULL;
         bool quiet = false;
@@ -154,7 +154,7 @@ int containers_verb_load(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "load", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "load", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (!path && isatty(STDIN_FILENO)) {
@@ -255,7 +255,7 @@ int containers_download(ContainersGroup *group, const char *target, const char *
         return path ? save_to_file(group, target, path) : containers_download_to(group, target, STDOUT_FILENO);
 }
 
-int containers_verb_save(void *userdata, int argc, char **argv) {
+int containers_verb_save(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_free_ char *path = NULL;
         const Option options[] = {
@@ -266,7 +266,7 @@ int containers_verb_save(void *userdata, int argc, char **argv) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "save", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(containers_verbs, "save", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (arguments.length == 0 || (!path && isatty(STDOUT_FILENO))) {

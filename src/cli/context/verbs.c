@@ -134,7 +134,7 @@ static int announce(const ContextGroup *group, Context *context, Error *error) {
         return 0;
 }
 
-static int verb_add(void *userdata, int argc, char **argv) {
+static int verb_add(void *userdata, VerbCall *call) {
         const ContextGroup *group = userdata;
         _cleanup_(context_freep) Context *context = calloc(1, sizeof(*context));
         _cleanup_string_list_ StringList arguments = {0};
@@ -144,7 +144,7 @@ static int verb_add(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (cli_parse_exactly(group->verb, group->program, options, argc, argv, &arguments, 2, &code) < 0)
+        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 2, &code) < 0)
                 return code;
         if (!context)
                 return fail(group, &error);
@@ -210,7 +210,7 @@ static void print_table(const ContextGroup *group, const json_t *contexts) {
         table_print(&table, TABLE_SPACES, true);
 }
 
-static int verb_list(void *userdata, int argc, char **argv) {
+static int verb_list(void *userdata, VerbCall *call) {
         const ContextGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, names = {0};
         bool as_json = false;
@@ -220,7 +220,7 @@ static int verb_list(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (cli_parse_exactly(group->verb, group->program, options, argc, argv, &arguments, 0, &code) < 0)
+        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 0, &code) < 0)
                 return code;
         if (context_selected_name(current, &error) < 0 || context_list_names(&names, &error) < 0)
                 return fail(group, &error);
@@ -236,7 +236,7 @@ static int verb_list(void *userdata, int argc, char **argv) {
 
 /* ---- use and remove ---- */
 
-static int verb_use(void *userdata, int argc, char **argv) {
+static int verb_use(void *userdata, VerbCall *call) {
         const ContextGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(context_freep) Context *context = NULL;
@@ -244,7 +244,7 @@ static int verb_use(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code;
 
-        if (cli_parse_exactly(group->verb, group->program, NULL, argc, argv, &arguments, 1, &code) < 0)
+        if (cli_parse_exactly(group->verb, group->program, NULL, call->argc, call->argv, &arguments, 1, &code) < 0)
                 return code;
         name = arguments.items[0];
         if ((!str_equals(name, CONTEXT_DEFAULT) && context_load(name, &context, &error) < 0) ||
@@ -261,7 +261,7 @@ static int verb_use(void *userdata, int argc, char **argv) {
 }
 
 /* A context that cannot be read can be removed all the same. */
-static int verb_remove(void *userdata, int argc, char **argv) {
+static int verb_remove(void *userdata, VerbCall *call) {
         const ContextGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(context_freep) Context *context = NULL;
@@ -271,7 +271,7 @@ static int verb_remove(void *userdata, int argc, char **argv) {
         const char *name;
         int code;
 
-        if (cli_parse_exactly(group->verb, group->program, NULL, argc, argv, &arguments, 1, &code) < 0)
+        if (cli_parse_exactly(group->verb, group->program, NULL, call->argc, call->argv, &arguments, 1, &code) < 0)
                 return code;
         name = arguments.items[0];
         if (context_check_name(name, &error) < 0 || context_find_folder(name, &folder, &error) < 0 ||
@@ -308,5 +308,5 @@ int context_group_main(const char *program, int argc, char **argv) {
                               "Clusters that this computer can manage. --context NAME or FAERING_CONTEXT selects one "
                               "for a single command.",
                               argc, argv, &code);
-        return group.verb ? group.verb->run(&group, argc - 1, argv + 1) : code;
+        return group.verb ? verb_run(verb_call(group.verb, program, argc - 1, argv + 1), &group) : code;
 }

@@ -197,8 +197,7 @@ static json_t *choose_version(App *app, json_t *drafted) {
 }
 
 static int build(const Ui *ui, DockerClient *engine, const StringList *words) {
-        return containers_verb_build(&(ContainersGroup){.program = ui->program, .docker = engine}, (int)words->length,
-                                     words->items);
+        return containers_run_verb(ui->program, engine, words);
 }
 
 static int prepare(Deploy *deploy) {
@@ -279,7 +278,7 @@ static int read_names(FleetGroup *group, const StringList *list, bool takes_back
         return 0;
 }
 
-int app_verb_deploy(void *userdata, int argc, char **argv) {
+int app_verb_deploy(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(deploy_deinit)
                 Deploy deploy = {.bundles = json_object(), .copies = json_object(), .names = json_object()};
@@ -321,7 +320,7 @@ int app_verb_deploy(void *userdata, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(deploy_verbs, "faering", options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
+        if (verb_parse(deploy_verbs, "faering", options, OPTIONS_GNU, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         if (arguments.length > 1 || (arguments.length > 0 && deploy.request.files.length > 0)) {
                 fleet_complain(group, "give one FILE, or each of several with -f");

@@ -67,7 +67,7 @@ static int read_pem(const char *path, Buffer *to, Error *error) {
 
 /* ---- settings ---- */
 
-int entrance_verb_set(void *group, int argc, char **argv) {
+int entrance_verb_set(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0}, proxies = {0};
         _cleanup_free_ char *machines = NULL, *protocol = NULL;
         const Option options[] = {{"machines", 0, OPTION_STRING, "KEY=VALUE|all", NULL,
@@ -77,7 +77,7 @@ int entrance_verb_set(void *group, int argc, char **argv) {
                                   {"proxy-protocol", 0, OPTION_STRING, "on|off", NULL,
                                    "the proxies send the PROXY protocol", &protocol, NULL},
                                   {0}};
-        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
         json_t *chosen = NULL, *trusted = NULL;
 
         if (code != 0)
@@ -95,7 +95,7 @@ int entrance_verb_set(void *group, int argc, char **argv) {
                                       protocol ? json_boolean(str_equals(protocol, "on")) : NULL));
 }
 
-int entrance_verb_acme(void *group, int argc, char **argv) {
+int entrance_verb_acme(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *root_file = NULL, *email = NULL;
         _cleanup_buffer_ Buffer root = BUFFER_INIT;
@@ -106,7 +106,7 @@ int entrance_verb_acme(void *group, int argc, char **argv) {
                 {"email", 0, OPTION_STRING, "ADDRESS", NULL, "give the CA this contact", &email, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL},
                 {0}};
-        int code = files_parse(group, &(FilesUsage){.options = options, .most = 1}, argc, argv, &arguments);
+        int code = files_parse(group, &(FilesUsage){.options = options, .most = 1}, call->argc, call->argv, &arguments);
         const char *server = arguments.length > 0 ? arguments.items[0] : ENTRANCE_ACME_DEFAULT;
         const bool is_none = str_equals(server, ENTRANCE_ACME_NONE);
         Error error = ERROR_NONE;
@@ -167,9 +167,9 @@ static int await_order(FleetGroup *group, const char *host) {
         return CLI_FAILED;
 }
 
-int entrance_verb_renew(void *group, int argc, char **argv) {
+int entrance_verb_renew(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
-        const int code = files_parse(group, &(FilesUsage){.least = 1, .most = 1}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){.least = 1, .most = 1}, call->argc, call->argv, &arguments);
         const char *host = code == 0 ? normalize_host(arguments.items[0]) : NULL;
 
         if (code != 0)
@@ -178,11 +178,11 @@ int entrance_verb_renew(void *group, int argc, char **argv) {
                        ?: await_order(group, host);
 }
 
-int entrance_verb_add_cert(void *group, int argc, char **argv) {
+int entrance_verb_add_cert(void *group, VerbCall *call) {
         _cleanup_secret_ Buffer chain = BUFFER_INIT, key = BUFFER_INIT, names = BUFFER_INIT, day = BUFFER_INIT;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = files_parse(group, &(FilesUsage){.least = 1, .most = 2}, argc, argv, &arguments);
+        int code = files_parse(group, &(FilesUsage){.least = 1, .most = 2}, call->argc, call->argv, &arguments);
         Error error = ERROR_NONE;
         json_auto_t *body = NULL;
         const json_t *name;
@@ -204,9 +204,9 @@ int entrance_verb_add_cert(void *group, int argc, char **argv) {
         return CLI_OK;
 }
 
-int entrance_verb_remove_cert(void *group, int argc, char **argv) {
+int entrance_verb_remove_cert(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
-        const int code = files_parse(group, &(FilesUsage){.least = 1, .most = 1}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){.least = 1, .most = 1}, call->argc, call->argv, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -225,9 +225,9 @@ static void warn_if_unpublished(FleetGroup *group, const char *host) {
                 fleet_complain(group, "%s is not published; the limit applies as soon as it is", host);
 }
 
-int entrance_verb_limit(void *group, int argc, char **argv) {
+int entrance_verb_limit(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
-        int code = files_parse(group, &(FilesUsage){.least = 2, .most = SIZE_MAX}, argc, argv, &arguments);
+        int code = files_parse(group, &(FilesUsage){.least = 2, .most = SIZE_MAX}, call->argc, call->argv, &arguments);
         const char *host = code == 0 ? normalize_host(arguments.items[0]) : NULL;
 
         if (code != 0)
@@ -257,7 +257,7 @@ static int remove_user(FleetGroup *group, const char *host, const char *user) {
         return code;
 }
 
-int entrance_verb_password(void *userdata, int argc, char **argv) {
+int entrance_verb_password(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_secret_text_ char *password = NULL;
@@ -266,7 +266,7 @@ int entrance_verb_password(void *userdata, int argc, char **argv) {
                                    "read the password from standard input", &from_stdin, NULL},
                                   {"remove", 0, OPTION_SWITCH, NULL, NULL, "remove the user", &removes, NULL},
                                   {0}};
-        int code = files_parse(group, &(FilesUsage){options, 2, 2}, argc, argv, &arguments);
+        int code = files_parse(group, &(FilesUsage){options, 2, 2}, call->argc, call->argv, &arguments);
         const char *host = code == 0 ? normalize_host(arguments.items[0]) : NULL, *hash;
 
         if (code != 0)

@@ -40,7 +40,7 @@ static void add_route(Table *table, const json_t *entrance, const json_t *route)
         (void)table_add(table, text_of(&certificate));
 }
 
-int entrance_verb_list(void *group, int argc, char **argv) {
+int entrance_verb_list(void *group, VerbCall *call) {
         static const char *const header[] = {"NAME", "OWNER", "INSTANCES", "LIMITS", "CERTIFICATE"};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -49,7 +49,7 @@ int entrance_verb_list(void *group, int argc, char **argv) {
         const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
-        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments)
+        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments)
                                  ?: entrance_request_state(group, &answer);
         json_t *routes = json_object_get(answer.json, "routes"), *item;
         const char *host;
@@ -117,12 +117,12 @@ static void print_machines(const json_t *machines) {
         table_print(&table, TABLE_SPACES, true);
 }
 
-int entrance_verb_show(void *group, int argc, char **argv) {
+int entrance_verb_show(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         bool as_json = false;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
-        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments)
+        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments)
                                  ?: entrance_request_state(group, &answer);
         const json_t *own;
         const char *name;
@@ -150,11 +150,11 @@ int entrance_verb_show(void *group, int argc, char **argv) {
         return CLI_OK;
 }
 
-int entrance_verb_local_ca(void *group, int argc, char **argv) {
+int entrance_verb_local_ca(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        const int code =
-                files_parse(group, &(FilesUsage){0}, argc, argv, &arguments) ?: entrance_request_state(group, &answer);
+        const int code = files_parse(group, &(FilesUsage){0}, call->argc, call->argv, &arguments)
+                                 ?: entrance_request_state(group, &answer);
 
         if (code != 0)
                 return max_of(code, 0);

@@ -22,7 +22,7 @@ enum {
         RETRY_SEC = 1,    /* while the daemon or the store is away */
 };
 
-static int run(void *group, int argc, char **argv);
+static VerbRun run;
 
 static const Verb verbs[] = {
         {"events", "[NAME]", "show what has happened, or only to one unit, application, machine or volume", run,
@@ -196,7 +196,7 @@ static int set_since(void *target, const char *value, Error *error) {
         return moment_parse_start(value, time(NULL), target, error);
 }
 
-static int run(void *group, int argc, char **argv) {
+static int run(void *group, VerbCall *call) {
         _cleanup_(reader_deinit)
                 Reader reader = {.group = group, .limit = NOT_GIVEN, .since = -1, .reached = time(NULL)};
         bool follows = false;
@@ -214,7 +214,7 @@ static int run(void *group, int argc, char **argv) {
         _cleanup_free_ char *target = NULL;
         int code;
 
-        if (verb_parse(verbs, "faering", options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
+        if (verb_parse(verbs, "faering", options, OPTIONS_GNU, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         reader.name = arguments.length > 0 ? arguments.items[0] : "";
         if (arguments.length > 1 ||

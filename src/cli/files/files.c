@@ -24,13 +24,13 @@ static int gather_argument(FilesGathered *gathered, const char *argument, Error 
         return files_gather(gathered, argument, last, error);
 }
 
-static int verb_add(void *group, int argc, char **argv) {
+static int verb_add(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *bundle = json_pack("{si,s[]}", "format", 1, "files");
         FilesGathered gathered = {.files = json_object_get(bundle, "files")};
         Error error = ERROR_NONE;
-        int code = files_parse(group, &(FilesUsage){.least = 2, .most = SIZE_MAX}, argc, argv, &arguments);
+        int code = files_parse(group, &(FilesUsage){.least = 2, .most = SIZE_MAX}, call->argc, call->argv, &arguments);
 
         if (code != 0 || !bundle)
                 return bundle ? max_of(code, 0) : CLI_FAILED;
@@ -59,15 +59,15 @@ static void add_row(Table *table, const json_t *bundle) {
         (void)table_add(table, i > 0 ? buffer_string(&users) ?: "" : "-");
 }
 
-static int verb_list(void *group, int argc, char **argv) {
+static int verb_list(void *group, VerbCall *call) {
         static const char *const header[] = {"BUNDLE", "BYTES", "USERS"};
 
-        return files_list(group, &(FilesListing){"files", header, ARRAY_SIZE(header), add_row}, argc, argv);
+        return files_list(group, &(FilesListing){"files", header, ARRAY_SIZE(header), add_row}, call->argc, call->argv);
 }
 
-static int verb_remove(void *group, int argc, char **argv) {
+static int verb_remove(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
-        int code = files_parse(group, &(FilesUsage){.least = 1, .most = SIZE_MAX}, argc, argv, &arguments);
+        int code = files_parse(group, &(FilesUsage){.least = 1, .most = SIZE_MAX}, call->argc, call->argv, &arguments);
 
         for (size_t i = 0; code == 0 && i < arguments.length; i++) {
                 code = files_request(group, &(FilesRequest){"DELETE", "files", arguments.items[i], NULL}, NULL);
@@ -77,10 +77,10 @@ static int verb_remove(void *group, int argc, char **argv) {
         return max_of(code, 0);
 }
 
-static int verb_replace_key(void *userdata, int argc, char **argv) {
+static int verb_replace_key(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
         FleetGroup *group = userdata;
-        int code = files_parse(group, &(FilesUsage){0}, argc, argv, &arguments);
+        int code = files_parse(group, &(FilesUsage){0}, call->argc, call->argv, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -124,10 +124,10 @@ static int set_permission(FleetGroup *group, bool allowed, int argc, char **argv
         return max_of(code, 0);
 }
 
-int files_verb_allow_secrets(void *group, int argc, char **argv) {
-        return set_permission(group, true, argc, argv);
+int files_verb_allow_secrets(void *group, VerbCall *call) {
+        return set_permission(group, true, call->argc, call->argv);
 }
 
-int files_verb_disallow_secrets(void *group, int argc, char **argv) {
-        return set_permission(group, false, argc, argv);
+int files_verb_disallow_secrets(void *group, VerbCall *call) {
+        return set_permission(group, false, call->argc, call->argv);
 }

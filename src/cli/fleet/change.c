@@ -248,20 +248,20 @@ static int run_known(FleetGroup *group, const ChangeVerb *change, int argc, char
         return code < 0 ? CLI_OK : code ?: missing;
 }
 
-int fleet_verb_load(void *group, int argc, char **argv) {
-        return run_submitting(group, &change_load, argc, argv);
+int fleet_verb_load(void *group, VerbCall *call) {
+        return run_submitting(group, &change_load, call->argc, call->argv);
 }
 
-int fleet_verb_start(void *group, int argc, char **argv) {
-        return run_submitting(group, &change_start, argc, argv);
+int fleet_verb_start(void *group, VerbCall *call) {
+        return run_submitting(group, &change_start, call->argc, call->argv);
 }
 
-int fleet_verb_stop(void *group, int argc, char **argv) {
-        return run_known(group, &change_stop, argc, argv);
+int fleet_verb_stop(void *group, VerbCall *call) {
+        return run_known(group, &change_stop, call->argc, call->argv);
 }
 
-int fleet_verb_unload(void *group, int argc, char **argv) {
-        return run_known(group, &change_unload, argc, argv);
+int fleet_verb_unload(void *group, VerbCall *call) {
+        return run_known(group, &change_unload, call->argc, call->argv);
 }
 
 /* ---- restart ---- */
@@ -342,7 +342,7 @@ static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *wait
         return code != 0 || fleet_unit_is_global(unit) ? code : fleet_wait_active(&look, name);
 }
 
-int fleet_verb_restart(void *userdata, int argc, char **argv) {
+int fleet_verb_restart(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, wanted = {0}, names = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
@@ -354,7 +354,7 @@ int fleet_verb_restart(void *userdata, int argc, char **argv) {
                                   {0}};
         json_t *units = json_array(), *unit;
         size_t i;
-        int code = parse_change(group, "restart", options, argc, argv, &arguments), missing = 0;
+        int code = parse_change(group, "restart", options, call->argc, call->argv, &arguments), missing = 0;
 
         if (code == 0)
                 code = expand_templates(group, &arguments, &wanted);
@@ -399,14 +399,14 @@ static int tell_destroyed(FleetLook *look, const StringList *names, const FleetW
         return code;
 }
 
-int fleet_verb_destroy(void *userdata, int argc, char **argv) {
+int fleet_verb_destroy(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, names = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
         const Option options[] = {FLEET_WAITING_OPTIONS(waiting), {0}};
         json_t *units = json_array();
-        int code = parse_change(group, "destroy", options, argc, argv, &arguments), missing = 0;
+        int code = parse_change(group, "destroy", options, call->argc, call->argv, &arguments), missing = 0;
 
         look = fleet_look(group, arguments.length);
         if (code == 0)

@@ -141,7 +141,7 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
                 if (argc >= 2 && str_equals(argv[1], "--help") &&
                     verb_parse(verb, group->program, NULL, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
                         return code;
-                return verb->run(group, argc, argv);
+                return verb_run(verb_call(verb, group->program, argc, argv), group);
         }
         group->client.is_tunnelled = group->ssh.tunnel && *group->ssh.tunnel;
         code = fleet_follow_context(group, verb, argc, argv);
@@ -153,7 +153,7 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
         }
         code = fleet_tunnel_open(group);
         if (code == 0)
-                code = verb->run(group, argc, argv);
+                code = verb_run(verb_call(verb, group->program, argc, argv), group);
         fleet_tunnel_close(group);
         return code;
 }
@@ -163,7 +163,7 @@ static int help_verb(FleetGroup *group, char *name) {
         const Verb *verb = find_verb(group->verbs, spell_out(group, name));
 
         if (verb)
-                return verb->run(group, 2, (char *[]){name, (char[]){"--help"}, NULL});
+                return verb_run(verb_call(verb, group->program, 2, (char *[]){name, (char[]){"--help"}, NULL}), group);
         verb_complain(group->verbs, group->program, name);
         return CLI_USAGE;
 }

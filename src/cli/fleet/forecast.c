@@ -135,7 +135,7 @@ static int ask_whatif(FleetGroup *group, const StringList *arguments, JsonAnswer
         return fleet_find_machines(group, &names, &ids) ?: fleet_ask_whatif(group, arguments->items[0], &ids, ret);
 }
 
-int fleet_verb_whatif(void *userdata, int argc, char **argv) {
+int fleet_verb_whatif(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, told = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -145,7 +145,7 @@ int fleet_verb_whatif(void *userdata, int argc, char **argv) {
         size_t i;
         int code, result = CLI_OK;
 
-        if (verb_parse(verb_find(fleet_verbs, "whatif", false), group->program, options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
+        if (verb_parse(verb_find(fleet_verbs, "whatif", false), group->program, options, OPTIONS_GNU, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         code = ask_whatif(group, &arguments, &answer);
         if (code != 0)
@@ -216,7 +216,7 @@ static int add_destroyed(FleetGroup *group, const char *argument, json_t *destro
         return 0;
 }
 
-int fleet_verb_plan(void *userdata, int argc, char **argv) {
+int fleet_verb_plan(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -228,7 +228,7 @@ int fleet_verb_plan(void *userdata, int argc, char **argv) {
                                                                             "destroyed", &destroy, NULL},
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
-        int code = fleet_parse_names(group, "plan", options, argc, argv, true, &arguments);
+        int code = fleet_parse_names(group, "plan", options, call->argc, call->argv, true, &arguments);
         json_t *body;
 
         if (code != 0)

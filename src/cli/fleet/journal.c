@@ -482,7 +482,7 @@ int journal_print(Journal *journal, const StringList *units) {
         return code;
 }
 
-int fleet_verb_journal(void *userdata, int argc, char **argv) {
+int fleet_verb_journal(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         Journal journal = {.group = group, .lines = LINES_DEFAULT};
         _cleanup_string_list_ StringList arguments = {0};
@@ -504,7 +504,7 @@ int fleet_verb_journal(void *userdata, int argc, char **argv) {
                 {"sudo", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused_switch, NULL},
                 {0},
         };
-        int code = fleet_parse_names(group, "journal", options, argc, argv, true, &arguments);
+        int code = fleet_parse_names(group, "journal", options, call->argc, call->argv, true, &arguments);
 
         if (code != 0)
                 return code < 0 ? CLI_OK : code;

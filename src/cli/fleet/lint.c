@@ -368,7 +368,7 @@ static int lint_files(FleetGroup *group, Linting *linting, const StringList *arg
         return result;
 }
 
-int fleet_verb_lint(void *userdata, int argc, char **argv) {
+int fleet_verb_lint(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         bool strict = false, as_json = false;
@@ -378,7 +378,7 @@ int fleet_verb_lint(void *userdata, int argc, char **argv) {
                                   {0}};
         _cleanup_fleet_look_ FleetLook look = fleet_look(group, 1);
         Linting linting = {.cluster.look = &look};
-        int code = fleet_parse_names(group, "lint", options, argc, argv, true, &arguments);
+        int code = fleet_parse_names(group, "lint", options, call->argc, call->argv, true, &arguments);
 
         if (code == 0) {
                 linting.files = as_json ? json_array() : NULL;

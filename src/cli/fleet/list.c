@@ -187,13 +187,13 @@ int fleet_add_details(FleetGroup *group, json_t *machines) {
         return 0;
 }
 
-int fleet_verb_list_machines(void *userdata, int argc, char **argv) {
+int fleet_verb_list_machines(void *userdata, VerbCall *call) {
         static const Field fields[] = {
                 {"machine", machine_id}, {"ip", machine_ip}, {"metadata", machine_metadata}, {"state", machine_state},
                 {"hostname", machine_hostname}, {0}};
         FleetGroup *group = userdata;
         ListOptions options = {.fields = strdup("machine,ip,metadata")};
-        int code = parse_list(group, "list-machines", &options, argc, argv);
+        int code = parse_list(group, "list-machines", &options, call->argc, call->argv);
         json_t *machines = NULL;
 
         if (code < 0)
@@ -371,10 +371,10 @@ static int watch_units(FleetGroup *group, const ListOptions *options) {
         return code;
 }
 
-int fleet_verb_list_units(void *userdata, int argc, char **argv) {
+int fleet_verb_list_units(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         ListOptions options = {.fields = strdup("unit,machine,active,sub")};
-        int code = parse_list(group, "list-units", &options, argc, argv);
+        int code = parse_list(group, "list-units", &options, call->argc, call->argv);
 
         if (code < 0 && options.watch && options.output) {
                 fleet_complain(group, "-w cannot be combined with -o");
@@ -436,13 +436,13 @@ static void file_description(json_t *entry, json_t *machines, bool full, Buffer 
                 (void)buffer_append_string(text, unit_description(&file));
 }
 
-int fleet_verb_list_unit_files(void *userdata, int argc, char **argv) {
+int fleet_verb_list_unit_files(void *userdata, VerbCall *call) {
         static const Field fields[] = {{"unit", state_unit},     {"hash", file_hash},     {"dstate", file_desired},
                                        {"state", file_state},    {"target", file_target}, {"tmachine", state_machine}, {"global", file_global},
                                        {"desc", file_description}, {0}};
         FleetGroup *group = userdata;
         ListOptions options = {.fields = strdup("unit,hash,dstate,state,target")};
-        int code = parse_list(group, "list-unit-files", &options, argc, argv);
+        int code = parse_list(group, "list-unit-files", &options, call->argc, call->argv);
         json_t *machines = NULL, *units = NULL;
 
         if (code < 0) {

@@ -95,12 +95,12 @@ static int mark_machines(FleetGroup *group, const char *verb, const char *state,
         return code < 0 ? CLI_OK : code;
 }
 
-int fleet_verb_cordon(void *group, int argc, char **argv) {
-        return mark_machines(group, "cordon", "cordoned", "is cordoned: no new units are placed there", argc, argv);
+int fleet_verb_cordon(void *group, VerbCall *call) {
+        return mark_machines(group, "cordon", "cordoned", "is cordoned: no new units are placed there", call->argc, call->argv);
 }
 
-int fleet_verb_uncordon(void *group, int argc, char **argv) {
-        return mark_machines(group, "uncordon", "active", "accepts units", argc, argv);
+int fleet_verb_uncordon(void *group, VerbCall *call) {
+        return mark_machines(group, "uncordon", "active", "accepts units", call->argc, call->argv);
 }
 
 /* ---- drain ---- */
@@ -243,7 +243,7 @@ static int drain_with_data(FleetGroup *group, const StringList *ids, char *targe
         return drain_print_left(group, ids) ?: code;
 }
 
-int fleet_verb_drain(void *userdata, int argc, char **argv) {
+int fleet_verb_drain(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_free_ char *target = NULL;
@@ -255,7 +255,7 @@ int fleet_verb_drain(void *userdata, int argc, char **argv) {
                  &target, NULL},
                 DRY_RUN_OPTION(!group->old, dry),
                 {0}};
-        int code = parse_machines(group, "drain", options, argc, argv, &ids);
+        int code = parse_machines(group, "drain", options, call->argc, call->argv, &ids);
 
         if (code != 0)
                 return code < 0 ? CLI_OK : code;
@@ -323,7 +323,7 @@ static int check_moved(FleetGroup *group, json_t *moves) {
         return result;
 }
 
-int fleet_verb_rebalance(void *userdata, int argc, char **argv) {
+int fleet_verb_rebalance(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, told = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -336,7 +336,7 @@ int fleet_verb_rebalance(void *userdata, int argc, char **argv) {
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
 
-        if (verb_parse(verb_find(fleet_verbs, "rebalance", false), group->program, options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
+        if (verb_parse(verb_find(fleet_verbs, "rebalance", false), group->program, options, OPTIONS_GNU, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         code = fleet_request_own(group, dry ? "GET" : "POST", "/faering/v1/rebalance", NULL, "moves", &answer);
         if (code != 0)

@@ -44,14 +44,14 @@ int fleet_parse_names(FleetGroup *group, const char *verb, const Option *options
         return 0;
 }
 
-int fleet_verb_cat(void *userdata, int argc, char **argv) {
+int fleet_verb_cat(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_unitfile_ UnitFile file = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_free_ char *name = NULL;
         json_t *unit = NULL;
-        int code = fleet_parse_names(group, "cat", NULL, argc, argv, false, &arguments);
+        int code = fleet_parse_names(group, "cat", NULL, call->argc, call->argv, false, &arguments);
 
         if (code == 0)
                 code = fleet_show_unit(group, arguments.items[0], "not found", &name, &unit);
@@ -89,7 +89,7 @@ static int get_explanation(FleetGroup *group, const char *name, JsonAnswer *ret_
         return code;
 }
 
-int fleet_verb_explain(void *userdata, int argc, char **argv) {
+int fleet_verb_explain(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -99,7 +99,7 @@ int fleet_verb_explain(void *userdata, int argc, char **argv) {
         json_t *machine;
         size_t i;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
-        int code = fleet_parse_names(group, "explain", options, argc, argv, false, &arguments);
+        int code = fleet_parse_names(group, "explain", options, call->argc, call->argv, false, &arguments);
 
         if (code != 0)
                 return code < 0 ? CLI_OK : code;
@@ -271,7 +271,7 @@ static int print_status(FleetGroup *group, const char *argument, bool as_json) {
         return code;
 }
 
-int fleet_verb_status(void *userdata, int argc, char **argv) {
+int fleet_verb_status(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         bool as_json = false;
@@ -279,7 +279,7 @@ int fleet_verb_status(void *userdata, int argc, char **argv) {
         const Option options[] = {FLEET_FORM_OPTION(as_json),
                                   {"ssh-port", 0, OPTION_U64, NULL, NULL, NULL, &unused, NULL},
                                   {0}};
-        int result = CLI_OK, code = fleet_parse_names(group, "status", options, argc, argv, true, &arguments);
+        int result = CLI_OK, code = fleet_parse_names(group, "status", options, call->argc, call->argv, true, &arguments);
 
         if (code != 0)
                 return code < 0 ? CLI_OK : code;

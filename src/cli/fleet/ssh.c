@@ -363,7 +363,7 @@ static int ssh_command(FleetGroup *group, const SshArguments *ssh, const char *a
 }
 
 /* The remote command's exit status is ours. */
-int fleet_verb_ssh(void *userdata, int argc, char **argv) {
+int fleet_verb_ssh(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, command = {0};
         SshArguments ssh = {.port = 22};
@@ -383,8 +383,8 @@ int fleet_verb_ssh(void *userdata, int argc, char **argv) {
         size_t used = 0;
         int code;
 
-        if (verb_parse(verb_find(fleet_verbs, "ssh", false), group->program, options, OPTIONS_STOP_AT_ARGUMENT, argc,
-                       argv, &arguments, &code) < 0)
+        if (verb_parse(verb_find(fleet_verbs, "ssh", false), group->program, options, OPTIONS_STOP_AT_ARGUMENT, call->argc,
+                       call->argv, &arguments, &code) < 0)
                 return code;
         code = fleet_list(group, "machines", "machines", &machines);
         if (code == 0)
@@ -441,12 +441,12 @@ static int copy_piece(int from, int to) {
         return got > 0;
 }
 
-int fleet_verb_fd_forward(void *userdata, int argc, char **argv) {
+int fleet_verb_fd_forward(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
-        const char *path = argc > 1 ? argv[1] : NULL;
+        const char *path = call->argc > 1 ? call->argv[1] : NULL;
 
-        if (!path || argc > 2) {
+        if (!path || call->argc > 2) {
                 fleet_complain(group, "fd-forward needs the path of one socket");
                 return CLI_USAGE;
         }
@@ -466,11 +466,10 @@ int fleet_verb_fd_forward(void *userdata, int argc, char **argv) {
         return CLI_OK;
 }
 
-int fleet_verb_verify(void *userdata, int argc, char **argv) {
+int fleet_verb_verify(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
 
-        (void)argc;
-        (void)argv;
+        (void)call;
         fleet_complain(group, "verify has no effect: signed units were removed in fleet 1.0");
         return CLI_USAGE;
 }

@@ -364,7 +364,7 @@ int fleet_gather_units(FleetLook *look, const StringList *arguments, StringList 
         return submit_units(look, "start", false, arguments, names, units);
 }
 
-int fleet_verb_submit(void *userdata, int argc, char **argv) {
+int fleet_verb_submit(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0}, names = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
@@ -374,7 +374,7 @@ int fleet_verb_submit(void *userdata, int argc, char **argv) {
                                   FLEET_LINT_OPTION(no_lint),
                                   {"sign", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused, NULL},
                                   {0}};
-        int code = fleet_parse_names(group, "submit", options, argc, argv, true, &arguments);
+        int code = fleet_parse_names(group, "submit", options, call->argc, call->argv, true, &arguments);
 
         look = fleet_look(group, arguments.length);
         if (code == 0 && !no_lint)

@@ -370,7 +370,7 @@ static int read_order(FleetGroup *group, const char *text, TopOrder *ret) {
         return CLI_USAGE;
 }
 
-int fleet_verb_top(void *userdata, int argc, char **argv) {
+int fleet_verb_top(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(top_deinit)
                 Top top = {.group = group, .rounds = isatty(STDOUT_FILENO) ? 0 : 1, .interval = INTERVAL_SEC};
@@ -387,7 +387,7 @@ int fleet_verb_top(void *userdata, int argc, char **argv) {
                 {0}};
         int code;
 
-        if (verb_parse(verb_find(fleet_verbs, "top", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(fleet_verbs, "top", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (top.interval == 0 || top.interval > INTERVAL_SEC_MAX) {

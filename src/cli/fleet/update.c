@@ -461,7 +461,7 @@ static int prepare(Update *update, const StringList *arguments, const char *file
         return code;
 }
 
-int fleet_verb_update(void *userdata, int argc, char **argv) {
+int fleet_verb_update(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(update_deinit) Update update = {.group = group, .at_once = 1, .healthy_for = USEC_INFINITY};
         _cleanup_string_list_ StringList arguments = {0};
@@ -482,7 +482,7 @@ int fleet_verb_update(void *userdata, int argc, char **argv) {
                 {0}};
         int code;
 
-        if (verb_parse(verb_find(fleet_verbs, "update", false), group->program, options, OPTIONS_GNU, argc, argv,
+        if (verb_parse(verb_find(fleet_verbs, "update", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
                        &arguments, &code) < 0)
                 return code;
         if (arguments.length == 0 && !file)

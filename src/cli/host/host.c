@@ -3,8 +3,8 @@
 #include "cli/group.h"
 #include "cli/host/install.h"
 
-static int host_verb_install(void *userdata, int argc, char **argv) {
-        return install_main(verb_find(host_verbs, "install", false), userdata, argc, argv);
+static int host_verb_install(void *userdata, VerbCall *call) {
+        return install_main(verb_find(host_verbs, "install", false), userdata, call->argc, call->argv);
 }
 
 const Verb host_verbs[] = {
@@ -51,5 +51,5 @@ int host_group_main(const char *program, int argc, char **argv) {
                 argv[1] = identity;
         verb = cli_find_verb(host_verbs, program, "Shows and changes this machine's version and identity.", argc, argv,
                              &code);
-        return verb ? verb->run((void *)(uintptr_t)program, argc - 1, argv + 1) : code;
+        return verb ? verb_run(verb_call(verb, program, argc - 1, argv + 1), (void *)(uintptr_t)program) : code;
 }

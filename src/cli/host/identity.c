@@ -62,7 +62,7 @@ static int tell(void) {
         return CLI_FAILED;
 }
 
-int host_verb_identity(void *userdata, int argc, char **argv) {
+int host_verb_identity(void *userdata, VerbCall *call) {
         const char *program = userdata;
         const Option options[] = {{0}};
         _cleanup_string_list_ StringList arguments = {0};
@@ -70,8 +70,8 @@ int host_verb_identity(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (verb_parse(verb_find(host_verbs, "identity", false), program, options, OPTIONS_GNU, argc, argv, &arguments,
-                       &code) < 0)
+        if (verb_parse(verb_find(host_verbs, "identity", false), program, options, OPTIONS_GNU, call->argc, call->argv,
+                       &arguments, &code) < 0)
                 return code;
         if (arguments.length == 0)
                 return tell();

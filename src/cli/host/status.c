@@ -135,7 +135,7 @@ static void print_text(json_t *status) {
                 print_row("Unknown:", "%s", json_string_value(value));
 }
 
-int host_verb_status(void *userdata, int argc, char **argv) {
+int host_verb_status(void *userdata, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {{"json", 0, OPTION_SWITCH, NULL, NULL, "print JSON", &as_json, NULL}, {0}};
         _cleanup_string_list_ StringList arguments = {0};
@@ -144,7 +144,7 @@ int host_verb_status(void *userdata, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (host_verb_parse(userdata, options, argc, argv, 0, &arguments, &code) < 0)
+        if (host_verb_parse(userdata, options, call->argc, call->argv, 0, &arguments, &code) < 0)
                 return code;
         r = status ? host_open(&host, 0, NULL, &error) : -ENOMEM;
         if (r < 0)

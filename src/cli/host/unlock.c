@@ -28,7 +28,7 @@ static int find_holder(json_t *holders, const char *wanted, const char **ret_id,
                          "no machine \"%s\" holds the reboot lock; \"faering host status\" shows which do", wanted);
 }
 
-int host_verb_unlock(void *userdata, int argc, char **argv) {
+int host_verb_unlock(void *userdata, VerbCall *call) {
         const Option options[] = {{0}};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_host_ Host host = {0};
@@ -37,7 +37,7 @@ int host_verb_unlock(void *userdata, int argc, char **argv) {
         const char *id = NULL;
         int code, r;
 
-        if (host_verb_parse(userdata, options, argc, argv, 1, &arguments, &code) < 0)
+        if (host_verb_parse(userdata, options, call->argc, call->argv, 1, &arguments, &code) < 0)
                 return code;
         r = host_open(&host, 0, NULL, &message);
         if (r >= 0)

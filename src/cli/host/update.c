@@ -27,7 +27,7 @@ static int allow(const char *program, Host *host, uint64_t version, Error *error
         return r;
 }
 
-int host_verb_update(void *userdata, int argc, char **argv) {
+int host_verb_update(void *userdata, VerbCall *call) {
         uint64_t allowed = 0;
         const Option options[] = {
                 {"allow", 0, OPTION_U64, "VERSION", NULL,
@@ -41,7 +41,7 @@ int host_verb_update(void *userdata, int argc, char **argv) {
         Error message = ERROR_NONE;
         int code, r;
 
-        if (host_verb_parse(userdata, options, argc, argv, 0, &arguments, &code) < 0)
+        if (host_verb_parse(userdata, options, call->argc, call->argv, 0, &arguments, &code) < 0)
                 return code;
         r = open_for_change(&host, &message);
         if (r >= 0 && allowed)
@@ -53,7 +53,7 @@ int host_verb_update(void *userdata, int argc, char **argv) {
         return host_verb_end(userdata, r, &message);
 }
 
-int host_verb_rollback(void *userdata, int argc, char **argv) {
+int host_verb_rollback(void *userdata, VerbCall *call) {
         const Option options[] = {{0}};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_host_ Host host = {0};
@@ -62,7 +62,7 @@ int host_verb_rollback(void *userdata, int argc, char **argv) {
         uint64_t earlier;
         int code, r;
 
-        if (host_verb_parse(userdata, options, argc, argv, 0, &arguments, &code) < 0)
+        if (host_verb_parse(userdata, options, call->argc, call->argv, 0, &arguments, &code) < 0)
                 return code;
         r = open_for_change(&host, &message);
         if (r >= 0)

@@ -106,7 +106,7 @@ static int check_names(const MachineGroup *group, const StringList *names) {
         return 0;
 }
 
-int machine_verb_down(void *userdata, int argc, char **argv) {
+int machine_verb_down(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
         _cleanup_string_list_ StringList names = {0};
         bool plug = false, keep_disks = false;
@@ -122,7 +122,7 @@ int machine_verb_down(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (machine_parse(group, options, argc, argv, &names, &code) < 0)
+        if (machine_parse(group, options, call->argc, call->argv, &names, &code) < 0)
                 return code;
         if (plug && names.length == 0) {
                 cli_complain(group->program,

@@ -224,7 +224,7 @@ static int find_and_enter(MachineGroup *group, Exec *exec) {
         return CLI_FAILED;
 }
 
-int machine_verb_exec(void *userdata, int argc, char **argv) {
+int machine_verb_exec(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(exec_deinit) Exec exec = {.group = group, .master = -1, .slave = -1};
@@ -237,7 +237,7 @@ int machine_verb_exec(void *userdata, int argc, char **argv) {
         unsigned number;
         int code;
 
-        if (machine_parse(group, options, argc, argv, &arguments, &code) < 0)
+        if (machine_parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         if (arguments.length < 2) {
                 cli_complain(group->program, "exec needs a machine and a command, for example: faering local exec m1 -- ps "

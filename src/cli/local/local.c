@@ -44,7 +44,7 @@ int machine_verb_main(const char *program, const Verb *verb, int argc, char **ar
 
         if (uv_loop_init(&group.loop) < 0)
                 return CLI_FAILED;
-        code = verb->run(&group, argc, argv);
+        code = verb_run(verb_call(verb, program, argc, argv), &group);
         machine_group_deinit(&group);
         return code;
 }

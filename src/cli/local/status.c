@@ -230,7 +230,7 @@ static int print_host(const Status *status) {
         return status->check ? CLI_FAILED : CLI_OK;
 }
 
-int machine_verb_status(void *userdata, int argc, char **argv) {
+int machine_verb_status(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *output = NULL;
@@ -247,7 +247,7 @@ int machine_verb_status(void *userdata, int argc, char **argv) {
         };
         int code, r;
 
-        if (machine_parse(group, options, argc, argv, &arguments, &code) < 0)
+        if (machine_parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         status.json = output && str_equals(output, "json");
         if (arguments.length > 0 || (output && !status.json && !str_equals(output, "table"))) {

@@ -384,7 +384,7 @@ static int check_forwards(const Up *up) {
         return 0;
 }
 
-int machine_verb_up(void *userdata, int argc, char **argv) {
+int machine_verb_up(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
         _cleanup_(up_deinit) Up up = {.group = group, .starter = -1};
         _cleanup_string_list_ StringList arguments = {0};
@@ -401,7 +401,7 @@ int machine_verb_up(void *userdata, int argc, char **argv) {
         };
         int code;
 
-        if (machine_parse(group, options, argc, argv, &arguments, &code) < 0)
+        if (machine_parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
                 return code;
         code = choose(&up, &arguments);
         if (code == 0)

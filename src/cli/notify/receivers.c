@@ -178,7 +178,7 @@ static int add(Adding *adding, Error *error) {
         return start_unit(adding->group, error) ?: await_sender(&adding->store, error);
 }
 
-int notify_verb_add(void *group, int argc, char **argv) {
+int notify_verb_add(void *group, VerbCall *call) {
         _cleanup_(adding_deinit) Adding adding = {.group = group};
         const Option options[] = {
                 {"name", 0, OPTION_STRING, "NAME", NULL, "the receiver's name (default: that of its format)",
@@ -192,7 +192,7 @@ int notify_verb_add(void *group, int argc, char **argv) {
         };
         _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        int r = files_parse(group, &(FilesUsage){options, 0, 1}, argc, argv, &arguments);
+        int r = files_parse(group, &(FilesUsage){options, 0, 1}, call->argc, call->argv, &arguments);
 
         if (r != 0)
                 return max_of(r, 0);
@@ -240,10 +240,10 @@ static int remove_receiver(FleetGroup *group, const char *name, Error *error) {
         return (is_last ? 0 : remove_unit(group, error)) ?: system_clear(store.system, STORE_HERE, NOTIFY_STATE, error);
 }
 
-int notify_verb_remove(void *group, int argc, char **argv) {
+int notify_verb_remove(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){NULL, 1, 1}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){NULL, 1, 1}, call->argc, call->argv, &arguments);
 
         return code != 0 ? max_of(code, 0)
                          : ui_check(fleet_ui(group), remove_receiver(group, arguments.items[0], &error), &error);

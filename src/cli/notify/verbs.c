@@ -58,7 +58,7 @@ static void print_receivers(const json_t *all, bool legend) {
                 printf("%s sends the messages.\n", *json_text(all, "sender") ? json_text(all, "sender") : "No machine");
 }
 
-static int verb_list(void *userdata, int argc, char **argv) {
+static int verb_list(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         bool as_json = false, no_legend = false;
         const Option options[] = {
@@ -69,7 +69,7 @@ static int verb_list(void *userdata, int argc, char **argv) {
         _cleanup_notify_store_ NotifyStore store = {0};
         json_auto_t *all = NULL;
         Error error = ERROR_NONE;
-        int r = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+        int r = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
         if (r != 0)
                 return max_of(r, 0);
@@ -168,11 +168,11 @@ static int test(Testing *testing, FleetGroup *group, const char *only, Error *er
         return 0;
 }
 
-static int verb_test(void *group, int argc, char **argv) {
+static int verb_test(void *group, VerbCall *call) {
         _cleanup_(testing_deinit) Testing testing = {.awaited = json_object()};
         _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        int r = files_parse(group, &(FilesUsage){.most = 1}, argc, argv, &arguments);
+        int r = files_parse(group, &(FilesUsage){.most = 1}, call->argc, call->argv, &arguments);
 
         if (r != 0)
                 return max_of(r, 0);
@@ -180,7 +180,7 @@ static int verb_test(void *group, int argc, char **argv) {
         return ui_check(fleet_ui(group), r, &error) ?: testing.has_failed ? CLI_FAILED : CLI_OK;
 }
 
-static int verb_serve(void *group, int argc, char **argv) {
+static int verb_serve(void *group, VerbCall *call) {
         bool until_majority = false;
         const Option options[] = {
                 {"until-majority", 0, OPTION_SWITCH, NULL, NULL,
@@ -189,7 +189,7 @@ static int verb_serve(void *group, int argc, char **argv) {
         };
         _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
         return code != 0 ? max_of(code, 0)
                          : ui_check(fleet_ui(group), notify_serve(fleet_ui(group), until_majority, &error), &error);

@@ -85,7 +85,7 @@ static int print_list(const json_t *snapshots, bool legend) {
         return 0;
 }
 
-int offsite_verb_list(void *group, int argc, char **argv) {
+int offsite_verb_list(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
         bool as_json = false, no_legend = false;
         const Option options[] = {READING_OPTIONS(reading),
@@ -93,7 +93,7 @@ int offsite_verb_list(void *group, int argc, char **argv) {
                                   VERB_FORM_OPTION(as_json),
                                   {0}};
         Error error = ERROR_NONE;
-        const int code = parse(group, &reading, &(FilesUsage){.options = options}, argc, argv);
+        const int code = parse(group, &reading, &(FilesUsage){.options = options}, call->argc, call->argv);
         int r;
 
         if (code != 0)
@@ -136,11 +136,11 @@ static int fetch(OffsiteReading *reading, const char *path, Error *error) {
         return r;
 }
 
-int offsite_verb_fetch(void *group, int argc, char **argv) {
+int offsite_verb_fetch(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
         const Option options[] = {READING_OPTIONS(reading), {0}};
         Error error = ERROR_NONE;
-        const int code = parse(group, &reading, &(FilesUsage){options, 1, 1}, argc, argv);
+        const int code = parse(group, &reading, &(FilesUsage){options, 1, 1}, call->argc, call->argv);
 
         return code != 0 ? max_of(code, 0)
                          : ui_check(fleet_ui(group), fetch(&reading, reading.arguments.items[0], &error), &error);
@@ -148,12 +148,12 @@ int offsite_verb_fetch(void *group, int argc, char **argv) {
 
 /* ---- restore ---- */
 
-int offsite_verb_restore(void *group, int argc, char **argv) {
+int offsite_verb_restore(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
         const Option options[] = {READING_OPTIONS(reading), {0}};
         Error error = ERROR_NONE;
-        const int code = context_refuse("faering offsite restore", argc, argv)
-                                 ?: parse(group, &reading, &(FilesUsage){options, 0, SIZE_MAX}, argc, argv);
+        const int code = context_refuse("faering offsite restore", call->argc, call->argv)
+                                 ?: parse(group, &reading, &(FilesUsage){options, 0, SIZE_MAX}, call->argc, call->argv);
 
         return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), offsite_restore(&reading, &error), &error);
 }

@@ -191,7 +191,7 @@ static int set(Setting *setting, const char *env_file, json_int_t every, json_in
         return 0;
 }
 
-int offsite_verb_set(void *group, int argc, char **argv) {
+int offsite_verb_set(void *group, VerbCall *call) {
         _cleanup_(setting_deinit) Setting setting = {.offsite = offsite_of_group(group)};
         const Option options[] = {
                 {"every", 0, OPTION_STRING, "TIME", NULL, "save this often (default: as before, or 1h)", &setting.every,
@@ -207,7 +207,7 @@ int offsite_verb_set(void *group, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         json_int_t every = 0, keep = 0;
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){options, 1, 1}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){options, 1, 1}, call->argc, call->argv, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -246,13 +246,13 @@ static int turn_off(Offsite *offsite, bool yes, Error *error) {
         return r;
 }
 
-int offsite_verb_off(void *group, int argc, char **argv) {
+int offsite_verb_off(void *group, VerbCall *call) {
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
         return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), turn_off(&offsite, yes, &error), &error);
 }

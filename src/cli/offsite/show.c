@@ -120,13 +120,13 @@ static int show(Offsite *offsite, bool as_json, Error *error) {
         return print_machines(offsite) ?: min_of(print_verdict(offsite), 0);
 }
 
-int offsite_verb_show(void *group, int argc, char **argv) {
+int offsite_verb_show(void *group, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
         return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), show(&offsite, as_json, &error), &error);
 }
@@ -198,7 +198,7 @@ static int run(Offsite *offsite, bool yes, bool no_block, Error *error) {
         return r > 0 ? -EREMOTE : r;
 }
 
-int offsite_verb_run(void *group, int argc, char **argv) {
+int offsite_verb_run(void *group, VerbCall *call) {
         _cleanup_free_ char *directory = NULL;
         bool yes = false, no_block = false;
         const Option options[] = {
@@ -210,7 +210,7 @@ int offsite_verb_run(void *group, int argc, char **argv) {
         _cleanup_string_list_ StringList arguments = {0};
         _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments);
+        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
         if (code != 0)
                 return max_of(code, 0);

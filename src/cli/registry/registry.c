@@ -11,14 +11,14 @@ static char *find_host(const StringList *arguments) {
         return key && str_equals(key, DOCKER_CONFIG_HUB) ? strdup("docker.io") : take_ptr(key);
 }
 
-static int verb_login(void *userdata, int argc, char **argv) {
+static int verb_login(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_free_ char *user = NULL, *password = NULL, *host = NULL;
         _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *login = NULL;
         bool from_stdin = false;
         const Option options[] = {LOGIN_OPTIONS(&user, &from_stdin), {0}};
-        int code = files_parse(group, &(FilesUsage){.options = options, .most = 1}, argc, argv, &arguments)
+        int code = files_parse(group, &(FilesUsage){.options = options, .most = 1}, call->argc, call->argv, &arguments)
                            ?: login_complete(group->program, from_stdin, CLI_USAGE, &user, &password);
 
         if (code != 0)
@@ -35,9 +35,9 @@ static int verb_login(void *userdata, int argc, char **argv) {
         return code;
 }
 
-static int verb_logout(void *group, int argc, char **argv) {
+static int verb_logout(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList arguments = {0};
-        int code = files_parse(group, &(FilesUsage){.most = 1}, argc, argv, &arguments);
+        int code = files_parse(group, &(FilesUsage){.most = 1}, call->argc, call->argv, &arguments);
         _cleanup_free_ char *host = find_host(&arguments);
 
         if (code != 0 || !host)
@@ -53,10 +53,11 @@ static void add_row(Table *table, const json_t *login) {
         (void)table_add(table, json_text(login, "username"));
 }
 
-static int verb_list(void *group, int argc, char **argv) {
+static int verb_list(void *group, VerbCall *call) {
         static const char *const header[] = {"REGISTRY", "USER"};
 
-        return files_list(group, &(FilesListing){"logins", header, ARRAY_SIZE(header), add_row}, argc, argv);
+        return files_list(group, &(FilesListing){"logins", header, ARRAY_SIZE(header), add_row}, call->argc,
+                          call->argv);
 }
 
 const Verb registry_verbs[] = {

@@ -190,7 +190,7 @@ static int restore(const ClusterGroup *group, const char *path, const char *pass
                                error);
 }
 
-int backup_verb_restore(void *group, int argc, char **argv) {
+int backup_verb_restore(void *group, VerbCall *call) {
         _cleanup_free_ char *path = NULL, *name = NULL, *address = NULL, *passphrase_file = NULL;
         bool check = false;
         const Option options[] = {
@@ -210,7 +210,7 @@ int backup_verb_restore(void *group, int argc, char **argv) {
         Error error = ERROR_NONE;
         int code, r;
 
-        if (backup_parse(verb, options, false, argc, argv, &path, &code) < 0)
+        if (backup_parse(verb, options, false, call->argc, call->argv, &path, &code) < 0)
                 return code;
         r = system && path ? restore(&cluster, path, passphrase_file, check ? NULL : &(Newcomer){name, address}, &error)
                            : -ENOMEM;

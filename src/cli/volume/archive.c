@@ -135,7 +135,7 @@ static int export_present(FleetGroup *group, const json_t *volume, int fd, const
         return code;
 }
 
-int volume_verb_export(void *group, int argc, char **argv) {
+int volume_verb_export(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         _cleanup_free_ char *when = NULL, *output = NULL;
         const Option options[] = {
@@ -146,7 +146,7 @@ int volume_verb_export(void *group, int argc, char **argv) {
                  NULL},
                 {0}};
         _cleanup_close_ int fd = -1;
-        int code = volume_command_parse(group, "export", options, 1, 1, argc, argv, &command);
+        int code = volume_command_parse(group, "export", options, 1, 1, call->argc, call->argv, &command);
         const char *path = output && !str_equals(output, "-") ? output : NULL;
 
         if (code != 0)
@@ -308,7 +308,7 @@ static int import(FleetGroup *group, const VolumeCommand *command, char *target,
         return put_in_place(group, order);
 }
 
-int volume_verb_import(void *group, int argc, char **argv) {
+int volume_verb_import(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         _cleanup_free_ char *target = NULL;
         const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
@@ -318,7 +318,7 @@ int volume_verb_import(void *group, int argc, char **argv) {
                                   {0}};
         Error error = ERROR_NONE;
         _cleanup_close_ int fd = -1;
-        int code = volume_command_parse(group, "import", options, 1, 2, argc, argv, &command);
+        int code = volume_command_parse(group, "import", options, 1, 2, call->argc, call->argv, &command);
         const char *path;
         char *name;
 

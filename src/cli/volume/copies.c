@@ -72,14 +72,14 @@ static void print_copies(const json_t *copies, bool legend) {
         }
 }
 
-int volume_verb_copies(void *group, int argc, char **argv) {
+int volume_verb_copies(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         bool as_json = false, no_legend = false;
         const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
         json_auto_t *copies = NULL;
-        int code = volume_command_parse(group, "copies", options, 0, 1, argc, argv, &command);
+        int code = volume_command_parse(group, "copies", options, 0, 1, call->argc, call->argv, &command);
 
         if (code == 0)
                 code = command.arguments.length > 0 ? volume_command_find_lone(group, &command)
@@ -98,14 +98,14 @@ int volume_verb_copies(void *group, int argc, char **argv) {
 
 /* ---- copy ---- */
 
-int volume_verb_copy(void *group, int argc, char **argv) {
+int volume_verb_copy(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         _cleanup_free_ char *machine = NULL;
         const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
                                    "the machine that is to hold it (default: as for scheduled copies)", &machine, NULL},
                                   {0}};
         json_auto_t *order = NULL;
-        int code = volume_command_parse(group, "copy", options, 1, 1, argc, argv, &command)
+        int code = volume_command_parse(group, "copy", options, 1, 1, call->argc, call->argv, &command)
                            ?: volume_command_find_copies(group, &command);
 
         if (code != 0)
@@ -151,14 +151,14 @@ static void describe_discard(json_t *all, const json_t *copy, Buffer *facts) {
         }
 }
 
-int volume_verb_discard(void *userdata, int argc, char **argv) {
+int volume_verb_discard(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_volume_command_ VolumeCommand command = {0};
         const Option options[] = {VOLUME_YES_OPTION(command), {0}};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         json_auto_t *copies = NULL, *order = NULL, *plan = NULL;
         const json_t *copy;
-        int code = volume_command_parse(group, "discard", options, 1, 1, argc, argv, &command)
+        int code = volume_command_parse(group, "discard", options, 1, 1, call->argc, call->argv, &command)
                            ?: fleet_get_volumes(group, &command.all);
 
         if (code != 0)

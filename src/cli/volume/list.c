@@ -136,7 +136,7 @@ static void tell_of_copying(const json_t *volume, json_t *told) {
         }
 }
 
-int volume_verb_list(void *userdata, int argc, char **argv) {
+int volume_verb_list(void *userdata, VerbCall *call) {
         static const char *const header[] = {"VOLUME", "MACHINE", "SIZE", "STATE", "USERS", "COPY"};
         FleetGroup *group = userdata;
         _cleanup_string_list_ StringList arguments = {0};
@@ -150,8 +150,8 @@ int volume_verb_list(void *userdata, int argc, char **argv) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(volume_verbs, "list", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &arguments, &code) < 0)
+        if (verb_parse(verb_find(volume_verbs, "list", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &arguments, &code) < 0)
                 return code;
         if (arguments.length > 0) {
                 fleet_complain(group, "list takes no arguments");

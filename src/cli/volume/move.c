@@ -50,13 +50,13 @@ static int begin_move(FleetGroup *group, const VolumeCommand *command, const jso
         return fleet_ask_user(group, &facts, command->yes) ?: fleet_transfer_order(group, order, ret_transfer);
 }
 
-int volume_verb_move(void *group, int argc, char **argv) {
+int volume_verb_move(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         const Option options[] = {VOLUME_YES_OPTION(command), {0}};
         json_auto_t *order = NULL, *transfer = NULL;
         json_t *earlier;
         const char *name, *target;
-        int code = volume_command_parse(group, "move", options, 2, 2, argc, argv, &command)
+        int code = volume_command_parse(group, "move", options, 2, 2, call->argc, call->argv, &command)
                            ?: volume_command_find_copies(group, &command);
 
         if (code != 0)
@@ -98,11 +98,11 @@ static int cancel_one(FleetGroup *group, const json_t *transfer) {
         return 0;
 }
 
-int volume_verb_cancel(void *group, int argc, char **argv) {
+int volume_verb_cancel(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         const Option options[] = {{0}};
         const json_t *transfers;
-        int code = volume_command_parse(group, "cancel", options, 1, 1, argc, argv, &command)
+        int code = volume_command_parse(group, "cancel", options, 1, 1, call->argc, call->argv, &command)
                            ?: volume_command_find_copies(group, &command);
 
         if (code != 0)

@@ -36,10 +36,10 @@ static void name_users(const json_t *volume, const char *what, Buffer *facts) {
         (void)buffer_append_byte(facts, '.');
 }
 
-int volume_verb_abandon(void *group, int argc, char **argv) {
+int volume_verb_abandon(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand order = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
-        int code = order_begin(group, "abandon", 1, argc, argv, &order);
+        int code = order_begin(group, "abandon", 1, call->argc, call->argv, &order);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -67,11 +67,11 @@ int volume_verb_abandon(void *group, int argc, char **argv) {
         return code;
 }
 
-int volume_verb_adopt(void *group, int argc, char **argv) {
+int volume_verb_adopt(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand order = {0};
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
-        int code = order_begin(group, "adopt", 2, argc, argv, &order);
+        int code = order_begin(group, "adopt", 2, call->argc, call->argv, &order);
         const char *name = json_text(order.volume, "name");
 
         if (code != 0)
@@ -97,9 +97,9 @@ int volume_verb_adopt(void *group, int argc, char **argv) {
         return code;
 }
 
-int volume_verb_confirm(void *group, int argc, char **argv) {
+int volume_verb_confirm(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand order = {0};
-        int code = order_begin(group, "confirm", 1, argc, argv, &order);
+        int code = order_begin(group, "confirm", 1, call->argc, call->argv, &order);
 
         if (code != 0)
                 return max_of(code, 0);
@@ -150,11 +150,11 @@ static void describe_forgotten(const VolumeCommand *order, const json_t *machine
                                             json_text(volume, "name"));
 }
 
-int volume_verb_forget(void *group, int argc, char **argv) {
+int volume_verb_forget(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand order = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         json_auto_t *chosen = json_array();
-        int code = order_begin(group, "forget", 0, argc, argv, &order);
+        int code = order_begin(group, "forget", 0, call->argc, call->argv, &order);
         bool unknown = order.arguments.length == 0 && json_flag(order.all, "othersUnknown");
         const json_t *machine;
         size_t i;

@@ -117,7 +117,7 @@ static json_t *find_earlier(const json_t *volume, const json_t *order) {
         return NULL;
 }
 
-int volume_verb_recover(void *group, int argc, char **argv) {
+int volume_verb_recover(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         _cleanup_free_ char *machine = NULL, *when = NULL;
         const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
@@ -130,7 +130,7 @@ int volume_verb_recover(void *group, int argc, char **argv) {
         json_auto_t *order = NULL, *transfer = NULL;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_t *copy = NULL, *earlier, *names;
-        int code = volume_command_parse(group, "recover", options, 1, 1, argc, argv, &command)
+        int code = volume_command_parse(group, "recover", options, 1, 1, call->argc, call->argv, &command)
                            ?: volume_command_find_lone(group, &command);
 
         if (code == 0 && when)

@@ -148,7 +148,7 @@ static int remove_one(FleetGroup *group, json_t *volume) {
         return code;
 }
 
-int volume_verb_remove(void *userdata, int argc, char **argv) {
+int volume_verb_remove(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
@@ -159,8 +159,8 @@ int volume_verb_remove(void *userdata, int argc, char **argv) {
         json_t *volume;
         int code;
 
-        if (verb_parse(verb_find(volume_verbs, "remove", false), group->program, options, OPTIONS_GNU, argc, argv,
-                       &names, &code) < 0)
+        if (verb_parse(verb_find(volume_verbs, "remove", false), group->program, options, OPTIONS_GNU, call->argc,
+                       call->argv, &names, &code) < 0)
                 return code;
         if (names.length == 0) {
                 fleet_complain(group, "remove needs the names of volumes; see \"%s list\"", group->program);

@@ -44,7 +44,7 @@ static int conclude(FleetGroup *group, const char *name, const json_t *copy, con
         return code;
 }
 
-int volume_verb_rewind(void *group, int argc, char **argv) {
+int volume_verb_rewind(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {0};
         _cleanup_free_ char *when = NULL;
         bool only = false;
@@ -56,7 +56,7 @@ int volume_verb_rewind(void *group, int argc, char **argv) {
                 {0}};
         json_auto_t *order = NULL, *transfer = NULL;
         json_t *copy = NULL, *earlier;
-        int code = volume_command_parse(group, "rewind", options, 1, 1, argc, argv, &command);
+        int code = volume_command_parse(group, "rewind", options, 1, 1, call->argc, call->argv, &command);
 
         if (code == 0 && !when) {
                 fleet_complain(group, "rewind needs --to TIME; \"faering volume copies %s\" lists the times",
