@@ -46,7 +46,15 @@ VerbCall verb_call(const Verb *verb, const char *program, int argc, char **argv)
 }
 
 int verb_run(VerbCall call, void *group) {
-        return call.verb->run(group, &call);
+        const int code = call.verb->run(group, &call);
+
+        string_list_deinit(&call.arguments);
+        return code;
+}
+
+int verb_fail(const VerbCall *call, const Error *error) {
+        cli_complain(call->program, "%s: %s", call->verb->name, *error->text ? error->text : "out of memory");
+        return CLI_FAILED;
 }
 
 void cli_complain(const char *program, const char *format, ...) {

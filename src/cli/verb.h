@@ -20,12 +20,20 @@ typedef struct VerbCall VerbCall;
 /* Returns the exit code, having said on stderr what went wrong. */
 typedef int VerbRun(void *group, VerbCall *call);
 
+/* What the synopsis of a verb does not show. */
+typedef enum VerbFlags {
+        VERB_PASSES_REST = 1 << 0,     /* the first argument ends the options, and any number of words may follow */
+        VERB_IGNORES_SURPLUS = 1 << 1, /* it was released so; further arguments only get a warning */
+        VERB_TAKES_ONE_MORE = 1 << 2,  /* an optional last argument */
+} VerbFlags;
+
 typedef struct Verb {
         const char *name;
-        const char *arguments; /* "KEY [VALUE]"; "" for none */
+        const char *arguments; /* the synopsis, such as "KEY [VALUE]"; "" for none. Arguments are counted by it */
         const char *summary;   /* one line */
         VerbRun *run;
         const char *example; /* what follows the program's name */
+        VerbFlags flags;
 } Verb;
 
 /* One use of a verb. */
@@ -34,12 +42,38 @@ struct VerbCall {
         const char *program; /* what stands before the verb, such as "faering app" */
         int argc;
         char **argv; /* argv[0] is the verb as it was typed */
+        const char *hint; /* a line to add if the arguments are too few or too many; may be NULL */
+        /* Under the name of an old program: words that mistake as it was released, and returns the exit code. */
+        int (*refuse_as_old)(const VerbCall *call);
+
+        /* Results of verb_read(). */
+        StringList arguments; /* verb_run() frees them */
+        bool printed_help;
+        int exit_code;
 };
 
 VerbCall verb_call(const Verb *verb, const char *program, int argc, char **argv);
 
 /* Runs the verb, and returns its exit code. */
 int verb_run(VerbCall call, void *group);
+
+/* Says "program: verb: text" on stderr, and returns CLI_FAILED. */
+int verb_fail(const VerbCall *call, const Error *error);
+
+/* ---- verb-read.c ---- */
+
+/*
+ * Parses the options, which may be NULL, and counts the arguments. Returns false after it has printed the help or a
+ * mistake; the verb then returns call->exit_code. A verb that can print JSON takes both "--output json" and "--json",
+ * whatever its own option is called.
+ */
+bool verb_read(VerbCall *call, const Option *options);
+
+/* Its two halves, for a verb whose options decide whether it needs arguments. */
+bool verb_read_options(VerbCall *call, const Option *options);
+bool verb_check_arguments(VerbCall *call);
+
+/* ---- verb.c ---- */
 
 /* A row with NULL name ends the table. NULL when there is none; ambiguous prefixes give NULL too. "ls" and "rm" also find
  * "list" and "remove". */

@@ -4,29 +4,29 @@
 #include "cli/app/rollout.h"
 
 const Verb app_verbs[] = {
-        {"list", "", "list the applications", app_verb_list, "list"},
-        {"ps", "APP", "list the instances of an application's services", app_verb_ps, "ps shop"},
-        {"logs", "APP [SERVICE…]", "show what the services have written", app_verb_logs, "logs shop web -f"},
+        {"list", "", "list the applications", app_verb_list, "list", 0},
+        {"ps", "APP", "list the instances of an application's services", app_verb_ps, "ps shop", 0},
+        {"logs", "APP [SERVICE…]", "show what the services have written", app_verb_logs, "logs shop web -f", 0},
         {"exec", "APP SERVICE -- COMMAND…", "run a command in a service's container", app_verb_exec,
-         "exec shop db -- psql"},
+         "exec shop db -- psql", 0},
         {"run", "APP SERVICE [-- COMMAND…]", "run a command in a new container of a service", app_verb_run,
-         "run shop web -- sh"},
-        {"stop", "APP [SERVICE…]", "stop services; their data stays", app_verb_stop, "stop shop web"},
-        {"start", "APP [SERVICE…]", "start services, and those that they depend on", app_verb_start, "start shop"},
+         "run shop web -- sh", 0},
+        {"stop", "APP [SERVICE…]", "stop services; their data stays", app_verb_stop, "stop shop web", 0},
+        {"start", "APP [SERVICE…]", "start services, and those that they depend on", app_verb_start, "start shop", 0},
         {"restart", "APP [SERVICE…]", "restart the instances of services one by one", app_verb_restart,
-         "restart shop web"},
-        {"scale", "APP SERVICE=N…", "set the number of instances", app_verb_scale, "scale shop web=3"},
-        {"versions", "APP", "list the versions that are kept", app_verb_versions, "versions shop"},
+         "restart shop web", 0},
+        {"scale", "APP SERVICE=N…", "set the number of instances", app_verb_scale, "scale shop web=3", 0},
+        {"versions", "APP", "list the versions that are kept", app_verb_versions, "versions shop", 0},
         {"diff", "APP [FROM [TO]]", "name what differs between two versions (default: the last change)", app_verb_diff,
-         "diff shop 3 5"},
+         "diff shop 3 5", 0},
         {"rollback", "APP [VERSION]", "go back to an earlier version; data stays as it is", app_verb_rollback,
-         "rollback shop"},
-        {"remove", "APP", "remove an application, but keep its volumes", app_verb_remove, "remove shop"},
+         "rollback shop", 0},
+        {"remove", "APP", "remove an application, but keep its volumes", app_verb_remove, "remove shop", 0},
         {0},
 };
 
 const Verb deploy_verbs[] = {
-        {"deploy", "[FILE]", "run a Compose file on the cluster", app_verb_deploy, "deploy --scale web=3"},
+        {"deploy", "[FILE]", "run a Compose file on the cluster", app_verb_deploy, "deploy --scale web=3", 0},
         {0},
 };
 

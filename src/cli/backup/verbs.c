@@ -9,9 +9,9 @@
 const Verb backup_verbs[] = {
         {"backup", "FILE",
          "save the cluster's state (keys and units, but no volumes) in an encrypted file; -: standard output",
-         backup_verb_backup, "backup /srv/monday.backup"},
+         backup_verb_backup, "backup /srv/monday.backup", 0},
         {"restore", "FILE", "start a cluster on this machine with everything that a backup contains; -: standard input",
-         backup_verb_restore, "restore /srv/monday.backup"},
+         backup_verb_restore, "restore /srv/monday.backup", 0},
         {0},
 };
 

@@ -4,13 +4,13 @@
 
 const Verb boot_verbs[] = {
         {"validate", "FILE", "check a cloud-config and report errors by line", boot_verb_validate,
-         "validate cloud-config.yml"},
+         "validate cloud-config.yml", 0},
         {"plan", "FILE", "preview the changes that a cloud-config would make", boot_verb_plan,
-         "plan cloud-config.yml"},
+         "plan cloud-config.yml", 0},
         {"apply", "FILE", "apply a cloud-config to this machine", boot_verb_apply,
-         "apply cloud-config.yml"},
+         "apply cloud-config.yml", 0},
         {"status", "", "show what was applied last, and the result", boot_verb_status,
-         "status"},
+         "status", 0},
         {0},
 };
 

@@ -159,9 +159,9 @@ static int verb_revoke(void *userdata, VerbCall *call) {
 
 const Verb cert_verbs[] = {
         {"create", "NAME", "make a client certificate and its key in the new folder NAME", cluster_verb_client_cert,
-         "create prometheus --read-only"},
-        {"list", "", "list the client certificates", verb_list, "list -o json"},
-        {"revoke", "NAME|ID", "refuse a client certificate on all machines", verb_revoke, "revoke prometheus"},
+         "create prometheus --read-only", 0},
+        {"list", "", "list the client certificates", verb_list, "list -o json", 0},
+        {"revoke", "NAME|ID", "refuse a client certificate on all machines", verb_revoke, "revoke prometheus", 0},
         {0},
 };
 

@@ -312,14 +312,14 @@ static int network_prune(void *userdata, VerbCall *call) {
 }
 
 static const Verb network_verbs[] = {
-        {"ls", "", "list networks", network_ls, "ls"},
-        {"create", "NAME", "create a network", network_create, "create --subnet 10.9.0.0/24 backend"},
-        {"rm", "NAME…", "remove networks", network_rm, "rm backend"},
-        {"inspect", "NAME…", "show details of networks as JSON", network_inspect, "inspect backend"},
-        {"connect", "NETWORK CONTAINER", "connect a container to a network", network_connect, "connect backend web"},
+        {"ls", "", "list networks", network_ls, "ls", 0},
+        {"create", "NAME", "create a network", network_create, "create --subnet 10.9.0.0/24 backend", 0},
+        {"rm", "NAME…", "remove networks", network_rm, "rm backend", 0},
+        {"inspect", "NAME…", "show details of networks as JSON", network_inspect, "inspect backend", 0},
+        {"connect", "NETWORK CONTAINER", "connect a container to a network", network_connect, "connect backend web", 0},
         {"disconnect", "NETWORK CONTAINER", "disconnect a container from a network", network_disconnect,
-         "disconnect backend web"},
-        {"prune", "", "remove networks that no container uses", network_prune, "prune"},
+         "disconnect backend web", 0},
+        {"prune", "", "remove networks that no container uses", network_prune, "prune", 0},
         {0},
 };
 
@@ -430,11 +430,11 @@ static int volume_prune(void *userdata, VerbCall *call) {
 }
 
 static const Verb volume_verbs[] = {
-        {"ls", "", "list volumes", volume_ls, "ls --quiet"},
-        {"create", "[NAME]", "create a volume", volume_create, "create data"},
-        {"rm", "NAME…", "remove volumes", volume_rm, "rm data"},
-        {"inspect", "NAME…", "show details of volumes as JSON", volume_inspect, "inspect data"},
-        {"prune", "", "remove volumes that no container uses", volume_prune, "prune --all"},
+        {"ls", "", "list volumes", volume_ls, "ls --quiet", 0},
+        {"create", "[NAME]", "create a volume", volume_create, "create data", 0},
+        {"rm", "NAME…", "remove volumes", volume_rm, "rm data", 0},
+        {"inspect", "NAME…", "show details of volumes as JSON", volume_inspect, "inspect data", 0},
+        {"prune", "", "remove volumes that no container uses", volume_prune, "prune --all", 0},
         {0},
 };
 

@@ -292,10 +292,10 @@ static int verb_remove(void *userdata, VerbCall *call) {
 
 const Verb context_verbs[] = {
         {"add", "NAME [USER@]HOST", "fetch a certificate from a voter over ssh, and remember its cluster", verb_add,
-         "add prod root@m1"},
-        {"list", "", "list the contexts", verb_list, "list -o json"},
-        {"use", "NAME", "select the context of later commands; \"default\" is this machine", verb_use, "use prod"},
-        {"remove", "NAME", "delete a context and its key from this computer", verb_remove, "remove prod"},
+         "add prod root@m1", 0},
+        {"list", "", "list the contexts", verb_list, "list -o json", 0},
+        {"use", "NAME", "select the context of later commands; \"default\" is this machine", verb_use, "use prod", 0},
+        {"remove", "NAME", "delete a context and its key from this computer", verb_remove, "remove prod", 0},
         {0},
 };
 

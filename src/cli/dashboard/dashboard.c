@@ -4,8 +4,8 @@
 #include "cli/dashboard/place.h"
 #include "dashboard/feed.h"
 
-static const Verb verb = {"dashboard", "", "show the cluster in a browser on this computer", NULL,
-                          "dashboard --read-only"};
+static const Verb verb = {
+        "dashboard", "", "show the cluster in a browser on this computer", NULL, "dashboard --read-only", 0};
 
 int dashboard_main(const char *program, int argc, char **argv) {
         _cleanup_(fleet_group_deinit) FleetGroup group = {0};

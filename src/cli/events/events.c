@@ -26,7 +26,7 @@ static VerbRun run;
 
 static const Verb verbs[] = {
         {"events", "[NAME]", "show what has happened, or only to one unit, application, machine or volume", run,
-         "events --since 2h m2"},
+         "events --since 2h m2", 0},
         {0},
 };
 

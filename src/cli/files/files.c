@@ -93,10 +93,10 @@ static int verb_replace_key(void *userdata, VerbCall *call) {
 
 const Verb files_verbs[] = {
         {"add", "NAME [TARGET=]PATH…", "seal files as a bundle, and print NAME@VERSION for a unit's Files=", verb_add,
-         "add web nginx.conf tls"},
-        {"list", "", "list the bundles, with the units that use them", verb_list, "list"},
-        {"remove", "NAME@VERSION…", "delete bundles that no unit uses", verb_remove, "remove web@5be1c07d92a4f368"},
-        {"replace-key", "", "seal everything again with a new key", verb_replace_key, "replace-key"},
+         "add web nginx.conf tls", 0},
+        {"list", "", "list the bundles, with the units that use them", verb_list, "list", 0},
+        {"remove", "NAME@VERSION…", "delete bundles that no unit uses", verb_remove, "remove web@5be1c07d92a4f368", 0},
+        {"replace-key", "", "seal everything again with a new key", verb_replace_key, "replace-key", 0},
         {0},
 };
 

@@ -8,15 +8,16 @@ static int host_verb_install(void *userdata, VerbCall *call) {
 }
 
 const Verb host_verbs[] = {
-        {"status", "", "show this machine's version, and what its update waits for", host_verb_status, "status"},
+        {"status", "", "show this machine's version, and what its update waits for", host_verb_status, "status", 0},
         {"update", "", "install the server's newest version now; the reboot follows in turn", host_verb_update,
-         "update --allow 7"},
-        {"rollback", "", "go back to the earlier version; the reboot follows in turn", host_verb_rollback, "rollback"},
-        {"unlock", "MACHINE", "take the reboot lock from a machine that is gone", host_verb_unlock, "unlock m3"},
+         "update --allow 7", 0},
+        {"rollback", "", "go back to the earlier version; the reboot follows in turn", host_verb_rollback, "rollback",
+         0},
+        {"unlock", "MACHINE", "take the reboot lock from a machine that is gone", host_verb_unlock, "unlock m3", 0},
         {"identity", "[keep|new]", "decide which machine this is, after its disk was copied", host_verb_identity,
-         "identity new"},
+         "identity new", 0},
         {"install", "[DISK]", "in the installer: erase a disk and put Faering on it", host_verb_install,
-         "install /dev/nvme0n1 --config user-data --yes"},
+         "install /dev/nvme0n1 --config user-data --yes", 0},
         {0},
 };
 

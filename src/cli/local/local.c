@@ -10,13 +10,13 @@
 
 const Verb machine_verbs[] = {
         {"up", "[N | MACHINE…]", "create N local machines (default: 3), or power on the named ones", machine_verb_up,
-         "up 3"},
+         "up 3", 0},
         {"down", "[MACHINE…]", "remove all local machines, or power off the named ones", machine_verb_down,
-         "down m2"},
+         "down m2", 0},
         {"status", "", "show the state of the local machines", machine_verb_status,
-         "status"},
+         "status", 0},
         {"exec", "MACHINE -- COMMAND…", "run a command in a local machine", machine_verb_exec,
-         "exec m1 -- faering status"},
+         "exec m1 -- faering status", 0},
         {0},
 };
 

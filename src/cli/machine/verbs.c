@@ -1,6 +1,6 @@
 /* "faering machine" gathers the verbs about the cluster's machines. Their work is done by the groups that had them first. */
-#include "cli/cluster/cluster.h"
 #include "cli/context/verbs.h"
+#include "cli/cluster/cluster.h"
 #include "cli/files/files.h"
 #include "cli/fleet/fleet.h"
 #include "cli/group.h"
@@ -10,16 +10,17 @@
 static const char about[] = "Lists the machines of the cluster, empties them for maintenance, and removes them.";
 
 const Verb machine_group_verbs[] = {
-        {"list", "", "list all machines, also those that are off", NULL, "list"},
-        {"drain", "MACHINE…", "move all units off machines, and place no new ones there", fleet_verb_drain, "drain m2"},
-        {"cordon", "MACHINE…", "place no new units on machines", fleet_verb_cordon, "cordon m2"},
-        {"uncordon", "MACHINE…", "allow new units on machines again", fleet_verb_uncordon, "uncordon m2"},
+        {"list", "", "list all machines, also those that are off", NULL, "list", 0},
+        {"drain", "MACHINE…", "move all units off machines, and place no new ones there", fleet_verb_drain, "drain m2",
+         0},
+        {"cordon", "MACHINE…", "place no new units on machines", fleet_verb_cordon, "cordon m2", 0},
+        {"uncordon", "MACHINE…", "allow new units on machines again", fleet_verb_uncordon, "uncordon m2", 0},
         {"allow-secrets", "WORKER…", "let workers have log-ins, and run units with Files=", files_verb_allow_secrets,
-         "allow-secrets w1"},
-        {"disallow-secrets", "WORKER…", "take that permission away", files_verb_disallow_secrets,
-         "disallow-secrets w1"},
-        {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3"},
-        {"console", "", "show this machine's name, addresses, version and cluster", NULL, "console"},
+         "allow-secrets w1", 0},
+        {"disallow-secrets", "WORKER…", "take that permission away", files_verb_disallow_secrets, "disallow-secrets w1",
+         0},
+        {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3", 0},
+        {"console", "", "show this machine's name, addresses, version and cluster", NULL, "console", 0},
         {0},
 };
 

@@ -197,11 +197,12 @@ static int verb_serve(void *group, VerbCall *call) {
 
 const Verb notify_verbs[] = {
         {"add", "[URL]", "send messages to URL; without one, it is read from standard input", notify_verb_add,
-         "add --name phone"},
-        {"list", "", "list the receivers, and whether messages reach them", verb_list, "list"},
-        {"test", "[NAME]", "have the cluster send a test message to one receiver, or to all", verb_test, "test phone"},
-        {"remove", "NAME", "stop sending to a receiver, and forget its URL", notify_verb_remove, "remove phone"},
-        {"serve", "", "watch the cluster and send; " NOTIFY_UNIT " runs this on each voter", verb_serve, "serve"},
+         "add --name phone", 0},
+        {"list", "", "list the receivers, and whether messages reach them", verb_list, "list", 0},
+        {"test", "[NAME]", "have the cluster send a test message to one receiver, or to all", verb_test, "test phone",
+         0},
+        {"remove", "NAME", "stop sending to a receiver, and forget its URL", notify_verb_remove, "remove phone", 0},
+        {"serve", "", "watch the cluster and send; " NOTIFY_UNIT " runs this on each voter", verb_serve, "serve", 0},
         {0},
 };
 

@@ -3,15 +3,15 @@
 
 const Verb offsite_verbs[] = {
         {"set", "FILE", "save to the restic repository that the variables in FILE name", offsite_verb_set,
-         "set offsite.env --every 6h"},
-        {"show", "", "show the settings, and when each machine last saved", offsite_verb_show, "show"},
-        {"run", "", "save now, and wait for all machines", offsite_verb_run, "run"},
-        {"list", "", "list what the repository has", offsite_verb_list, "list"},
+         "set offsite.env --every 6h", 0},
+        {"show", "", "show the settings, and when each machine last saved", offsite_verb_show, "show", 0},
+        {"run", "", "save now, and wait for all machines", offsite_verb_run, "run", 0},
+        {"list", "", "list what the repository has", offsite_verb_list, "list", 0},
         {"fetch", "FILE", "write the cluster's backup from the repository to FILE; needs no cluster",
-         offsite_verb_fetch, "fetch cluster.backup --env-file offsite.env"},
+         offsite_verb_fetch, "fetch cluster.backup --env-file offsite.env", 0},
         {"restore", "[VOLUME…]", "bring copies and built images back from the repository to this machine",
-         offsite_verb_restore, "restore"},
-        {"off", "", "stop saving, and forget the settings; the repository stays", offsite_verb_off, "off"},
+         offsite_verb_restore, "restore", 0},
+        {"off", "", "stop saving, and forget the settings; the repository stays", offsite_verb_off, "off", 0},
         {0},
 };
 

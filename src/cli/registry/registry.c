@@ -62,9 +62,9 @@ static int verb_list(void *group, VerbCall *call) {
 
 const Verb registry_verbs[] = {
         {"login", "[REGISTRY]", "check a name and a password, and give them to all machines (default: Docker Hub)",
-         verb_login, "login registry.example.com --username ann"},
-        {"logout", "[REGISTRY]", "take a log-in away from all machines", verb_logout, "logout registry.example.com"},
-        {"list", "", "list the registries that the cluster is logged in to", verb_list, "list"},
+         verb_login, "login registry.example.com --username ann", 0},
+        {"logout", "[REGISTRY]", "take a log-in away from all machines", verb_logout, "logout registry.example.com", 0},
+        {"list", "", "list the registries that the cluster is logged in to", verb_list, "list", 0},
         {0},
 };
 

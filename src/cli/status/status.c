@@ -13,8 +13,8 @@
 
 enum { NO_CLUSTER_HERE = 1 };
 
-static const Verb status_verb = {"status", "", "show whether everything is all right, and what to do if not", NULL,
-                                 "status --check"};
+static const Verb status_verb = {
+        "status", "", "show whether everything is all right, and what to do if not", NULL, "status --check", 0};
 
 static void print_json(const json_t *json) {
         (void)json_dumpf(json, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(6));
