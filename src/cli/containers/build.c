@@ -247,7 +247,6 @@ static int refuse(void *unused, const char *value, Error *error) {
 int containers_verb_build(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_(build_flags_deinit) BuildFlags flags = {0};
-        _cleanup_string_list_ StringList arguments = {0};
         bool remove = true;
         const Option options[] = {
                 {"tag", 't', OPTION_LIST, "NAME", NULL, "name of the image", &flags.names, NULL},
@@ -306,15 +305,9 @@ int containers_verb_build(void *userdata, VerbCall *call) {
                 REFUSED("ssh", "AGENT"),
                 {0},
         };
-        int code;
 
-        if (verb_parse(verb_find(containers_verbs, "build", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         flags.keep = !remove;
-        if (arguments.length != 1) {
-                cli_complain(group->program, "build needs one folder, a URL, or - for standard input");
-                return CONTAINERS_BAD_ARGUMENTS;
-        }
-        return build(group, &flags, arguments.items[0]);
+        return build(group, &flags, call->arguments.items[0]);
 }

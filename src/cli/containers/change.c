@@ -2,21 +2,6 @@
 #include "cli/containers/containers.h"
 #include "cli/containers/without-engine.h"
 
-/* Parses the verb's options; at least one container must be named. 0, or -1 with the exit code. */
-static int parse(ContainersGroup *group, const Option *options, int argc, char **argv, StringList *arguments,
-                 int *ret_exit) {
-        const Verb *verb = verb_find(containers_verbs, argv[0], false);
-
-        if (verb_parse(verb, group->program, options, OPTIONS_GNU, argc, argv, arguments, ret_exit) < 0)
-                return -1;
-        if (arguments->length > 0)
-                return 0;
-        cli_complain(group->program, "%s needs at least one name; see \"%s %s --help\"", argv[0], group->program,
-                     argv[0]);
-        *ret_exit = CONTAINERS_BAD_ARGUMENTS;
-        return -1;
-}
-
 /* While a unit stops and the engine is away, stops the containers directly. Returns whether that was done to all. */
 static bool stop_for_unit(ContainersGroup *group, const StringList *names, const char *signal, const char *seconds) {
         bool all = true;
@@ -34,8 +19,8 @@ static int print_names(const StringList *names) {
         return CLI_OK;
 }
 
-static int stop_or_restart(ContainersGroup *group, const char *what, int argc, char **argv) {
-        _cleanup_string_list_ StringList arguments = {0};
+int containers_verb_stop_or_restart(void *userdata, VerbCall *call) {
+        ContainersGroup *group = userdata;
         _cleanup_free_ char *signal = NULL, *action = NULL, *time = NULL;
         const Option options[] = {
                 {"time", 't', OPTION_STRING, "SECONDS", NULL,
@@ -46,50 +31,38 @@ static int stop_or_restart(ContainersGroup *group, const char *what, int argc, c
                 {0},
         };
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        int code;
 
-        if (parse(group, options, argc, argv, &arguments, &code) < 0)
-                return code;
-        if (str_equals(what, "stop") && stop_for_unit(group, &arguments, signal, time))
-                return print_names(&arguments);
-        (void)buffer_printf(&target, "/%s?", what);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (str_equals(call->verb->name, "stop") && stop_for_unit(group, &call->arguments, signal, time))
+                return print_names(&call->arguments);
+        (void)buffer_printf(&target, "/%s?", call->verb->name);
         if (time)
                 (void)buffer_printf(&target, "t=%s&", time);
         if (signal)
                 (void)buffer_printf(&target, "signal=%s", signal);
         action = buffer_steal_string(&target, NULL);
-        return action ? containers_each(group, &arguments, "POST", "containers", action) : CLI_FAILED;
-}
-
-int containers_verb_stop(void *group, VerbCall *call) {
-        return stop_or_restart(group, "stop", call->argc, call->argv);
-}
-
-int containers_verb_restart(void *group, VerbCall *call) {
-        return stop_or_restart(group, "restart", call->argc, call->argv);
+        return action ? containers_each(group, &call->arguments, "POST", "containers", action) : CLI_FAILED;
 }
 
 int containers_verb_kill(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *signal = NULL, *action = NULL;
         const Option options[] = {
                 {"signal", 's', OPTION_STRING, "SIGNAL", NULL, "signal to send (default: KILL)", &signal, NULL},
                 {0},
         };
-        int code;
 
-        if (parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        if (!signal && stop_for_unit(group, &arguments, "KILL", NULL)) /* another signal need not mean an end */
-                return print_names(&arguments);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (!signal && stop_for_unit(group, &call->arguments, "KILL", NULL)) /* another signal need not mean an end */
+                return print_names(&call->arguments);
         action = str_printf("/kill?signal=%s", signal ?: "KILL");
-        return action ? containers_each(group, &arguments, "POST", "containers", action) : CLI_FAILED;
+        return action ? containers_each(group, &call->arguments, "POST", "containers", action) : CLI_FAILED;
 }
 
 int containers_verb_rm(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         bool force = false, volumes = false, link = false;
         const Option options[] = {
                 {"force", 'f', OPTION_SWITCH, NULL, NULL, "also remove running containers", &force, NULL},
@@ -98,48 +71,43 @@ int containers_verb_rm(void *userdata, VerbCall *call) {
                 {0},
         };
         _cleanup_free_ char *action = NULL;
-        int code;
 
-        if (parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (force && !link) /* only the engine can remove them, so the request still follows */
-                (void)stop_for_unit(group, &arguments, "KILL", NULL);
+                (void)stop_for_unit(group, &call->arguments, "KILL", NULL);
         group->absent_is_fine = force;
         action = str_printf("?force=%d&v=%d%s", force, volumes, link ? "&link=1" : "");
-        return action ? containers_each(group, &arguments, "DELETE", "containers", action) : CLI_FAILED;
+        return action ? containers_each(group, &call->arguments, "DELETE", "containers", action) : CLI_FAILED;
 }
 
 int containers_verb_rename(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer name = BUFFER_INIT;
         _cleanup_free_ char *action = NULL, *target = NULL;
         int code;
 
-        if (parse(group, NULL, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        if (arguments.length != 2 || url_encode(&name, URL_SEGMENT, slice_from(arguments.items[1])) < 0) {
-                cli_complain(group->program, "rename needs a container and its new name");
-                return CONTAINERS_BAD_ARGUMENTS;
-        }
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        if (url_encode(&name, URL_SEGMENT, slice_from(call->arguments.items[1])) < 0)
+                return CLI_FAILED;
         action = str_printf("/rename?name=%s", buffer_string(&name) ?: "");
-        target = action ? docker_target("containers", arguments.items[0], action) : NULL;
+        target = action ? docker_target("containers", call->arguments.items[0], action) : NULL;
         code = target ? docker_request(group->docker, "POST", target, NULL, &answer) : CLI_FAILED;
         if (code != CLI_OK)
-                cli_complain(group->program, "failed to rename container named %s", arguments.items[0]);
+                cli_complain(group->program, "failed to rename container named %s", call->arguments.items[0]);
         return code;
 }
 
 int containers_verb_wait(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
-        int code, failed = CLI_OK;
+        int failed = CLI_OK;
 
-        if (parse(group, NULL, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        for (size_t i = 0; i < arguments.length; i++) {
-                _cleanup_free_ char *target = docker_target("containers", arguments.items[i], "/wait");
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        for (size_t i = 0; i < call->arguments.length; i++) {
+                _cleanup_free_ char *target = docker_target("containers", call->arguments.items[i], "/wait");
                 _cleanup_json_answer_ JsonAnswer answer = {0};
 
                 if (!target || docker_request(group->docker, "POST", target, NULL, &answer) != 0)
@@ -170,7 +138,6 @@ static int start_all(ContainersGroup *group, const StringList *names) {
 
 int containers_verb_start(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         bool attach = false, interactive = false;
         _cleanup_free_ char *keys = NULL;
         const Option options[] = {
@@ -180,15 +147,14 @@ int containers_verb_start(void *userdata, VerbCall *call) {
                  NULL},
                 {0},
         };
-        int code;
 
-        if (parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        if ((attach || interactive) && arguments.length != 1) {
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if ((attach || interactive) && call->arguments.length != 1) {
                 cli_complain(group->program, "you cannot start and attach multiple containers at once");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
         if (attach || interactive)
-                return containers_follow(group, arguments.items[0], true, interactive, keys);
-        return start_all(group, &arguments);
+                return containers_follow(group, call->arguments.items[0], true, interactive, keys);
+        return start_all(group, &call->arguments);
 }

@@ -27,7 +27,7 @@ static void add_name(Buffer *target, const char *name) {
 int containers_verb_commit(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_free_ char *author = NULL, *message = NULL;
-        _cleanup_string_list_ StringList names = {0}, changes = {0};
+        _cleanup_string_list_ StringList changes = {0};
         bool pause = true;
         const Option options[] = {
                 {"author", 'a', OPTION_STRING, "NAME", NULL, "author, such as \"Jane <jane@example.com>\"", &author,
@@ -44,17 +44,12 @@ int containers_verb_commit(void *userdata, VerbCall *call) {
         json_t *body;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "commit", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &names, &code) < 0)
-                return code;
-        if (names.length < 1 || names.length > 2) {
-                cli_complain(group->program, "commit needs a container, and the name of the image");
-                return CONTAINERS_BAD_ARGUMENTS;
-        }
+        if (!verb_read(call, options))
+                return call->exit_code;
         (void)buffer_printf(&target, "/commit?pause=%d", pause);
-        add(&target, "container", names.items[0]);
-        if (names.length > 1)
-                add_name(&target, names.items[1]);
+        add(&target, "container", call->arguments.items[0]);
+        if (call->arguments.length > 1)
+                add_name(&target, call->arguments.items[1]);
         add(&target, "author", author);
         add(&target, "comment", message);
         for (size_t i = 0; i < changes.length; i++)
@@ -105,6 +100,16 @@ static int take_cpus(const char *text, json_t *body, Error *error) {
         if (*end || end == text || !(cpus >= 0 && cpus < 1e6))
                 return error_set(error, -EINVAL, "--cpus \"%s\" is not a number, such as 1.5", text);
         return json_object_set_new(body, "NanoCpus", json_integer((json_int_t)(cpus * 1e9)));
+}
+
+static int update_each(ContainersGroup *group, VerbCall *call, json_t *body) {
+        if (!verb_check_arguments(call))
+                return call->exit_code;
+        if (json_object_size(body) > 0)
+                return containers_each_with(group, &call->arguments, "POST", "containers", "/update", body);
+        cli_complain(group->program, "update needs a container and at least one flag; see \"%s update --help\"",
+                     group->program);
+        return CONTAINERS_BAD_ARGUMENTS;
 }
 
 int containers_verb_update(void *userdata, VerbCall *call) {
@@ -159,7 +164,6 @@ int containers_verb_update(void *userdata, VerbCall *call) {
                 {0},
         };
         Option options[NUMBERS + ARRAY_SIZE(others)];
-        _cleanup_string_list_ StringList names = {0};
         json_t *body = json_object();
         Error error = ERROR_NONE;
         int code, r = 0;
@@ -169,8 +173,9 @@ int containers_verb_update(void *userdata, VerbCall *call) {
                 options[i].target = &numbers[i].text;
         }
         memcpy(options + NUMBERS, others, sizeof(others));
-        if (verb_parse(verb_find(containers_verbs, "update", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &names, &code) >= 0) {
+        if (!verb_read_options(call, options)) {
+                code = call->exit_code;
+        } else {
                 for (size_t i = 0; r >= 0 && i < NUMBERS; i++)
                         r = take_number(numbers[i].option.name, numbers[i].text, numbers[i].is_size, numbers[i].key,
                                         body, &error);
@@ -182,14 +187,12 @@ int containers_verb_update(void *userdata, VerbCall *call) {
                         (void)json_object_set_new(body, "CpusetCpus", json_string(set));
                 if (nodes)
                         (void)json_object_set_new(body, "CpusetMems", json_string(nodes));
-                if (r >= 0 && (names.length == 0 || json_object_size(body) == 0))
-                        r = error_set(&error, -EINVAL,
-                                      "update needs a container and at least one flag; see \"%s update --help\"",
-                                      group->program);
-                if (r < 0)
+                if (r < 0) {
                         cli_complain(group->program, "%s", error.text);
-                code = r < 0 ? CONTAINERS_BAD_ARGUMENTS
-                             : containers_each_with(group, &names, "POST", "containers", "/update", body);
+                        code = CONTAINERS_BAD_ARGUMENTS;
+                } else {
+                        code = update_each(group, call, body);
+                }
         }
         for (size_t i = 0; i < NUMBERS; i++)
                 free(numbers[i].text);

@@ -7,41 +7,41 @@
 
 const Verb containers_verbs[] = {
         {"run", "IMAGE [COMMAND…]", "create and run a container", containers_verb_run,
-         "run --rm -p 8080:80 busybox httpd -f", 0},
+         "run --rm -p 8080:80 busybox httpd -f", VERB_PASSES_REST},
         {"ps", "", "list containers", containers_verb_ps,
-         "ps --all", 0},
+         "ps --all", VERB_IGNORES_SURPLUS},
         {"logs", "CONTAINER", "show the logs of a container", containers_verb_logs,
          "logs --follow web", 0},
-        {"stop", "CONTAINER…", "stop containers", containers_verb_stop,
+        {"stop", "CONTAINER…", "stop containers", containers_verb_stop_or_restart,
          "stop --time 5 web", 0},
         {"kill", "CONTAINER…", "send a signal to containers", containers_verb_kill,
          "kill --signal HUP web", 0},
         {"rm", "CONTAINER…", "remove containers", containers_verb_rm,
          "rm --force web", 0},
         {"create", "IMAGE [COMMAND…]", "create a container", containers_verb_create,
-         "create --name web -p 8080:80 busybox httpd -f", 0},
+         "create --name web -p 8080:80 busybox httpd -f", VERB_PASSES_REST},
         {"start", "CONTAINER…", "start existing containers", containers_verb_start,
          "start web", 0},
-        {"restart", "CONTAINER…", "restart containers", containers_verb_restart,
+        {"restart", "CONTAINER…", "restart containers", containers_verb_stop_or_restart,
          "restart web", 0},
         {"rename", "CONTAINER NAME", "rename a container", containers_verb_rename,
          "rename web old-web", 0},
         {"exec", "CONTAINER COMMAND…", "run a command in a container", containers_verb_exec,
-         "exec -it web sh", 0},
+         "exec -it web sh", VERB_PASSES_REST},
         {"attach", "CONTAINER", "attach to a container's input and output", containers_verb_attach,
          "attach web", 0},
-        {"pause", "CONTAINER…", "pause all processes of containers", containers_verb_pause,
+        {"pause", "CONTAINER…", "pause all processes of containers", containers_verb_pause_or_unpause,
          "pause web", 0},
-        {"unpause", "CONTAINER…", "resume paused containers", containers_verb_unpause,
+        {"unpause", "CONTAINER…", "resume paused containers", containers_verb_pause_or_unpause,
          "unpause web", 0},
         {"wait", "CONTAINER…", "wait until containers exit", containers_verb_wait,
          "wait web", 0},
         {"port", "CONTAINER", "list the published ports of a container", containers_verb_port,
-         "port web", 0},
+         "port web", VERB_TAKES_ONE_MORE},
         {"inspect", "NAME…", "show details of containers or images as JSON", containers_verb_inspect,
          "inspect --format {{.State.Pid}} web", 0},
         {"images", "[NAME]", "list images", containers_verb_images,
-         "images busybox", 0},
+         "images busybox", VERB_IGNORES_SURPLUS},
         {"build", "FOLDER|URL|-", "build an image from a Dockerfile", containers_verb_build,
          "build -t app:1 .", 0},
         {"pull", "IMAGE", "download an image from another machine or a registry", containers_verb_pull,
@@ -49,7 +49,7 @@ const Verb containers_verbs[] = {
         {"import", "FILE|- [NAME]", "create an image from an archive of a root file system", containers_verb_import,
          "import rootfs.tar.gz base:1", 0},
         {"load", "", "load saved images", containers_verb_load,
-         "load --input images.tar", 0},
+         "load --input images.tar", VERB_IGNORES_SURPLUS},
         {"save", "IMAGE…", "save images to an archive", containers_verb_save,
          "save --output images.tar busybox", 0},
         {"tag", "IMAGE NAME", "add a name to an image", containers_verb_tag,
@@ -73,25 +73,25 @@ const Verb containers_verbs[] = {
         {"stats", "[CONTAINER…]", "show CPU, memory and other use of containers", containers_verb_stats,
          "stats --no-stream", 0},
         {"top", "CONTAINER [OPTIONS OF PS]", "list the processes of a container", containers_verb_top,
-         "top web", 0},
+         "top web", VERB_PASSES_REST},
         {"events", "", "show what happens to containers", containers_verb_events,
-         "events --since 10m", 0},
+         "events --since 10m", VERB_IGNORES_SURPLUS},
         {"push", "IMAGE", "upload an image to a registry", containers_verb_push,
          "push registry.local:5000/web", 0},
         {"login", "[REGISTRY]", "log in to a registry", containers_verb_login,
-         "login registry.local:5000", 0},
+         "login registry.local:5000", VERB_IGNORES_SURPLUS},
         {"logout", "[REGISTRY]", "log out from a registry", containers_verb_logout,
-         "logout registry.local:5000", 0},
+         "logout registry.local:5000", VERB_IGNORES_SURPLUS},
         {"history", "IMAGE", "show the steps of an image", containers_verb_history,
          "history busybox", 0},
         {"prune", "", "remove stopped containers; after image: unused images, after system: both", containers_verb_prune,
-         "container prune", 0},
+         "container prune", VERB_IGNORES_SURPLUS},
         {"df", "", "show disk use, as docker system df", containers_verb_df,
-         "system df", 0},
+         "system df", VERB_IGNORES_SURPLUS},
         {"info", "", "show information about the engine and this machine", containers_verb_info,
-         "info", 0},
+         "info", VERB_IGNORES_SURPLUS},
         {"version", "", "show the versions of client and engine", containers_verb_version,
-         "version", 0},
+         "version", VERB_IGNORES_SURPLUS},
         {0},
 };
 
@@ -143,6 +143,41 @@ static const char *find_short(const char *kind, const char *name) {
         return name;
 }
 
+/* What "docker" says of too few or too many arguments. */
+static int refuse_as_docker(const VerbCall *call) {
+        static const struct {
+                const char *verbs, *needs;
+                bool names_help;
+        } texts[] = {
+                {"attach logs", "one container", false},
+                {"build", "one folder, a URL, or - for standard input", false},
+                {"commit", "a container, and the name of the image", false},
+                {"cp", "a source and a target, one of them as CONTAINER:PATH", false},
+                {"create run", "the name of an image", true},
+                {"diff export history top", "one name", true},
+                {"exec", "a container and a command", false},
+                {"import", "a file, or - for standard input, and the image's name", false},
+                {"pause unpause", "the name of a container", false},
+                {"port", "a container and optionally one of its ports", false},
+                {"pull push", "the name of an image", false},
+                {"rename", "a container and its new name", false},
+                {"save", "an image", false},
+                {"tag", "an image and its new name", false},
+                {"update", "a container and at least one flag", true},
+                {NULL, "at least one name", true},
+        }, *text = texts;
+        const char *name = call->verb->name;
+        const bool renames_nothing = str_equals(name, "rename") && call->arguments.length == 0;
+
+        while (text->verbs && (renames_nothing || slice_find_word(slice_from(text->verbs), ' ', slice_from(name)) < 0))
+                text++;
+        if (text->names_help)
+                cli_complain(call->program, "%s needs %s; see \"%s %s --help\"", name, text->needs, call->program, name);
+        else
+                cli_complain(call->program, "%s needs %s", name, text->needs);
+        return CONTAINERS_BAD_ARGUMENTS;
+}
+
 static int group_run(ContainersGroup *group, int argc, char **argv) {
         bool help = false, version = false, debug = false;
         const Option options[] = {
@@ -164,6 +199,7 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
         Error error = ERROR_NONE;
         const char *name;
         const Verb *verb;
+        VerbCall call;
         int first, skip = 0;
 
         if (options_parse(options, OPTIONS_STOP_AT_ARGUMENT, argc, argv, &arguments, &error) < 0) {
@@ -200,8 +236,10 @@ static int group_run(ContainersGroup *group, int argc, char **argv) {
                 return CONTAINERS_EXIT_ENGINE;
         }
         first = argc - (int)arguments.length + skip;
-        argv[first] = (char *)(uintptr_t)verb->name;
-        return verb_run(verb_call(verb, group->program, argc - first, argv + first), group);
+        call = verb_call(verb, group->program, argc - first, argv + first);
+        if (str_equals(group->program, "docker"))
+                call.refuse_as_old = refuse_as_docker;
+        return verb_run(call, group);
 }
 
 static int exit_code(const ContainersGroup *group, int code) {

@@ -292,7 +292,6 @@ static int copy_in(ContainersGroup *group, const char *from, const Place *to, bo
 
 int containers_verb_cp(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList names = {0};
         bool keep_owner = false, follow = false, quiet = false;
         const Option options[] = {
                 {"archive", 'a', OPTION_SWITCH, NULL, NULL,
@@ -304,10 +303,9 @@ int containers_verb_cp(void *userdata, VerbCall *call) {
         Place from = {0}, to = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "cp", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &names, &code) < 0)
-                return code;
-        if (names.length != 2 || parse_place(names.items[0], &from) < 0 || parse_place(names.items[1], &to) < 0 ||
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (parse_place(call->arguments.items[0], &from) < 0 || parse_place(call->arguments.items[1], &to) < 0 ||
             !from.container == !to.container) {
                 cli_complain(group->program, "cp needs a source and a target, one of them as CONTAINER:PATH");
                 code = CONTAINERS_BAD_ARGUMENTS;

@@ -6,19 +6,6 @@
 #include "cli/containers/containers.h"
 #include "cli/containers/show.h"
 
-/* A verb that takes one name, or with `more` further words. 0, or -1 with the exit code. */
-static int parse(const ContainersGroup *group, const Option *options, OptionsFlags flags, bool more, int argc,
-                 char **argv, StringList *names, int *ret_exit) {
-        if (verb_parse(verb_find(containers_verbs, argv[0], false), group->program, options, flags, argc, argv, names,
-                       ret_exit) < 0)
-                return -1;
-        if (names->length == 1 || (more && names->length > 1))
-                return 0;
-        cli_complain(group->program, "%s needs one name; see \"%s %s --help\"", argv[0], group->program, argv[0]);
-        *ret_exit = CONTAINERS_BAD_ARGUMENTS;
-        return -1;
-}
-
 static int get(ContainersGroup *group, const char *kind, const char *name, const char *action, JsonAnswer *ret) {
         _cleanup_free_ char *target = docker_target(kind, name, action);
 
@@ -27,15 +14,14 @@ static int get(ContainersGroup *group, const char *kind, const char *name, const
 
 int containers_verb_diff(void *userdata, VerbCall *call) {
         static const char kinds[] = "CAD"; /* changed, added, deleted */
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *change;
         size_t i;
         int code;
 
-        if (parse(userdata, NULL, OPTIONS_GNU, false, call->argc, call->argv, &names, &code) < 0)
-                return code;
-        code = get(userdata, "containers", names.items[0], "/changes", &answer);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        code = get(userdata, "containers", call->arguments.items[0], "/changes", &answer);
         json_array_foreach (answer.json, i, change) {
                 json_int_t kind = json_int(change, "Kind");
 
@@ -47,21 +33,19 @@ int containers_verb_diff(void *userdata, VerbCall *call) {
 
 int containers_verb_export(void *userdata, VerbCall *call) {
         const ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_free_ char *path = NULL, *target = NULL;
         const Option options[] = {
                 {"output", 'o', OPTION_STRING, "FILE", NULL, "write to a file (default: standard output)", &path, NULL},
                 {0},
         };
-        int code;
 
-        if (parse(group, options, OPTIONS_GNU, false, call->argc, call->argv, &names, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (!path && isatty(STDOUT_FILENO)) {
                 cli_complain(group->program, "cowardly refusing to export to a terminal: give --output FILE");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        target = docker_target("containers", names.items[0], "/export");
+        target = docker_target("containers", call->arguments.items[0], "/export");
         return target ? containers_download(userdata, target, path) : CLI_FAILED;
 }
 
@@ -80,7 +64,6 @@ static char *ps_options(const StringList *names) {
 }
 
 int containers_verb_top(void *userdata, VerbCall *call) {
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *action = NULL;
         _cleanup_table_ Table table = {0};
@@ -88,10 +71,10 @@ int containers_verb_top(void *userdata, VerbCall *call) {
         size_t i, k;
         int code;
 
-        if (parse(userdata, NULL, OPTIONS_STOP_AT_ARGUMENT, true, call->argc, call->argv, &names, &code) < 0)
-                return code;
-        action = ps_options(&names);
-        code = action ? get(userdata, "containers", names.items[0], action, &answer) : CLI_FAILED;
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        action = ps_options(&call->arguments);
+        code = action ? get(userdata, "containers", call->arguments.items[0], action, &answer) : CLI_FAILED;
         titles = json_object_get(answer.json, "Titles");
         if (code != CLI_OK || json_array_size(titles) == 0)
                 return code;
@@ -135,7 +118,6 @@ int containers_verb_history(void *userdata, VerbCall *call) {
         static const Column columns[] = {
                 {"ID", "IMAGE", false},  {"CreatedSince", "CREATED", false}, {"CreatedBy", "CREATED BY", false},
                 {"Size", "SIZE", false}, {"Comment", "COMMENT", false},      {0}};
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *format = NULL;
         bool whole = false, human = true, quiet = false;
@@ -152,9 +134,9 @@ int containers_verb_history(void *userdata, VerbCall *call) {
         size_t i;
         int code;
 
-        if (parse(userdata, options, OPTIONS_GNU, false, call->argc, call->argv, &names, &code) < 0)
-                return code;
-        code = get(userdata, "images", names.items[0], "/history", &answer);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = get(userdata, "images", call->arguments.items[0], "/history", &answer);
         if (code != CLI_OK)
                 return code;
         rows = json_array();

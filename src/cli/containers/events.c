@@ -107,7 +107,7 @@ static int follow(ContainersGroup *group, const char *target, const char *format
 
 int containers_verb_events(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, filters = {0};
+        _cleanup_string_list_ StringList filters = {0};
         _cleanup_free_ char *since = NULL, *until = NULL, *format = NULL;
         const Option options[] = {
                 {"filter", 'f', OPTION_LIST, "NAME=VALUE", NULL, "filter by container, event, image, label or type",
@@ -121,11 +121,9 @@ int containers_verb_events(void *userdata, VerbCall *call) {
         };
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         Error error = ERROR_NONE;
-        int code;
 
-        if (verb_parse(verb_find(containers_verbs, "events", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         (void)buffer_append_string(&target, "/events?");
         if (containers_add_time(&target, "since", since) < 0 || containers_add_time(&target, "until", until) < 0 ||
             containers_add_filters(&filters, &target, &error) < 0) {

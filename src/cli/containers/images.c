@@ -76,7 +76,6 @@ int containers_verb_images(void *userdata, VerbCall *call) {
                 {"all", 'a', OPTION_SWITCH, NULL, NULL, "include images of build steps", &all, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         Error error = ERROR_NONE;
@@ -84,11 +83,10 @@ int containers_verb_images(void *userdata, VerbCall *call) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "images", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         (void)buffer_printf(&target, "/images/json?all=%d", all);
-        if ((arguments.length > 0 && string_list_take(&filters, str_printf("reference=%s", arguments.items[0])) < 0) ||
+        if ((call->arguments.length > 0 && string_list_take(&filters, str_printf("reference=%s", call->arguments.items[0])) < 0) ||
             containers_add_filters(&filters, &target, &error) < 0) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return CONTAINERS_BAD_ARGUMENTS;
@@ -111,51 +109,42 @@ int containers_verb_images(void *userdata, VerbCall *call) {
 
 int containers_verb_tag(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer action = BUFFER_INIT;
         _cleanup_free_ char *text = NULL, *target = NULL;
         Error error = ERROR_NONE;
-        int code;
 
-        if (verb_parse(verb_find(containers_verbs, "tag", false), group->program, NULL, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length != 2) {
-                cli_complain(group->program, "tag needs an image and its new name");
-                return CONTAINERS_BAD_ARGUMENTS;
-        }
+        if (!verb_read(call, NULL))
+                return call->exit_code;
         (void)buffer_append_string(&action, "/tag?repo=");
-        (void)url_encode(&action, URL_SEGMENT, slice_from(arguments.items[1]));
+        (void)url_encode(&action, URL_SEGMENT, slice_from(call->arguments.items[1]));
         text = buffer_steal_string(&action, NULL);
-        target = text ? docker_target("images", arguments.items[0], text) : NULL;
+        target = text ? docker_target("images", call->arguments.items[0], text) : NULL;
         if (!target || docker_ask(group->docker, "POST", target, NULL, &answer, &error) < 0)
                 return docker_complain_unreachable(group->docker, &error);
         if (!str_starts_with(json_text(answer.json, "message"), "invalid reference format"))
                 return answer.status < 400 ? CLI_OK : docker_complain(group->docker, &answer);
         cli_complain(group->program, "Error parsing reference: \"%s\" is not a valid repository/tag: %s",
-                     arguments.items[strstr(json_text(answer.json, "message"), arguments.items[0]) ? 0 : 1],
+                     call->arguments.items[strstr(json_text(answer.json, "message"), call->arguments.items[0]) ? 0 : 1],
                      json_text(answer.json, "message"));
         return CLI_FAILED;
 }
 
 int containers_verb_rmi(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         bool force = false, no_prune = false;
         const Option options[] = {
                 {"force", 'f', OPTION_SWITCH, NULL, NULL, "also remove an image that has several names", &force, NULL},
                 {"no-prune", 0, OPTION_SWITCH, NULL, NULL, "keep untagged parent images", &no_prune, NULL},
                 {0},
         };
-        int code, failed = CLI_OK;
+        int failed = CLI_OK;
 
-        if (verb_parse(verb_find(containers_verbs, "rmi", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        for (size_t i = 0; i < arguments.length; i++) {
+        if (!verb_read_options(call, options)) /* it was released without a need for names */
+                return call->exit_code;
+        for (size_t i = 0; i < call->arguments.length; i++) {
                 _cleanup_free_ char *query = str_printf("?force=%d&noprune=%d", force, no_prune);
-                _cleanup_free_ char *target = query ? docker_target("images", arguments.items[i], query) : NULL;
+                _cleanup_free_ char *target = query ? docker_target("images", call->arguments.items[i], query) : NULL;
                 _cleanup_json_answer_ JsonAnswer answer = {0};
                 Error error = ERROR_NONE;
                 const char *what;
@@ -194,15 +183,13 @@ int containers_verb_version(void *userdata, VerbCall *call) {
                 {"format", 'f', OPTION_STRING, "TEMPLATE", NULL, "output format, such as {{.Server.Version}}, or json", &format, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_t *component;
         size_t at;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "version", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (format)
                 return format_version(group, format);
         printf("Client:\n Version:      %s\n", FAERING_VERSION);
@@ -234,13 +221,11 @@ int containers_verb_info(void *userdata, VerbCall *call) {
                 {"format", 'f', OPTION_STRING, "TEMPLATE", NULL, "output format, such as {{.ServerVersion}}, or json", &format, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "info", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         code = docker_request(group->docker, "GET", "/info", NULL, &answer);
         if (code != 0)
                 return code;

@@ -183,7 +183,7 @@ int containers_verb_ps(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         bool all = false, quiet = false, whole = false, no_header = false, last = false, sizes = false;
         _cleanup_free_ char *format = NULL, *output = NULL;
-        _cleanup_string_list_ StringList filters = {0}, arguments = {0};
+        _cleanup_string_list_ StringList filters = {0};
         uint64_t count = 0;
         const Option options[] = {
                 {"all", 'a', OPTION_SWITCH, NULL, NULL, "include stopped containers", &all, NULL},
@@ -207,9 +207,8 @@ int containers_verb_ps(void *userdata, VerbCall *call) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "ps", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         count = last ? 1 : count;
         sizes = sizes || (format && strstr(format, ".Size"));
         (void)buffer_printf(&target, "/containers/json?all=%d&size=%d", all || count > 0, sizes);
@@ -241,7 +240,7 @@ static int compare_naturally(const void *a, const void *b) {
 
 int containers_verb_port(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, lines = {0};
+        _cleanup_string_list_ StringList lines = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *target = NULL, *wanted = NULL;
         json_t *ports, *list, *one;
@@ -249,16 +248,11 @@ int containers_verb_port(void *userdata, VerbCall *call) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "port", false), group->program, NULL, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length < 1 || arguments.length > 2) {
-                cli_complain(group->program, "port needs a container and optionally one of its ports");
-                return CONTAINERS_BAD_ARGUMENTS;
-        }
-        if (arguments.length == 2)
-                wanted = str_printf("%s%s", arguments.items[1], strchr(arguments.items[1], '/') ? "" : "/tcp");
-        target = docker_target("containers", arguments.items[0], "/json");
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        if (call->arguments.length == 2)
+                wanted = str_printf("%s%s", call->arguments.items[1], strchr(call->arguments.items[1], '/') ? "" : "/tcp");
+        target = docker_target("containers", call->arguments.items[0], "/json");
         code = target ? docker_request(group->docker, "GET", target, NULL, &answer) : CLI_FAILED;
         if (code != 0)
                 return code;
@@ -276,8 +270,8 @@ int containers_verb_port(void *userdata, VerbCall *call) {
         for (i = 0; i < lines.length; i++)
                 printf("%s\n", lines.items[i]);
         if (wanted && lines.length == 0) {
-                cli_complain(group->program, "No public port '%s' published for %s", arguments.items[1],
-                             arguments.items[0]);
+                cli_complain(group->program, "No public port '%s' published for %s", call->arguments.items[1],
+                             call->arguments.items[0]);
                 return CLI_FAILED;
         }
         return CLI_OK;
@@ -346,24 +340,19 @@ int containers_verb_inspect(void *userdata, VerbCall *call) {
                 {"size", 's', OPTION_SWITCH, NULL, NULL, NULL, &size, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
-        json_t *found = json_array();
+        json_auto_t *found = json_array();
         int code, failed = CLI_OK;
 
-        if (verb_parse(verb_find(containers_verbs, "inspect", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0) {
-                json_decref(found);
-                return code;
-        }
-        for (size_t i = 0; i < arguments.length; i++) {
+        if (!verb_read_options(call, options)) /* it was released without a need for names */
+                return call->exit_code;
+        for (size_t i = 0; i < call->arguments.length; i++) {
                 json_t *one = NULL;
 
-                if (inspect_one(group, arguments.items[i], type ?: group->kind, size, &one) == 0)
+                if (inspect_one(group, call->arguments.items[i], type ?: group->kind, size, &one) == 0)
                         (void)json_array_append_new(found, one);
                 else
                         failed = CLI_FAILED;
         }
         code = print_inspected(group, found, format);
-        json_decref(found);
         return code != CLI_OK ? code : failed;
 }

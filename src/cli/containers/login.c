@@ -123,13 +123,11 @@ int containers_verb_login(void *userdata, VerbCall *call) {
                  &password, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "login", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &arguments, &code) < 0)
-                return code;
-        registry = docker_config_key(arguments.length > 0 ? arguments.items[0] : "");
+        if (!verb_read(call, options))
+                return call->exit_code;
+        registry = docker_config_key(call->arguments.length > 0 ? call->arguments.items[0] : "");
         if (!registry)
                 return CLI_FAILED;
         if (!user && !password && !from_stdin && log_in_again(group, registry))
@@ -140,15 +138,13 @@ int containers_verb_login(void *userdata, VerbCall *call) {
 
 int containers_verb_logout(void *userdata, VerbCall *call) {
         const ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *registry = NULL;
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (verb_parse(verb_find(containers_verbs, "logout", false), group->program, NULL, OPTIONS_GNU, call->argc,
-                       call->argv, &arguments, &code) < 0)
-                return code;
-        registry = docker_config_key(arguments.length > 0 ? arguments.items[0] : "");
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        registry = docker_config_key(call->arguments.length > 0 ? call->arguments.items[0] : "");
         r = registry ? credentials_forget(registry, &error) : -ENOMEM;
         if (r < 0) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : strerror(-r));

@@ -92,19 +92,13 @@ int containers_verb_logs(void *userdata, VerbCall *call) {
                 {"details", 0, OPTION_SWITCH, NULL, NULL, NULL, &details, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer query = BUFFER_INIT;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "logs", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length != 1) {
-                cli_complain(group->program, "logs needs one container");
-                return CONTAINERS_BAD_ARGUMENTS;
-        }
-        inspect = docker_target("containers", arguments.items[0], "/json");
+        if (!verb_read(call, options))
+                return call->exit_code;
+        inspect = docker_target("containers", call->arguments.items[0], "/json");
         code = inspect ? docker_request(group->docker, "GET", inspect, NULL, &answer) : CLI_FAILED;
         if (code != 0)
                 return code;
@@ -114,7 +108,7 @@ int containers_verb_logs(void *userdata, VerbCall *call) {
         (void)containers_add_time(&query, "since", since);
         (void)containers_add_time(&query, "until", until);
         text = buffer_steal_string(&query, NULL);
-        target = text ? docker_target("containers", arguments.items[0], text) : NULL;
+        target = text ? docker_target("containers", call->arguments.items[0], text) : NULL;
         if (!target)
                 return CLI_FAILED;
         return show_logs(group, target, json_is_true(json_object_get(json_object_get(answer.json, "Config"), "Tty")));
@@ -217,18 +211,9 @@ int containers_verb_exec(void *userdata, VerbCall *call) {
                 {"privileged", 0, OPTION_SWITCH, NULL, NULL, "run without confinement", &exec.privileged, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "exec", false), group->program, options, OPTIONS_STOP_AT_ARGUMENT,
-                       call->argc, call->argv, &arguments, &code) >= 0) {
-                if (arguments.length < 2) {
-                        cli_complain(group->program, "exec needs a container and a command");
-                        code = CONTAINERS_BAD_ARGUMENTS;
-                } else {
-                        code = exec_run(group, &exec, &arguments);
-                }
-        }
+        code = verb_read(call, options) ? exec_run(group, &exec, &call->arguments) : call->exit_code;
         free(exec.user);
         free(exec.directory);
         free(exec.keys);

@@ -106,7 +106,7 @@ static int prune_build_cache(ContainersGroup *group, const StringList *filters, 
 int containers_verb_prune(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         const bool of_images = str_equals(group->kind ?: "", "image"), of_all = str_equals(group->kind ?: "", "system");
-        _cleanup_string_list_ StringList arguments = {0}, filters = {0};
+        _cleanup_string_list_ StringList filters = {0};
         bool all = false, force = false, with_volumes = false;
         const Option options[] = {
                 {"all", 'a', OPTION_SWITCH, NULL, NULL, "also images that have a name and no container", &all, NULL},
@@ -120,9 +120,8 @@ int containers_verb_prune(void *userdata, VerbCall *call) {
         uint64_t freed = 0;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "prune", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (str_equals(group->kind ?: "", "builder")) {
                 if (!force && !containers_confirm(all ? "all build cache" : "all dangling build cache"))
                         return CLI_OK;
@@ -180,7 +179,6 @@ int containers_verb_df(void *userdata, VerbCall *call) {
                 {"Type", "TYPE", false}, {"TotalCount", "TOTAL", false},        {"Active", "ACTIVE", false},
                 {"Size", "SIZE", false}, {"Reclaimable", "RECLAIMABLE", false}, {0}};
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *format = NULL;
         const Option options[] = {
@@ -193,9 +191,8 @@ int containers_verb_df(void *userdata, VerbCall *call) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "df", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         code = docker_request(group->docker, "GET", "/system/df", NULL, &answer);
         if (code != CLI_OK)
                 return code;

@@ -287,25 +287,19 @@ static int run_instance(ContainersGroup *group, const char *id) {
         return code;
 }
 
-static int parse_and_create(ContainersGroup *group, const char *verb_name, int argc, char **argv, ContainersSpec *spec,
-                            char **ret_id) {
-        const Verb *verb = verb_find(containers_verbs, verb_name, false);
-        _cleanup_string_list_ StringList arguments = {0};
+static int parse_and_create(ContainersGroup *group, VerbCall *call, ContainersSpec *spec, char **ret_id) {
+        const bool runs = str_equals(call->verb->name, "run");
         Error error = ERROR_NONE;
         json_t *body = NULL;
-        const int refused = str_equals(verb_name, "run") ? CONTAINERS_EXIT_ENGINE : CLI_USAGE;
-        int exit_code, code;
+        const int refused = runs ? CONTAINERS_EXIT_ENGINE : CLI_USAGE;
+        int code;
 
-        if (verb_parse(verb, group->program, containers_spec_options(spec), OPTIONS_STOP_AT_ARGUMENT, argc, argv,
-                       &arguments, &exit_code) < 0)
-                return exit_code == CLI_OK ? -1 : refused;
+        if (!verb_read_options(call, containers_spec_options(spec)))
+                return call->printed_help ? CLI_OK : refused;
         if (spec->from)
-                return create_from_file(group, argc, argv, spec, ret_id);
-        if (arguments.length == 0) {
-                cli_complain(group->program, "%s needs the name of an image; see \"%s %s --help\"", verb_name,
-                             group->program, verb_name);
+                return create_from_file(group, call->argc, call->argv, spec, ret_id);
+        if (!verb_check_arguments(call))
                 return CONTAINERS_EXIT_ENGINE;
-        }
         if (spec->detach && spec->attach.length > 0) {
                 cli_complain(group->program, "--detach and --attach cannot be combined");
                 return CONTAINERS_EXIT_ENGINE;
@@ -321,13 +315,13 @@ static int parse_and_create(ContainersGroup *group, const char *verb_name, int a
                 return CONTAINERS_EXIT_ENGINE;
         }
         group->keeps_signals = !spec->passes_signals;
-        if (containers_spec_build(spec, arguments.items[0], &arguments, 1, &body, &error) < 0) {
+        if (containers_spec_build(spec, call->arguments.items[0], &call->arguments, 1, &body, &error) < 0) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
                 return refused;
         }
-        if (!spec->name && !spec->detach && str_equals(verb_name, "run") && docker_in_unit())
+        if (!spec->name && !spec->detach && runs && docker_in_unit())
                 label_for_fleet(body);
-        code = create(group, spec, arguments.items[0], body, ret_id);
+        code = create(group, spec, call->arguments.items[0], body, ret_id);
         json_decref(body);
         return code;
 }
@@ -336,11 +330,11 @@ int containers_verb_create(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_containers_spec_ ContainersSpec spec = {0};
         _cleanup_free_ char *id = NULL;
-        int code = parse_and_create(group, "create", call->argc, call->argv, &spec, &id);
+        int code = parse_and_create(group, call, &spec, &id);
 
-        if (code == 0)
+        if (code == 0 && !call->printed_help)
                 printf("%s\n", id);
-        return code < 0 ? CLI_OK : code == CONTAINERS_EXIT_ENGINE ? CLI_FAILED : code;
+        return code == CONTAINERS_EXIT_ENGINE ? CLI_FAILED : code;
 }
 
 /* ---- run ---- */
@@ -516,10 +510,10 @@ int containers_verb_run(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
         _cleanup_containers_spec_ ContainersSpec spec = {0};
         _cleanup_free_ char *id = NULL;
-        int code = parse_and_create(group, "run", call->argc, call->argv, &spec, &id);
+        int code = parse_and_create(group, call, &spec, &id);
 
-        if (code != 0)
-                return code < 0 ? CLI_OK : code;
+        if (code != 0 || call->printed_help)
+                return code;
         if (spec.from)
                 return run_instance(group, id);
         if (!spec.detach)
@@ -565,16 +559,11 @@ int containers_verb_attach(void *userdata, VerbCall *call) {
                  NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
-        int code;
 
-        if (verb_parse(verb_find(containers_verbs, "attach", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length != 1) {
-                cli_complain(group->program, "attach needs one container");
+        if (!verb_read_options(call, options))
+                return call->exit_code;
+        if (!verb_check_arguments(call))
                 return CLI_FAILED;
-        }
         group->keeps_signals = !passes_signals;
-        return containers_follow(group, arguments.items[0], false, !no_stdin, keys);
+        return containers_follow(group, call->arguments.items[0], false, !no_stdin, keys);
 }

@@ -149,7 +149,6 @@ static int show(const ContainersGroup *group, const json_t *now, const json_t *b
 
 int containers_verb_stats(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_free_ char *format = NULL;
         bool all = false, once = false, whole = false;
         const Option options[] = {
@@ -163,13 +162,12 @@ int containers_verb_stats(void *userdata, VerbCall *call) {
         json_t *before = NULL, *now = NULL;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "stats", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &names, &code) < 0)
-                return code;
-        code = look(group, &names, all, &before);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = look(group, &call->arguments, all, &before);
         for (bool more = code == CLI_OK; more; more = code == CLI_OK && !once) {
                 docker_pause(group->docker, PERIOD_MSEC);
-                code = look(group, &names, all, &now);
+                code = look(group, &call->arguments, all, &now);
                 if (code == CLI_OK && !once && isatty(STDOUT_FILENO))
                         printf("\033[H\033[J");
                 if (code == CLI_OK)

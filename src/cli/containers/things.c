@@ -14,39 +14,31 @@ static const char *short_name(const char *verb) {
         return str_equals(verb, "list") ? "ls" : str_equals(verb, "remove") ? "rm" : verb;
 }
 
+static int refuse_as_docker(const VerbCall *call) {
+        cli_complain(call->program, "%s needs %s; see \"%s %s --help\"", call->argv[0],
+                     str_ends_with(call->verb->name, "connect") ? "two names" : "a name", call->program, call->argv[0]);
+        return CONTAINERS_BAD_ARGUMENTS;
+}
+
 /* The second word says what is to be done; the rest is its command line. */
-static int dispatch(ContainersGroup *group, const Verb *verbs, const char *what, int argc, char **argv) {
-        _cleanup_free_ char *program = str_printf("%s %s", group->program, argv[0]);
-        const Verb *verb = argc > 1 ? verb_find(verbs, short_name(argv[1]), false) : NULL;
+static int dispatch(ContainersGroup *group, const Verb *verbs, const char *what, const VerbCall *call) {
+        _cleanup_free_ char *program = str_printf("%s %s", group->program, call->argv[0]);
+        const Verb *verb = call->argc > 1 ? verb_find(verbs, short_name(call->argv[1]), false) : NULL;
+        VerbCall inner;
 
         if (!program)
                 return CLI_FAILED;
-        if (argc < 2 || str_equals(argv[1], "--help") || str_equals(argv[1], "-h")) {
+        if (call->argc < 2 || str_equals(call->argv[1], "--help") || str_equals(call->argv[1], "-h")) {
                 verb_print_group_help(verbs, program, what, NULL);
-                return argc < 2 ? CONTAINERS_BAD_ARGUMENTS : CLI_OK;
+                return call->argc < 2 ? CONTAINERS_BAD_ARGUMENTS : CLI_OK;
         }
         if (!verb) {
-                verb_complain(verbs, program, argv[1]);
+                verb_complain(verbs, program, call->argv[1]);
                 return CLI_FAILED;
         }
-        return verb_run(verb_call(verb, program, argc - 1, argv + 1), group);
-}
-
-/* At least `least` names. 0, or -1 with the exit code. */
-static int parse(ContainersGroup *group, const Verb *verbs, const char *kind, const Option *options, size_t least,
-                 int argc, char **argv, StringList *names, int *ret_exit) {
-        _cleanup_free_ char *program = str_printf("%s %s", group->program, kind);
-
-        *ret_exit = CLI_FAILED;
-        if (!program || verb_parse(verb_find(verbs, short_name(argv[0]), false), program, options, OPTIONS_GNU, argc,
-                                   argv, names, ret_exit) < 0)
-                return -1;
-        if (names->length >= least)
-                return 0;
-        cli_complain(program, "%s needs %s; see \"%s %s --help\"", argv[0], least > 1 ? "two names" : "a name", program,
-                     argv[0]);
-        *ret_exit = CONTAINERS_BAD_ARGUMENTS;
-        return -1;
+        inner = verb_call(verb, program, call->argc - 1, call->argv + 1);
+        inner.refuse_as_old = call->refuse_as_old ? refuse_as_docker : NULL;
+        return verb_run(inner, group);
 }
 
 /* "a=b" and "a" as an object. */
@@ -90,11 +82,9 @@ static int inspect_all(ContainersGroup *group, const char *kind, const StringLis
 
 /* ---- networks ---- */
 
-static const Verb network_verbs[];
-
 /* ls of networks and volumes: what is there, by their filters. */
-static int list(ContainersGroup *group, const Verb *verbs, const char *kind, int argc, char **argv, ListShown *show) {
-        _cleanup_string_list_ StringList names = {0}, filters = {0};
+static int list(ContainersGroup *group, const char *kind, VerbCall *call, ListShown *show) {
+        _cleanup_string_list_ StringList filters = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         _cleanup_free_ char *format = NULL;
@@ -111,8 +101,8 @@ static int list(ContainersGroup *group, const Verb *verbs, const char *kind, int
         Error error = ERROR_NONE;
         int code;
 
-        if (parse(group, verbs, kind, options, 0, argc, argv, &names, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         (void)buffer_printf(&target, "/%ss?", kind);
         if (containers_add_filters(&filters, &target, &error) < 0 || !buffer_string(&target)) {
                 cli_complain(group->program, "%s", error.text[0] ? error.text : "out of memory");
@@ -159,7 +149,7 @@ static int show_networks(const ContainersGroup *group, const json_t *found, bool
 }
 
 static int network_ls(void *group, VerbCall *call) {
-        return list(group, network_verbs, "network", call->argc, call->argv, show_networks);
+        return list(group, "network", call, show_networks);
 }
 
 /* Gateways, ranges and addresses go to the subnet of their kind, IPv4 or IPv6. */
@@ -190,7 +180,7 @@ static json_t *pools_json(const StringList *subnets, const StringList *gateways,
 
 static int network_create(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList names = {0}, labels = {0}, driver_options = {0};
+        _cleanup_string_list_ StringList labels = {0}, driver_options = {0};
         _cleanup_string_list_ StringList subnets = {0}, gateways = {0}, ranges = {0}, reserved = {0};
         _cleanup_free_ char *driver = NULL;
         _cleanup_json_answer_ JsonAnswer answer = {0};
@@ -213,9 +203,9 @@ static int network_create(void *userdata, VerbCall *call) {
         json_t *body;
         int code;
 
-        if (parse(group, network_verbs, "network", options, 1, call->argc, call->argv, &names, &code) < 0)
-                return code;
-        body = json_pack("{s:s, s:s, s:b, s:b, s:o, s:o, s:{s:o}}", "Name", names.items[0], "Driver",
+        if (!verb_read(call, options))
+                return call->exit_code;
+        body = json_pack("{s:s, s:s, s:b, s:b, s:o, s:o, s:{s:o}}", "Name", call->arguments.items[0], "Driver",
                          driver ?: "bridge", "Internal", internal, "EnableIPv6", ipv6, "Labels", pairs_json(&labels),
                          "Options", pairs_json(&driver_options), "IPAM", "Config",
                          pools_json(&subnets, &gateways, &ranges, &reserved));
@@ -234,27 +224,23 @@ static int network_rm(void *userdata, VerbCall *call) {
         const Option options[] = {
                 {"force", 'f', OPTION_SWITCH, NULL, NULL, "ignore missing networks", &group->absent_is_fine, NULL},
                 {0}};
-        _cleanup_string_list_ StringList names = {0};
-        int code;
 
-        if (parse(userdata, network_verbs, "network", options, 1, call->argc, call->argv, &names, &code) < 0)
-                return code;
-        return containers_each(userdata, &names, "DELETE", "networks", "");
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return containers_each(userdata, &call->arguments, "DELETE", "networks", "");
 }
 
 static int network_inspect(void *userdata, VerbCall *call) {
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_free_ char *format = NULL;
         const Option options[] = {
                 {"format", 'f', OPTION_STRING, "TEMPLATE", NULL, "output format, such as {{.Name}}, or json", &format,
                  NULL},
                 {0},
         };
-        int code;
 
-        return parse(userdata, network_verbs, "network", options, 1, call->argc, call->argv, &names, &code) < 0
-                       ? code
-                       : inspect_all(userdata, "networks", &names, format);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return inspect_all(userdata, "networks", &call->arguments, format);
 }
 
 static int network_change(ContainersGroup *group, const char *action, const StringList *names, json_t *endpoint) {
@@ -268,7 +254,6 @@ static int network_change(ContainersGroup *group, const char *action, const Stri
 }
 
 static int network_connect(void *userdata, VerbCall *call) {
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_containers_spec_ ContainersSpec spec = {0};
         const Option options[] = {
                 {"alias", 0, OPTION_LIST, "NAME", NULL, "network alias", &spec.aliases, NULL},
@@ -277,59 +262,55 @@ static int network_connect(void *userdata, VerbCall *call) {
                 {"link-local-ip", 0, OPTION_LIST, "ADDRESS", NULL, "link-local address", &spec.link_local, NULL},
                 {0},
         };
-        int code;
 
-        if (parse(userdata, network_verbs, "network", options, 2, call->argc, call->argv, &names, &code) < 0)
-                return code;
-        return network_change(userdata, "/connect", &names, containers_endpoint_build(&spec));
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return network_change(userdata, "/connect", &call->arguments, containers_endpoint_build(&spec));
 }
 
 static int network_disconnect(void *userdata, VerbCall *call) {
-        _cleanup_string_list_ StringList names = {0};
         bool force = false;
         const Option options[] = {{"force", 'f', OPTION_SWITCH, NULL, NULL, NULL, &force, NULL}, {0}};
-        int code;
 
-        return parse(userdata, network_verbs, "network", options, 2, call->argc, call->argv, &names, &code) < 0
-                       ? code
-                       : network_change(userdata, "/disconnect", &names, json_object());
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return network_change(userdata, "/disconnect", &call->arguments, json_object());
 }
 
 static int network_prune(void *userdata, VerbCall *call) {
-        _cleanup_string_list_ StringList names = {0}, filters = {0};
+        _cleanup_string_list_ StringList filters = {0};
         bool force = false;
         const Option options[] = {
                 {"force", 'f', OPTION_SWITCH, NULL, NULL, "do not ask", &force, NULL},
                 {"filter", 0, OPTION_LIST, "NAME=VALUE", NULL, "filter by label or until", &filters, NULL},
                 {0}};
-        int code;
 
-        if (parse(userdata, network_verbs, "network", options, 0, call->argc, call->argv, &names, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (!force && !containers_confirm("all custom networks not used by at least one container"))
                 return CLI_OK;
         return containers_prune_networks(userdata, &filters);
 }
 
 static const Verb network_verbs[] = {
-        {"ls", "", "list networks", network_ls, "ls", 0},
-        {"create", "NAME", "create a network", network_create, "create --subnet 10.9.0.0/24 backend", 0},
+        {"ls", "", "list networks", network_ls, "ls", VERB_IGNORES_SURPLUS},
+        {"create", "NAME", "create a network", network_create, "create --subnet 10.9.0.0/24 backend",
+         VERB_IGNORES_SURPLUS},
         {"rm", "NAME…", "remove networks", network_rm, "rm backend", 0},
         {"inspect", "NAME…", "show details of networks as JSON", network_inspect, "inspect backend", 0},
-        {"connect", "NETWORK CONTAINER", "connect a container to a network", network_connect, "connect backend web", 0},
+        {"connect", "NETWORK CONTAINER", "connect a container to a network", network_connect, "connect backend web",
+         VERB_IGNORES_SURPLUS},
         {"disconnect", "NETWORK CONTAINER", "disconnect a container from a network", network_disconnect,
-         "disconnect backend web", 0},
-        {"prune", "", "remove networks that no container uses", network_prune, "prune", 0},
+         "disconnect backend web", VERB_IGNORES_SURPLUS},
+        {"prune", "", "remove networks that no container uses", network_prune, "prune", VERB_IGNORES_SURPLUS},
         {0},
 };
 
 int containers_verb_network(void *group, VerbCall *call) {
-        return dispatch(group, network_verbs, "Networks of containers.", call->argc, call->argv);
+        return dispatch(group, network_verbs, "Networks of containers.", call);
 }
 
 /* ---- volumes ---- */
-
-static const Verb volume_verbs[];
 
 static int show_volumes(const ContainersGroup *group, const json_t *found, bool quiet, bool whole, const char *format) {
         static const Column columns[] = {{"Driver", "DRIVER", false}, {"Name", "VOLUME NAME", false},
@@ -354,12 +335,12 @@ static int show_volumes(const ContainersGroup *group, const json_t *found, bool 
 }
 
 static int volume_ls(void *group, VerbCall *call) {
-        return list(group, volume_verbs, "volume", call->argc, call->argv, show_volumes);
+        return list(group, "volume", call, show_volumes);
 }
 
 static int volume_create(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList names = {0}, labels = {0}, driver_options = {0};
+        _cleanup_string_list_ StringList labels = {0}, driver_options = {0};
         _cleanup_free_ char *name = NULL, *driver = NULL;
         _cleanup_json_answer_ JsonAnswer answer = {0};
         const Option options[] = {
@@ -372,9 +353,9 @@ static int volume_create(void *userdata, VerbCall *call) {
         json_t *body;
         int code;
 
-        if (parse(group, volume_verbs, "volume", options, 0, call->argc, call->argv, &names, &code) < 0)
-                return code;
-        body = json_pack("{s:s, s:s, s:o, s:o}", "Name", names.length > 0 ? names.items[0] : name ?: "", "Driver",
+        if (!verb_read(call, options))
+                return call->exit_code;
+        body = json_pack("{s:s, s:s, s:o, s:o}", "Name", call->arguments.length > 0 ? call->arguments.items[0] : name ?: "", "Driver",
                          driver ?: "local", "Labels", pairs_json(&labels), "DriverOpts", pairs_json(&driver_options));
         code = body ? docker_request(group->docker, "POST", "/volumes/create", body, &answer) : CLI_FAILED;
         json_decref(body);
@@ -387,31 +368,27 @@ static int volume_rm(void *userdata, VerbCall *call) {
         bool force = false;
         const Option options[] = {{"force", 'f', OPTION_SWITCH, NULL, NULL, "ignore missing volumes", &force, NULL},
                                   {0}};
-        _cleanup_string_list_ StringList names = {0};
-        int code;
 
-        return parse(userdata, volume_verbs, "volume", options, 1, call->argc, call->argv, &names, &code) < 0
-                       ? code
-                       : containers_each(userdata, &names, "DELETE", "volumes", force ? "?force=1" : "");
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return containers_each(userdata, &call->arguments, "DELETE", "volumes", force ? "?force=1" : "");
 }
 
 static int volume_inspect(void *userdata, VerbCall *call) {
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_free_ char *format = NULL;
         const Option options[] = {
                 {"format", 'f', OPTION_STRING, "TEMPLATE", NULL, "output format, such as {{.Name}}, or json", &format,
                  NULL},
                 {0},
         };
-        int code;
 
-        return parse(userdata, volume_verbs, "volume", options, 1, call->argc, call->argv, &names, &code) < 0
-                       ? code
-                       : inspect_all(userdata, "volumes", &names, format);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return inspect_all(userdata, "volumes", &call->arguments, format);
 }
 
 static int volume_prune(void *userdata, VerbCall *call) {
-        _cleanup_string_list_ StringList names = {0}, filters = {0};
+        _cleanup_string_list_ StringList filters = {0};
         bool all = false, force = false;
         const Option options[] = {
                 {"all", 'a', OPTION_SWITCH, NULL, NULL, "include named volumes", &all, NULL},
@@ -419,10 +396,9 @@ static int volume_prune(void *userdata, VerbCall *call) {
                 {"force", 'f', OPTION_SWITCH, NULL, NULL, "do not ask", &force, NULL},
                 {0},
         };
-        int code;
 
-        if (parse(userdata, volume_verbs, "volume", options, 0, call->argc, call->argv, &names, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (!force && !containers_confirm(all ? "all local volumes not used by at least one container"
                                               : "anonymous local volumes not used by at least one container"))
                 return CLI_OK;
@@ -430,37 +406,23 @@ static int volume_prune(void *userdata, VerbCall *call) {
 }
 
 static const Verb volume_verbs[] = {
-        {"ls", "", "list volumes", volume_ls, "ls --quiet", 0},
-        {"create", "[NAME]", "create a volume", volume_create, "create data", 0},
+        {"ls", "", "list volumes", volume_ls, "ls --quiet", VERB_IGNORES_SURPLUS},
+        {"create", "[NAME]", "create a volume", volume_create, "create data", VERB_IGNORES_SURPLUS},
         {"rm", "NAME…", "remove volumes", volume_rm, "rm data", 0},
         {"inspect", "NAME…", "show details of volumes as JSON", volume_inspect, "inspect data", 0},
-        {"prune", "", "remove volumes that no container uses", volume_prune, "prune --all", 0},
+        {"prune", "", "remove volumes that no container uses", volume_prune, "prune --all", VERB_IGNORES_SURPLUS},
         {0},
 };
 
 int containers_verb_volume(void *group, VerbCall *call) {
-        return dispatch(group, volume_verbs, "Volumes of containers.", call->argc, call->argv);
+        return dispatch(group, volume_verbs, "Volumes of containers.", call);
 }
 
 /* ---- pause ---- */
 
-static int pause_or_resume(ContainersGroup *group, const char *action, int argc, char **argv) {
-        _cleanup_string_list_ StringList names = {0};
-        int code;
-
-        if (verb_parse(verb_find(containers_verbs, argv[0], false), group->program, NULL, OPTIONS_GNU, argc, argv,
-                       &names, &code) < 0)
-                return code;
-        if (names.length > 0)
-                return containers_each(group, &names, "POST", "containers", action);
-        cli_complain(group->program, "%s needs the name of a container", argv[0]);
-        return CONTAINERS_BAD_ARGUMENTS;
-}
-
-int containers_verb_pause(void *group, VerbCall *call) {
-        return pause_or_resume(group, "/pause", call->argc, call->argv);
-}
-
-int containers_verb_unpause(void *group, VerbCall *call) {
-        return pause_or_resume(group, "/unpause", call->argc, call->argv);
+int containers_verb_pause_or_unpause(void *group, VerbCall *call) {
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        return containers_each(group, &call->arguments, "POST", "containers",
+                               str_equals(call->verb->name, "pause") ? "/pause" : "/unpause");
 }

@@ -19,21 +19,19 @@ int containers_verb_push(void *userdata, VerbCall *call) {
                 {"all-tags", 'a', OPTION_SWITCH, NULL, NULL, "push all tags of the image", &all, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_buffer_ Buffer action = BUFFER_INIT;
         _cleanup_free_ char *name = NULL, *target = NULL;
         const char *version;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "push", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        version = arguments.length == 1 ? docker_find_version(arguments.items[0]) : NULL;
-        if (arguments.length != 1 || (all && version)) {
-                cli_complain(group->program, all && version ? "a tag cannot be used with --all-tags" : "push needs the name of an image");
+        if (!verb_read(call, options))
+                return call->exit_code;
+        version = docker_find_version(call->arguments.items[0]);
+        if (all && version) {
+                cli_complain(group->program, "a tag cannot be used with --all-tags");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
-        name = slice_dup((Slice){arguments.items[0], version ? (size_t)(version - arguments.items[0]) : strlen(arguments.items[0])});
+        name = slice_dup((Slice){call->arguments.items[0], version ? (size_t)(version - call->arguments.items[0]) : strlen(call->arguments.items[0])});
         if (!version && !all && !quiet)
                 printf("Using default tag: latest\n");
         (void)buffer_append_string(&action, "/push");
@@ -44,7 +42,7 @@ int containers_verb_push(void *userdata, VerbCall *call) {
         target = name && buffer_string(&action) ? docker_target("images", name, buffer_string(&action)) : NULL;
         code = target ? docker_run_job(group->docker, target, name, quiet, stdout) : CLI_FAILED;
         if (code == CLI_OK && quiet)
-                printf("%s%s\n", arguments.items[0], version || all ? "" : ":latest");
+                printf("%s%s\n", call->arguments.items[0], version || all ? "" : ":latest");
         return code;
 }
 
@@ -58,21 +56,15 @@ int containers_verb_pull(void *userdata, VerbCall *call) {
                 {"platform", 0, OPTION_STRING, "PLATFORM", NULL, "platform, such as linux/arm64", &platform, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "pull", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length != 1) {
-                cli_complain(group->program, "pull needs the name of an image");
-                return CONTAINERS_BAD_ARGUMENTS;
-        }
-        if (!docker_find_version(arguments.items[0]) && !all && !quiet)
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (!docker_find_version(call->arguments.items[0]) && !all && !quiet)
                 printf("Using default tag: latest\n");
-        code = docker_pull(group->docker, arguments.items[0], platform, all, quiet, stdout);
+        code = docker_pull(group->docker, call->arguments.items[0], platform, all, quiet, stdout);
         if (code == 0)
-                printf("%s%s\n", arguments.items[0], all || docker_find_version(arguments.items[0]) ? "" : ":latest");
+                printf("%s%s\n", call->arguments.items[0], all || docker_find_version(call->arguments.items[0]) ? "" : ":latest");
         return code;
 }
 
@@ -94,7 +86,7 @@ static int send_file(ContainersGroup *group, const char *target, const char *pat
 
 int containers_verb_import(void *userdata, VerbCall *call) {
         ContainersGroup *group = userdata;
-        _cleanup_string_list_ StringList changes = {0}, arguments = {0};
+        _cleanup_string_list_ StringList changes = {0};
         _cleanup_free_ char *message = NULL;
         const Option options[] = {
                 {"change", 'c', OPTION_LIST, "LINE", NULL, "apply a Dockerfile instruction, such as CMD [\"/bin/sh\"]",
@@ -107,19 +99,14 @@ int containers_verb_import(void *userdata, VerbCall *call) {
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "import", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length < 1 || arguments.length > 2) {
-                cli_complain(group->program, "import needs a file, or - for standard input, and the image's name");
-                return CONTAINERS_BAD_ARGUMENTS;
-        }
+        if (!verb_read(call, options))
+                return call->exit_code;
         (void)buffer_append_string(&target, "/images/create?");
-        is_url = str_starts_with(arguments.items[0], "http://") || str_starts_with(arguments.items[0], "https://");
-        docker_add_query(&target, "fromSrc", is_url ? arguments.items[0] : "-");
-        if (arguments.length == 2) {
+        is_url = str_starts_with(call->arguments.items[0], "http://") || str_starts_with(call->arguments.items[0], "https://");
+        docker_add_query(&target, "fromSrc", is_url ? call->arguments.items[0] : "-");
+        if (call->arguments.length == 2) {
                 (void)buffer_append_string(&target, "&repo=");
-                (void)url_encode(&target, URL_SEGMENT, slice_from(arguments.items[1]));
+                (void)url_encode(&target, URL_SEGMENT, slice_from(call->arguments.items[1]));
         }
         if (message) {
                 (void)buffer_append_string(&target, "&message=");
@@ -132,7 +119,7 @@ int containers_verb_import(void *userdata, VerbCall *call) {
         if (!buffer_string(&target))
                 return CLI_FAILED;
         code = is_url ? lines_post(&lines, buffer_string(&target), NULL)
-                      : send_file(group, buffer_string(&target), arguments.items[0], "Content-Type: text/plain\r\n",
+                      : send_file(group, buffer_string(&target), call->arguments.items[0], "Content-Type: text/plain\r\n",
                                   &lines);
         if (code == 0)
                 printf("%s\n", lines.last_status);
@@ -151,12 +138,10 @@ int containers_verb_load(void *userdata, VerbCall *call) {
                 {0},
         };
         Lines lines = {.client = group->docker, .out = stdout};
-        _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(verb_find(containers_verbs, "load", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (!path && isatty(STDIN_FILENO)) {
                 cli_complain(group->program, "requested load from stdin, but stdin is empty: give --input FILE");
                 return CONTAINERS_BAD_ARGUMENTS;
@@ -262,23 +247,18 @@ int containers_verb_save(void *userdata, VerbCall *call) {
                 {"output", 'o', OPTION_STRING, "FILE", NULL, "write to a file (default: standard output)", &path, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_buffer_ Buffer target = BUFFER_INIT;
-        int code;
 
-        if (verb_parse(verb_find(containers_verbs, "save", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length == 0 || (!path && isatty(STDOUT_FILENO))) {
-                cli_complain(group->program, arguments.length == 0
-                                                     ? "save needs an image"
-                                                     : "cowardly refusing to save to a terminal: give --output FILE");
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (!path && isatty(STDOUT_FILENO)) {
+                cli_complain(group->program, "cowardly refusing to save to a terminal: give --output FILE");
                 return CONTAINERS_BAD_ARGUMENTS;
         }
         (void)buffer_append_string(&target, "/images/get");
-        for (size_t i = 0; i < arguments.length; i++) {
+        for (size_t i = 0; i < call->arguments.length; i++) {
                 (void)buffer_append_string(&target, i == 0 ? "?names=" : "&names=");
-                (void)url_encode(&target, URL_SEGMENT, slice_from(arguments.items[i]));
+                (void)url_encode(&target, URL_SEGMENT, slice_from(call->arguments.items[i]));
         }
         if (!buffer_string(&target))
                 return CLI_FAILED;
