@@ -38,17 +38,12 @@ int app_group_main(const char *program, int argc, char **argv) {
 /* "deploy" is a verb of its own group. --print needs no cluster, so it must not follow a context, either. */
 int deploy_main(const char *program, int argc, char **argv) {
         _cleanup_(fleet_group_deinit) FleetGroup group = {0};
-        _cleanup_free_ char **words = calloc((size_t)argc + 2, sizeof(*words));
 
-        if (!words)
-                return CLI_FAILED;
         for (int i = 1; i < argc; i++)
                 if (str_equals(argv[i], "--print"))
                         return fleet_group_init(&group, program)
                                        ?: verb_run(verb_call(deploy_verbs, "faering", argc, argv), &group);
-        words[0] = argv[0];
-        memcpy(words + 1, argv, (size_t)argc * sizeof(*words));
-        return fleet_group_main_of(deploy_verbs, "", program, argc + 1, words);
+        return fleet_command_main(deploy_verbs, program, argc, argv);
 }
 
 int app_parse(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, size_t least,

@@ -240,11 +240,5 @@ static int run(void *group, VerbCall *call) {
 
 /* It is the only verb of its group, and so gets fleet's options. */
 int events_main(const char *program, int argc, char **argv) {
-        _cleanup_free_ char **words = calloc((size_t)argc + 2, sizeof(*words));
-
-        if (!words)
-                return CLI_FAILED;
-        words[0] = argv[0];
-        memcpy(words + 1, argv, (size_t)argc * sizeof(*words));
-        return fleet_group_main_of(verbs, "", program, argc + 1, words);
+        return fleet_command_main(verbs, program, argc, argv);
 }

@@ -56,20 +56,6 @@ static int known_units(FleetLook *look, const StringList *arguments, StringList 
         return names->length > 0 ? 0 : CLI_FAILED;
 }
 
-static int parse_change(FleetGroup *group, const char *name, const Option *options, int argc, char **argv,
-                        StringList *arguments) {
-        int code;
-
-        if (verb_parse(verb_find(fleet_verbs, name, false), group->program, options, OPTIONS_GNU, argc, argv, arguments,
-                       &code) < 0)
-                return code == CLI_OK ? -1 : code;
-        if (arguments->length == 0) {
-                fleet_complain(group, "%s needs at least one unit", name);
-                return CLI_USAGE;
-        }
-        return 0;
-}
-
 static bool is_wanted(json_t *unit, const char *desired) {
         return str_equals(json_text(unit, "desiredState"), desired);
 }
@@ -166,8 +152,8 @@ static int warn_of_units(FleetLook *look, const StringList *names, bool of_progr
 }
 
 /* load and start. */
-static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc, char **argv) {
-        _cleanup_string_list_ StringList arguments = {0}, names = {0}, changed = {0};
+static int run_submitting(FleetGroup *group, const ChangeVerb *change, VerbCall *call) {
+        _cleanup_string_list_ StringList names = {0}, changed = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
         bool replace = false, no_lint = false, unused = false, stuck = false, dry = false;
@@ -179,21 +165,23 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
                                   {"sign", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused, NULL},
                                   DRY_RUN_OPTION(!group->old && change == &change_start, dry),
                                   {0}};
-        int code = parse_change(group, change->name, options, argc, argv, &arguments);
+        int code = 0;
 
-        if (code == 0 && waiting.yes && waiting.no_block) {
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (waiting.yes && waiting.no_block) {
                 fleet_complain(group, "--yes cannot be combined with --no-block: a question about a volume comes up only while waiting");
-                code = CLI_USAGE;
+                return CLI_USAGE;
         }
-        if (code == 0 && dry && replace)
+        if (dry && replace)
                 return dry_run_refuse(group, "--replace", "\"faering fleet plan --replace\" shows where the new files would run");
-        look = fleet_look(group, arguments.length);
-        if (code == 0 && !no_lint)
-                code = fleet_lint_before(&look, &arguments, replace, true);
+        look = fleet_look(group, call->arguments.length);
+        if (!no_lint)
+                code = fleet_lint_before(&look, &call->arguments, replace, true);
         if (code == 0 && dry)
-                return dry_run_start(&look, &arguments);
+                return dry_run_start(&look, &call->arguments);
         if (code == 0)
-                code = fleet_submit_units(&look, change->name, replace, &arguments, &names);
+                code = fleet_submit_units(&look, change->name, replace, &call->arguments, &names);
         if (code == 0)
                 code = warn_of_units(&look, &names, !group->old && !no_lint);
         if (code == 0 && change == &change_start)
@@ -205,7 +193,7 @@ static int run_submitting(FleetGroup *group, const ChangeVerb *change, int argc,
                 code = change_units(&look, change, &changed, &waiting);
         if (code == 0 && !waiting.no_block && change == &change_start)
                 code = group->old ? wait_active(&look, &changed) : fleet_wait_started(&look, stuck ? &changed : &names, &changed, &waiting);
-        return code < 0 ? CLI_OK : code ?: stuck ? CLI_FAILED : CLI_OK;
+        return code ?: stuck ? CLI_FAILED : CLI_OK;
 }
 
 /* As fleetctl: a unit that is on no machine and wanted on none cannot be stopped. */
@@ -223,18 +211,19 @@ static int check_stoppable(FleetGroup *group, const char *verb, json_t *units) {
 }
 
 /* stop and unload. */
-static int run_known(FleetGroup *group, const ChangeVerb *change, int argc, char **argv) {
-        _cleanup_string_list_ StringList arguments = {0}, names = {0}, asked = {0};
+static int run_known(FleetGroup *group, const ChangeVerb *change, VerbCall *call) {
+        _cleanup_string_list_ StringList names = {0}, asked = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
         bool dry = false;
         const Option options[] = {FLEET_WAITING_OPTIONS(waiting), DRY_RUN_OPTION(!group->old && change == &change_stop, dry), {0}};
-        json_t *units = json_array();
-        int code = parse_change(group, change->name, options, argc, argv, &arguments), missing = 0;
+        json_auto_t *units = json_array();
+        int code, missing = 0;
 
-        look = fleet_look(group, arguments.length);
-        if (code == 0)
-                code = known_units(&look, &arguments, &names, units, &missing);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        look = fleet_look(group, call->arguments.length);
+        code = known_units(&look, &call->arguments, &names, units, &missing);
         if (code == 0 && change == &change_stop)
                 code = check_stoppable(group, change->name, units);
         for (size_t i = 0; code == 0 && i < names.length; i++)
@@ -244,24 +233,23 @@ static int run_known(FleetGroup *group, const ChangeVerb *change, int argc, char
                 code = dry ? dry_run_stop(group, &names, false) : change_units(&look, change, &asked, &waiting);
         if (code == 0 && group->old)
                 print_done(change->done, &names, units, &asked);
-        json_decref(units);
-        return code < 0 ? CLI_OK : code ?: missing;
+        return code ?: missing;
 }
 
 int fleet_verb_load(void *group, VerbCall *call) {
-        return run_submitting(group, &change_load, call->argc, call->argv);
+        return run_submitting(group, &change_load, call);
 }
 
 int fleet_verb_start(void *group, VerbCall *call) {
-        return run_submitting(group, &change_start, call->argc, call->argv);
+        return run_submitting(group, &change_start, call);
 }
 
 int fleet_verb_stop(void *group, VerbCall *call) {
-        return run_known(group, &change_stop, call->argc, call->argv);
+        return run_known(group, &change_stop, call);
 }
 
 int fleet_verb_unload(void *group, VerbCall *call) {
-        return run_known(group, &change_unload, call->argc, call->argv);
+        return run_known(group, &change_unload, call);
 }
 
 /* ---- restart ---- */
@@ -344,7 +332,7 @@ static int restart_one(FleetGroup *group, json_t *unit, const FleetWaiting *wait
 
 int fleet_verb_restart(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, wanted = {0}, names = {0};
+        _cleanup_string_list_ StringList wanted = {0}, names = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
         bool dry = false;
@@ -352,12 +340,14 @@ int fleet_verb_restart(void *userdata, VerbCall *call) {
                                    "wait at most N times two seconds (0: no limit)", &waiting.attempts, NULL},
                                   DRY_RUN_OPTION(!group->old, dry),
                                   {0}};
-        json_t *units = json_array(), *unit;
+        json_auto_t *units = json_array();
+        json_t *unit;
         size_t i;
-        int code = parse_change(group, "restart", options, call->argc, call->argv, &arguments), missing = 0;
+        int code, missing = 0;
 
-        if (code == 0)
-                code = expand_templates(group, &arguments, &wanted);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = expand_templates(group, &call->arguments, &wanted);
         look = fleet_look(group, wanted.length);
         if (code == 0)
                 code = known_units(&look, &wanted, &names, units, &missing);
@@ -370,8 +360,7 @@ int fleet_verb_restart(void *userdata, VerbCall *call) {
                         code = restart_one(group, unit, &waiting);
         if (code == 0 && names.length > 0 && group->old)
                 code = fleet_check_settled(&look, &names);
-        json_decref(units);
-        return code < 0 ? CLI_OK : code ?: missing;
+        return code ?: missing;
 }
 
 /* ---- destroy ---- */
@@ -401,20 +390,20 @@ static int tell_destroyed(FleetLook *look, const StringList *names, const FleetW
 
 int fleet_verb_destroy(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, names = {0};
+        _cleanup_string_list_ StringList names = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         FleetWaiting waiting = {0};
         const Option options[] = {FLEET_WAITING_OPTIONS(waiting), {0}};
-        json_t *units = json_array();
-        int code = parse_change(group, "destroy", options, call->argc, call->argv, &arguments), missing = 0;
+        json_auto_t *units = json_array();
+        int code, missing = 0;
 
-        look = fleet_look(group, arguments.length);
-        if (code == 0)
-                code = known_units(&look, &arguments, &names, units, &missing);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        look = fleet_look(group, call->arguments.length);
+        code = known_units(&look, &call->arguments, &names, units, &missing);
         if (code == 0)
                 code = destroy_units(group, &names);
         if (code == 0)
                 code = tell_destroyed(&look, &names, &waiting);
-        json_decref(units);
-        return code < 0 ? CLI_OK : code ?: missing;
+        return code ?: missing;
 }

@@ -9,11 +9,11 @@
 
 const Verb fleet_verbs[] = {
         {"list-machines", "", "list the machines of the cluster", fleet_verb_list_machines,
-         "list-machines --full", 0},
+         "list-machines --full", VERB_IGNORES_SURPLUS},
         {"list-units", "", "list units with their machine and state", fleet_verb_list_units,
-         "list-units --fields unit,machine,sub", 0},
+         "list-units --fields unit,machine,sub", VERB_IGNORES_SURPLUS},
         {"list-unit-files", "", "list units with their desired state", fleet_verb_list_unit_files,
-         "list-unit-files --no-legend", 0},
+         "list-unit-files --no-legend", VERB_IGNORES_SURPLUS},
         {"submit", "UNIT…", "add units to the cluster without placing them", fleet_verb_submit,
          "submit web@.service", 0},
         {"load", "UNIT…", "place units on machines, without starting them", fleet_verb_load,
@@ -37,7 +37,7 @@ const Verb fleet_verbs[] = {
         {"logs", "UNIT…", "same as journal", fleet_verb_journal,
          "logs --follow web@1.service", 0},
         {"top", "", "show CPU, memory and processes of units", fleet_verb_top,
-         "top", 0},
+         "top", VERB_IGNORES_SURPLUS},
         {"explain", "UNIT", "show for each machine whether it can run the unit, and why", fleet_verb_explain,
          "explain web@1.service", 0},
         {"lint", "FILE…", "check unit files for errors", fleet_verb_lint,
@@ -54,11 +54,11 @@ const Verb fleet_verbs[] = {
         {"drain", "MACHINE…", "move all units off machines, and place no new ones there", fleet_verb_drain,
          "drain m2", 0},
         {"rebalance", "", "even out the load by moving units", fleet_verb_rebalance,
-         "rebalance --dry-run", 0},
+         "rebalance --dry-run", VERB_IGNORES_SURPLUS},
         {"update", "UNIT… --file FILE", "replace the unit file of running units, one at a time", fleet_verb_update,
          "update web@ --file web@.service", 0},
         {"ssh", "MACHINE|UNIT [COMMAND…]", "open a shell or run a command on a machine", fleet_verb_ssh,
-         "ssh web@1.service uptime", 0},
+         "ssh web@1.service uptime", VERB_PASSES_REST},
         {"fd-forward", "SOCKET", "connect standard input and output to a socket (used by --tunnel of fleet "
                                  "1.0)", fleet_verb_fd_forward,
          "fd-forward /run/faering/fleet.sock", 0},
@@ -131,18 +131,43 @@ static bool is_local(const Verb *verb) {
         return false;
 }
 
+/* What "fleetctl" says of too few or too many arguments. */
+static int refuse_as_fleetctl(const VerbCall *call) {
+        static const struct {
+                const char *synopsis, *needs;
+        } texts[] = {
+                {"UNIT", "one unit"},
+                {"MACHINE…", "at least one machine: its name, its address or the start of its ID"},
+                {"MACHINE|UNIT [COMMAND…]", "a machine or a unit"},
+                {"SOCKET", "the path of one socket"},
+                {NULL, "at least one unit"},
+        }, *text = texts;
+
+        while (text->synopsis && !str_equals(text->synopsis, call->verb->arguments))
+                text++;
+        (void)fprintf(stderr, "%s needs %s\n", call->verb->name, text->needs);
+        return CLI_USAGE;
+}
+
+static VerbCall make_call(const FleetGroup *group, const Verb *verb, int argc, char **argv) {
+        VerbCall call = verb_call(verb, group->about ? group->program : "faering", argc, argv);
+
+        call.refuse_as_old = group->old ? refuse_as_fleetctl : NULL;
+        return call;
+}
+
 static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) {
+        VerbCall call = make_call(group, verb, argc, argv);
         Error error = ERROR_NONE;
         int code;
 
-        if (is_local(verb)) {
-                _cleanup_string_list_ StringList arguments = {0};
-
-                if (argc >= 2 && str_equals(argv[1], "--help") &&
-                    verb_parse(verb, group->program, NULL, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
-                        return code;
-                return verb_run(verb_call(verb, group->program, argc, argv), group);
+        if (is_local(verb) && argc >= 2 && str_equals(argv[1], "--help")) {
+                (void)verb_read_options(&call, NULL);
+                string_list_deinit(&call.arguments);
+                return call.exit_code;
         }
+        if (is_local(verb))
+                return verb_run(call, group);
         group->client.is_tunnelled = group->ssh.tunnel && *group->ssh.tunnel;
         code = fleet_follow_context(group, verb, argc, argv);
         if (code != 0)
@@ -153,7 +178,7 @@ static int run_verb(FleetGroup *group, const Verb *verb, int argc, char **argv) 
         }
         code = fleet_tunnel_open(group);
         if (code == 0)
-                code = verb_run(verb_call(verb, group->program, argc, argv), group);
+                code = verb_run(call, group);
         fleet_tunnel_close(group);
         return code;
 }
@@ -163,7 +188,7 @@ static int help_verb(FleetGroup *group, char *name) {
         const Verb *verb = find_verb(group->verbs, spell_out(group, name));
 
         if (verb)
-                return verb_run(verb_call(verb, group->program, 2, (char *[]){name, (char[]){"--help"}, NULL}), group);
+                return verb_run(make_call(group, verb, 2, (char *[]){name, (char[]){"--help"}, NULL}), group);
         verb_complain(group->verbs, group->program, name);
         return CLI_USAGE;
 }
@@ -299,7 +324,7 @@ static int group_run(FleetGroup *group, int argc, char **argv) {
         if (help && words.n_verb > 0)
                 return help_verb(group, words.verb[0]);
         if (help || words.n_verb == 0 || str_equals(words.verb[0], "help")) {
-                verb_print_group_help(group->verbs, group->program, group->about, options);
+                verb_print_group_help(group->verbs, group->program, group->about ?: "", options);
                 printf("\n%s version %s\n", group->program, FAERING_VERSION);
                 return CLI_OK;
         }
@@ -339,4 +364,14 @@ int fleet_group_main_of(const Verb *verbs, const char *about, const char *progra
         group.verbs = verbs;
         group.about = about;
         return code ?: group_run(&group, argc, argv);
+}
+
+int fleet_command_main(const Verb *verbs, const char *program, int argc, char **argv) {
+        _cleanup_free_ char **words = calloc((size_t)argc + 2, sizeof(*words));
+
+        if (!words)
+                return CLI_FAILED;
+        words[0] = argv[0]; /* it names both the group and its only verb */
+        memcpy(words + 1, argv, (size_t)argc * sizeof(*words));
+        return fleet_group_main_of(verbs, NULL, program, argc + 1, words);
 }

@@ -17,7 +17,7 @@ typedef struct FleetSsh {
 typedef struct FleetGroup {
         const char *program;
         const Verb *verbs;
-        const char *about;    /* for the help */
+        const char *about;    /* for the help; NULL: a command without verbs */
         bool knows_volumes;   /* the daemon was asked, and does */
         bool knows_keys;      /* likewise of the keys of applications */
         bool old;             /* speaks as fleetctl */
@@ -35,6 +35,9 @@ int fleet_group_main(const char *program, int argc, char **argv);
 
 /* For another group that talks to fleet's API. Its verbs get the FleetGroup, too. */
 int fleet_group_main_of(const Verb *verbs, const char *about, const char *program, int argc, char **argv);
+
+/* For a command without verbs, such as "faering events". `verbs` has one row. */
+int fleet_command_main(const Verb *verbs, const char *program, int argc, char **argv);
 
 /* For a command that asks fleet among others, and has none of its options. 0 or the exit code. */
 int fleet_group_init(FleetGroup *group, const char *program);
@@ -132,10 +135,6 @@ int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringLi
 
 /* Asks /faering/v1/whatif/QUESTION about these machines. 0 or the exit code. */
 int fleet_ask_whatif(FleetGroup *group, const char *question, const StringList *ids, JsonAnswer *ret);
-
-/* A verb's arguments: one unit, or any number. 0, -1 after --help, or the exit code. */
-int fleet_parse_names(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, bool many,
-                      StringList *arguments);
 
 /* The unit that an argument names. 0 with *ret_unit, or the exit code after "Unit NAME `complaint`". */
 int fleet_show_unit(FleetGroup *group, const char *argument, const char *complaint, char **ret_name, json_t **ret_unit);

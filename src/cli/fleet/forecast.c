@@ -137,7 +137,7 @@ static int ask_whatif(FleetGroup *group, const StringList *arguments, JsonAnswer
 
 int fleet_verb_whatif(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, told = {0};
+        _cleanup_string_list_ StringList told = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         bool as_json = false, has_data = false, drains;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
@@ -145,13 +145,13 @@ int fleet_verb_whatif(void *userdata, VerbCall *call) {
         size_t i;
         int code, result = CLI_OK;
 
-        if (verb_parse(verb_find(fleet_verbs, "whatif", false), group->program, options, OPTIONS_GNU, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        code = ask_whatif(group, &arguments, &answer);
+        if (!verb_read_options(call, options)) /* the question decides what must follow it */
+                return call->exit_code;
+        code = ask_whatif(group, &call->arguments, &answer);
         if (code != 0)
                 return code;
         losses = json_object_get(answer.json, "losses");
-        drains = str_equals(arguments.items[0], "drain");
+        drains = str_equals(call->arguments.items[0], "drain");
         code = drains ? 0 : add_lost_data(group, losses, &has_data);
         if (code != 0)
                 return code;
@@ -218,7 +218,6 @@ static int add_destroyed(FleetGroup *group, const char *argument, json_t *destro
 
 int fleet_verb_plan(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *text = NULL;
         bool replace = false, destroy = false, as_json = false;
@@ -228,15 +227,15 @@ int fleet_verb_plan(void *userdata, VerbCall *call) {
                                                                             "destroyed", &destroy, NULL},
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
-        int code = fleet_parse_names(group, "plan", options, call->argc, call->argv, true, &arguments);
+        int code = 0;
         json_t *body;
 
-        if (code != 0)
-                return code < 0 ? CLI_OK : code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         body = json_pack("{s:[], s:[]}", "units", "destroy");
-        for (size_t i = 0; code == 0 && i < arguments.length; i++)
-                code = destroy ? add_destroyed(group, arguments.items[i], json_object_get(body, "destroy"))
-                               : add_file(group, arguments.items[i], replace, json_object_get(body, "units"));
+        for (size_t i = 0; code == 0 && i < call->arguments.length; i++)
+                code = destroy ? add_destroyed(group, call->arguments.items[i], json_object_get(body, "destroy"))
+                               : add_file(group, call->arguments.items[i], replace, json_object_get(body, "units"));
         text = json_dumps(body, 0);
         json_decref(body);
         if (code == 0)

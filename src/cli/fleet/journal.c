@@ -485,7 +485,6 @@ int journal_print(Journal *journal, const StringList *units) {
 int fleet_verb_journal(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         Journal journal = {.group = group, .lines = LINES_DEFAULT};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *machine = NULL;
         uint64_t unused = 0;
         bool unused_switch = false;
@@ -504,11 +503,11 @@ int fleet_verb_journal(void *userdata, VerbCall *call) {
                 {"sudo", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused_switch, NULL},
                 {0},
         };
-        int code = fleet_parse_names(group, "journal", options, call->argc, call->argv, true, &arguments);
 
-        if (code != 0)
-                return code < 0 ? CLI_OK : code;
+        call->verb = verb_find(fleet_verbs, "journal", false); /* also for "logs", whose help is the same */
+        if (!verb_read(call, options))
+                return call->exit_code;
         journal.follow |= journal.retries;
         journal.machine = machine;
-        return journal_print(&journal, &arguments);
+        return journal_print(&journal, &call->arguments);
 }

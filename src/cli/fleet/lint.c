@@ -370,7 +370,6 @@ static int lint_files(FleetGroup *group, Linting *linting, const StringList *arg
 
 int fleet_verb_lint(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         bool strict = false, as_json = false;
         const Option options[] = {FLEET_FORM_OPTION(as_json),
                                   {"strict", 0, OPTION_SWITCH, NULL, NULL, "exit with 1 for warnings, "
@@ -378,15 +377,15 @@ int fleet_verb_lint(void *userdata, VerbCall *call) {
                                   {0}};
         _cleanup_fleet_look_ FleetLook look = fleet_look(group, 1);
         Linting linting = {.cluster.look = &look};
-        int code = fleet_parse_names(group, "lint", options, call->argc, call->argv, true, &arguments);
+        int code;
 
-        if (code == 0) {
-                linting.files = as_json ? json_array() : NULL;
-                code = lint_files(group, &linting, &arguments);
-                if (code == 0 && (linting.errors > 0 || (strict && linting.warnings > 0)))
-                        code = CLI_FAILED;
-        }
+        if (!verb_read(call, options))
+                return call->exit_code;
+        linting.files = as_json ? json_array() : NULL;
+        code = lint_files(group, &linting, &call->arguments);
+        if (code == 0 && (linting.errors > 0 || (strict && linting.warnings > 0)))
+                code = CLI_FAILED;
         json_decref(linting.files);
         cluster_deinit(&linting.cluster);
-        return code < 0 ? CLI_OK : code;
+        return code;
 }

@@ -112,9 +112,12 @@ static int print_fields(FleetGroup *group, const Field *known, const ListOptions
         return CLI_OK;
 }
 
-static int parse_list(FleetGroup *group, const char *name, ListOptions *list, int argc, char **argv) {
-        const Verb *verb = verb_find(fleet_verbs, name, false);
-        _cleanup_string_list_ StringList arguments = {0};
+static void list_options_deinit(ListOptions *list) {
+        free(list->fields);
+        free(list->output);
+}
+
+static bool read_list_options(VerbCall *call, ListOptions *list) {
         const Option options[] = {
                 {"full", 'l', OPTION_SWITCH, NULL, NULL, "print full IDs and hashes", &list->full, NULL},
                 {"l", 0, OPTION_SWITCH, NULL, NULL, NULL, &list->full, NULL},
@@ -123,15 +126,14 @@ static int parse_list(FleetGroup *group, const char *name, ListOptions *list, in
                                                            "commas", &list->fields, NULL},
                 {"output", 'o', OPTION_STRING, "FORM", NULL, "output format: table or json", &list->output, NULL},
                 /* of list-units; for the others the list ends here */
-                {str_equals(name, "list-units") ? "watch" : NULL, 'w', OPTION_SWITCH, NULL, NULL, "keep printing "
+                {str_equals(call->verb->name, "list-units") ? "watch" : NULL, 'w', OPTION_SWITCH, NULL, NULL, "keep printing "
                                                                                                   "changes until "
                                                                                                   "interrupted",
                  &list->watch, NULL},
                 {0},
         };
-        int code;
 
-        return verb_parse(verb, group->program, options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0 ? code : -1;
+        return verb_read(call, options);
 }
 
 /* ---- machines ---- */
@@ -192,20 +194,16 @@ int fleet_verb_list_machines(void *userdata, VerbCall *call) {
                 {"machine", machine_id}, {"ip", machine_ip}, {"metadata", machine_metadata}, {"state", machine_state},
                 {"hostname", machine_hostname}, {0}};
         FleetGroup *group = userdata;
-        ListOptions options = {.fields = strdup("machine,ip,metadata")};
-        int code = parse_list(group, "list-machines", &options, call->argc, call->argv);
-        json_t *machines = NULL;
+        _cleanup_(list_options_deinit) ListOptions options = {.fields = strdup("machine,ip,metadata")};
+        json_auto_t *machines = NULL;
+        int code;
 
-        if (code < 0)
-                code = fleet_list(group, "machines", "machines", &machines);
-        if (machines && (strstr(options.fields, "state") || strstr(options.fields, "hostname")))
+        if (!read_list_options(call, &options))
+                return call->exit_code;
+        code = fleet_list(group, "machines", "machines", &machines);
+        if (code == 0 && (strstr(options.fields, "state") || strstr(options.fields, "hostname")))
                 code = fleet_add_details(group, machines);
-        if (machines && code == 0)
-                code = print_fields(group, fields, &options, machines, machines);
-        json_decref(machines);
-        free(options.fields);
-        free(options.output);
-        return code;
+        return code ?: print_fields(group, fields, &options, machines, machines);
 }
 
 /* ---- units ---- */
@@ -373,18 +371,15 @@ static int watch_units(FleetGroup *group, const ListOptions *options) {
 
 int fleet_verb_list_units(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        ListOptions options = {.fields = strdup("unit,machine,active,sub")};
-        int code = parse_list(group, "list-units", &options, call->argc, call->argv);
+        _cleanup_(list_options_deinit) ListOptions options = {.fields = strdup("unit,machine,active,sub")};
 
-        if (code < 0 && options.watch && options.output) {
+        if (!read_list_options(call, &options))
+                return call->exit_code;
+        if (options.watch && options.output) {
                 fleet_complain(group, "-w cannot be combined with -o");
-                code = CLI_USAGE;
+                return CLI_USAGE;
         }
-        if (code < 0)
-                code = options.watch ? watch_units(group, &options) : list_units_once(group, &options);
-        free(options.fields);
-        free(options.output);
-        return code;
+        return options.watch ? watch_units(group, &options) : list_units_once(group, &options);
 }
 
 /* ---- unit files ---- */
@@ -441,20 +436,12 @@ int fleet_verb_list_unit_files(void *userdata, VerbCall *call) {
                                        {"state", file_state},    {"target", file_target}, {"tmachine", state_machine}, {"global", file_global},
                                        {"desc", file_description}, {0}};
         FleetGroup *group = userdata;
-        ListOptions options = {.fields = strdup("unit,hash,dstate,state,target")};
-        int code = parse_list(group, "list-unit-files", &options, call->argc, call->argv);
-        json_t *machines = NULL, *units = NULL;
+        _cleanup_(list_options_deinit) ListOptions options = {.fields = strdup("unit,hash,dstate,state,target")};
+        json_auto_t *machines = NULL, *units = NULL;
 
-        if (code < 0) {
-                code = fleet_list(group, "machines", "machines", &machines);
-                if (code == 0)
-                        code = fleet_list(group, "units", "units", &units);
-        }
-        if (units)
-                code = print_fields(group, fields, &options, units, machines);
-        json_decref(machines);
-        json_decref(units);
-        free(options.fields);
-        free(options.output);
-        return code;
+        if (!read_list_options(call, &options))
+                return call->exit_code;
+        if (fleet_list(group, "machines", "machines", &machines) != 0 || fleet_list(group, "units", "units", &units) != 0)
+                return CLI_FAILED;
+        return print_fields(group, fields, &options, units, machines);
 }

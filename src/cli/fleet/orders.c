@@ -57,20 +57,6 @@ int fleet_find_machines(FleetGroup *group, const StringList *arguments, StringLi
         return code;
 }
 
-static int parse_machines(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, StringList *ids) {
-        _cleanup_string_list_ StringList arguments = {0};
-        int code;
-
-        if (verb_parse(verb_find(fleet_verbs, verb, false), group->program, options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
-                return code == CLI_OK ? -1 : code;
-        if (arguments.length == 0) {
-                fleet_complain(group, "%s needs at least one machine: its name, its address or the start of its "
-                                      "ID", verb);
-                return CLI_USAGE;
-        }
-        return fleet_find_machines(group, &arguments, ids);
-}
-
 static int set_state(FleetGroup *group, const char *id, const char *state) {
         _cleanup_free_ char *target = fleet_unit_target("/faering/v1/machines", id);
         _cleanup_free_ char *body = str_printf("{\"state\":\"%s\"}", state);
@@ -79,28 +65,34 @@ static int set_state(FleetGroup *group, const char *id, const char *state) {
         return target && body ? fleet_request(group, "PUT", target, body, &answer) : CLI_FAILED;
 }
 
-static int mark_machines(FleetGroup *group, const char *verb, const char *state, const char *done, int argc, char **argv) {
+static const char machine_hint[] = "MACHINE is a name, an address or the start of an ID.";
+
+static int mark_machines(FleetGroup *group, const char *state, const char *done, VerbCall *call) {
         _cleanup_string_list_ StringList ids = {0};
         bool dry = false;
         const Option options[] = {DRY_RUN_OPTION(!group->old, dry), {0}};
-        int code = parse_machines(group, verb, options, argc, argv, &ids);
+        int code;
 
+        call->hint = machine_hint;
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = fleet_find_machines(group, &call->arguments, &ids);
         if (code == 0 && dry)
-                return dry_run_machines(group, verb, state, &ids);
+                return dry_run_machines(group, call->verb->name, state, &ids);
         for (size_t i = 0; code == 0 && i < ids.length; i++) {
                 code = set_state(group, ids.items[i], state);
                 if (code == 0)
                         printf("Machine %s %s\n", fleet_machine_label(ids.items[i]).text, done);
         }
-        return code < 0 ? CLI_OK : code;
+        return code;
 }
 
 int fleet_verb_cordon(void *group, VerbCall *call) {
-        return mark_machines(group, "cordon", "cordoned", "is cordoned: no new units are placed there", call->argc, call->argv);
+        return mark_machines(group, "cordoned", "is cordoned: no new units are placed there", call);
 }
 
 int fleet_verb_uncordon(void *group, VerbCall *call) {
-        return mark_machines(group, "uncordon", "active", "accepts units", call->argc, call->argv);
+        return mark_machines(group, "active", "accepts units", call);
 }
 
 /* ---- drain ---- */
@@ -255,10 +247,14 @@ int fleet_verb_drain(void *userdata, VerbCall *call) {
                  &target, NULL},
                 DRY_RUN_OPTION(!group->old, dry),
                 {0}};
-        int code = parse_machines(group, "drain", options, call->argc, call->argv, &ids);
+        int code;
 
+        call->hint = machine_hint;
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = fleet_find_machines(group, &call->arguments, &ids);
         if (code != 0)
-                return code < 0 ? CLI_OK : code;
+                return code;
         if (with_data ? no_block : target != NULL) {
                 fleet_complain(group, with_data ? "--with-data moves one volume after the other, and so cannot be used with --no-block"
                                                 : "--to names the machine for the volumes, and needs --with-data");
@@ -325,7 +321,7 @@ static int check_moved(FleetGroup *group, json_t *moves) {
 
 int fleet_verb_rebalance(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, told = {0};
+        _cleanup_string_list_ StringList told = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         bool dry = false, no_block = false, as_json = false;
         json_t *moves;
@@ -336,8 +332,8 @@ int fleet_verb_rebalance(void *userdata, VerbCall *call) {
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
 
-        if (verb_parse(verb_find(fleet_verbs, "rebalance", false), group->program, options, OPTIONS_GNU, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         code = fleet_request_own(group, dry ? "GET" : "POST", "/faering/v1/rebalance", NULL, "moves", &answer);
         if (code != 0)
                 return code;

@@ -31,32 +31,19 @@ int fleet_show_unit(FleetGroup *group, const char *argument, const char *complai
         return code;
 }
 
-int fleet_parse_names(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, bool many,
-                      StringList *arguments) {
-        int code;
-
-        if (verb_parse(verb_find(fleet_verbs, verb, false), group->program, options, OPTIONS_GNU, argc, argv, arguments, &code) < 0)
-                return code == CLI_OK ? -1 : code;
-        if (arguments->length == 0 || (!many && arguments->length > 1)) {
-                fleet_complain(group, "%s needs %s", verb, many ? "at least one unit" : "one unit");
-                return CLI_USAGE;
-        }
-        return 0;
-}
-
 int fleet_verb_cat(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_unitfile_ UnitFile file = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         _cleanup_free_ char *name = NULL;
         json_t *unit = NULL;
-        int code = fleet_parse_names(group, "cat", NULL, call->argc, call->argv, false, &arguments);
+        int code;
 
-        if (code == 0)
-                code = fleet_show_unit(group, arguments.items[0], "not found", &name, &unit);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        code = fleet_show_unit(group, call->arguments.items[0], "not found", &name, &unit);
         if (code != 0)
-                return code < 0 ? CLI_OK : code;
+                return code;
         if (fleet_read_options(unit, &file) >= 0 && unitfile_write(&file, &text) >= 0)
                 (void)fwrite(buffer_data(&text), 1, buffer_length(&text), stdout);
         json_decref(unit);
@@ -91,7 +78,6 @@ static int get_explanation(FleetGroup *group, const char *name, JsonAnswer *ret_
 
 int fleet_verb_explain(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *name = NULL;
         Error error = ERROR_NONE;
@@ -99,11 +85,11 @@ int fleet_verb_explain(void *userdata, VerbCall *call) {
         json_t *machine;
         size_t i;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
-        int code = fleet_parse_names(group, "explain", options, call->argc, call->argv, false, &arguments);
+        int code;
 
-        if (code != 0)
-                return code < 0 ? CLI_OK : code;
-        if (unit_name_mangle(arguments.items[0], &name, &error) < 0) {
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (unit_name_mangle(call->arguments.items[0], &name, &error) < 0) {
                 fleet_complain(group, "%s", error.text);
                 return CLI_USAGE;
         }
@@ -273,20 +259,19 @@ static int print_status(FleetGroup *group, const char *argument, bool as_json) {
 
 int fleet_verb_status(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         bool as_json = false;
         uint64_t unused = 0;
         const Option options[] = {FLEET_FORM_OPTION(as_json),
                                   {"ssh-port", 0, OPTION_U64, NULL, NULL, NULL, &unused, NULL},
                                   {0}};
-        int result = CLI_OK, code = fleet_parse_names(group, "status", options, call->argc, call->argv, true, &arguments);
+        int result = CLI_OK, code;
 
-        if (code != 0)
-                return code < 0 ? CLI_OK : code;
-        for (size_t i = 0; i < arguments.length; i++) {
+        if (!verb_read(call, options))
+                return call->exit_code;
+        for (size_t i = 0; i < call->arguments.length; i++) {
                 if (i > 0 && !as_json)
                         printf("\n");
-                code = print_status(group, arguments.items[i], as_json);
+                code = print_status(group, call->arguments.items[i], as_json);
                 if (code != CLI_OK)
                         result = code;
         }

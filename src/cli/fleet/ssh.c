@@ -338,10 +338,6 @@ static int find_address(FleetGroup *group, json_t *machines, const SshArguments 
                 }
                 return code;
         }
-        if (arguments->length == 0) {
-                fleet_complain(group, "ssh needs a machine or a unit");
-                return CLI_USAGE;
-        }
         *ret_used = 1;
         return find_either(group, machines, arguments->items[0], ret_address);
 }
@@ -365,7 +361,7 @@ static int ssh_command(FleetGroup *group, const SshArguments *ssh, const char *a
 /* The remote command's exit status is ours. */
 int fleet_verb_ssh(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, command = {0};
+        _cleanup_string_list_ StringList command = {0};
         SshArguments ssh = {.port = 22};
         const Option options[] = {
                 {"machine", 'm', OPTION_STRING, "ID", NULL, "connect to the machine with this ID, or the start of "
@@ -383,16 +379,17 @@ int fleet_verb_ssh(void *userdata, VerbCall *call) {
         size_t used = 0;
         int code;
 
-        if (verb_parse(verb_find(fleet_verbs, "ssh", false), group->program, options, OPTIONS_STOP_AT_ARGUMENT, call->argc,
-                       call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read_options(call, options))
+                return call->exit_code;
         code = fleet_list(group, "machines", "machines", &machines);
         if (code == 0)
                 code = fleet_add_details(group, machines);
+        if (code == 0 && !ssh.machine && !ssh.unit && !verb_check_arguments(call))
+                code = call->exit_code;
         if (code == 0)
-                code = find_address(group, machines, &ssh, &arguments, &used, &address);
+                code = find_address(group, machines, &ssh, &call->arguments, &used, &address);
         if (code == 0)
-                code = ssh_command(group, &ssh, address, &arguments, used, &command) < 0 ? no_memory(group)
+                code = ssh_command(group, &ssh, address, &call->arguments, used, &command) < 0 ? no_memory(group)
                                                                                          : run_command(group, &command);
         json_decref(machines);
         free(ssh.machine);
@@ -444,12 +441,13 @@ static int copy_piece(int from, int to) {
 int fleet_verb_fd_forward(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
-        const char *path = call->argc > 1 ? call->argv[1] : NULL;
+        const char *path = call->argv[1];
 
-        if (!path || call->argc > 2) {
-                fleet_complain(group, "fd-forward needs the path of one socket");
-                return CLI_USAGE;
-        }
+        /* It has no options, so a path may begin with a dash. */
+        if (string_list_add_all(&call->arguments, &(StringList){.items = call->argv + 1, .length = (size_t)call->argc - 1}) < 0)
+                return no_memory(group);
+        if (!verb_check_arguments(call))
+                return call->exit_code;
         fds[1].fd = dial(path);
         if (fds[1].fd < 0) {
                 fleet_complain_either(group, "Failed dialing remote address: dial unix %s: %s", "cannot connect to %s: %s", path,

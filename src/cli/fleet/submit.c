@@ -366,7 +366,7 @@ int fleet_gather_units(FleetLook *look, const StringList *arguments, StringList 
 
 int fleet_verb_submit(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, names = {0};
+        _cleanup_string_list_ StringList names = {0};
         _cleanup_fleet_look_ FleetLook look = {0};
         bool replace = false, no_lint = false, unused = false;
         const Option options[] = {{"replace", 0, OPTION_SWITCH, NULL, NULL, "replace units that the cluster already "
@@ -374,12 +374,14 @@ int fleet_verb_submit(void *userdata, VerbCall *call) {
                                   FLEET_LINT_OPTION(no_lint),
                                   {"sign", 0, OPTION_SWITCH, NULL, NULL, NULL, &unused, NULL},
                                   {0}};
-        int code = fleet_parse_names(group, "submit", options, call->argc, call->argv, true, &arguments);
+        int code = 0;
 
-        look = fleet_look(group, arguments.length);
-        if (code == 0 && !no_lint)
-                code = fleet_lint_before(&look, &arguments, replace, false);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        look = fleet_look(group, call->arguments.length);
+        if (!no_lint)
+                code = fleet_lint_before(&look, &call->arguments, replace, false);
         if (code == 0)
-                code = fleet_submit_units(&look, "submit", replace, &arguments, &names);
-        return code < 0 ? CLI_OK : code;
+                code = fleet_submit_units(&look, "submit", replace, &call->arguments, &names);
+        return code;
 }

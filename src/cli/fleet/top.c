@@ -374,7 +374,6 @@ int fleet_verb_top(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(top_deinit)
                 Top top = {.group = group, .rounds = isatty(STDOUT_FILENO) ? 0 : 1, .interval = INTERVAL_SEC};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *sort = NULL;
         const Option options[] = {
                 {"rounds", 'n', OPTION_U64, "N", NULL,
@@ -387,9 +386,8 @@ int fleet_verb_top(void *userdata, VerbCall *call) {
                 {0}};
         int code;
 
-        if (verb_parse(verb_find(fleet_verbs, "top", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (top.interval == 0 || top.interval > INTERVAL_SEC_MAX) {
                 fleet_complain(group, "--interval must be 1 to %d seconds", INTERVAL_SEC_MAX);
                 return CLI_USAGE;

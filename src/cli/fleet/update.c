@@ -464,7 +464,6 @@ static int prepare(Update *update, const StringList *arguments, const char *file
 int fleet_verb_update(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_(update_deinit) Update update = {.group = group, .at_once = 1, .healthy_for = USEC_INFINITY};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *file = NULL;
         uint64_t healthy_for = UINT64_MAX, timeout = TIMEOUT_SEC;
         bool back = false, no_lint = false;
@@ -482,23 +481,22 @@ int fleet_verb_update(void *userdata, VerbCall *call) {
                 {0}};
         int code;
 
-        if (verb_parse(verb_find(fleet_verbs, "update", false), group->program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length == 0 && !file)
+        if (!verb_read_options(call, options)) /* without units it lists the updates */
+                return call->exit_code;
+        if (call->arguments.length == 0 && !file)
                 return print_rolls(group);
-        if (arguments.length == 0 || (!file && !back) || update.at_once == 0 || update.at_once > AT_ONCE_MAX ||
+        if (call->arguments.length == 0 || (!file && !back) || update.at_once == 0 || update.at_once > AT_ONCE_MAX ||
             timeout > UINT32_MAX || (healthy_for != UINT64_MAX && healthy_for > UINT32_MAX)) {
                 fleet_complain(group, "update needs units and --file FILE (or --back); --at-once must be 1 to %d",
                                AT_ONCE_MAX);
                 return CLI_USAGE;
         }
         if (back)
-                return run_back(group, &arguments);
+                return run_back(group, &call->arguments);
         update.timeout = timeout * USEC_PER_SEC;
         if (healthy_for != UINT64_MAX)
                 update.healthy_for = healthy_for * USEC_PER_SEC;
         update_catch_signals();
-        code = prepare(&update, &arguments, file, no_lint);
+        code = prepare(&update, &call->arguments, file, no_lint);
         return code != 0 ? code : run_update(&update);
 }
