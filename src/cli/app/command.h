@@ -3,7 +3,7 @@
 #include "cli/app/rollout.h"
 
 typedef struct AppCommand {
-        StringList arguments; /* the application, the service, and then the command */
+        const StringList *arguments; /* the application, the service, and then the command */
         StringList environment;
         char *user, *directory;
         bool tty; /* as in Compose, there is a terminal if this program has one */
@@ -13,6 +13,6 @@ typedef struct AppCommand {
 void app_command_deinit(AppCommand *command);
 #define _cleanup_app_command_ _cleanup_(app_command_deinit)
 
-/* `own` are up to four further options, and end with a zeroed row. It opens the application. 0, -1 after --help, or the exit code. */
-int app_command_read(AppCommand *command, FleetGroup *group, const char *verb, const Option *own, int argc,
-                     char **argv);
+/* `own` are up to four further options, and end with a zeroed row. It opens the application. False after
+ * the help or a failure was printed; the verb then returns call->exit_code. */
+bool app_command_read(AppCommand *command, FleetGroup *group, VerbCall *call, const Option *own);

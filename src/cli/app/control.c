@@ -6,26 +6,25 @@
 #include "cli/fleet/dry-run.h"
 
 typedef struct Control {
-        StringList arguments, services;
+        const StringList *arguments;
+        StringList services;
         App app;
         bool dry;
 } Control;
 
 static void control_deinit(Control *control) {
         app_deinit(&control->app);
-        string_list_deinit(&control->arguments);
         string_list_deinit(&control->services);
 }
 
 /* Opens the application, and takes the services that the arguments name; all of them if there are none. */
-static int control_open(Control *control, FleetGroup *group, const char *verb, int argc, char **argv) {
+static int control_open(Control *control, FleetGroup *group, const VerbCall *call) {
+        const char *verb = call->verb->name;
         const bool scales = str_equals(verb, "scale");
-        const StringList *arguments = &control->arguments;
+        const StringList *arguments = &call->arguments;
         App *app = &control->app;
         const json_t *order;
-        const Option options[] = {DRY_RUN_OPTION(true, control->dry), {0}};
-        int code = app_parse(group, verb, options, argc, argv, scales ? 2 : 1, SIZE_MAX, &control->arguments)
-                           ?: app_open_in(app, group, arguments->items[0], !control->dry);
+        int code = app_open_in(app, group, arguments->items[0], !control->dry);
 
         if (code != 0)
                 return code;
@@ -48,6 +47,17 @@ static int control_open(Control *control, FleetGroup *group, const char *verb, i
                         return app_out_of_memory(app);
         }
         return code;
+}
+
+/* False after the help or a failure was printed; the verb then returns call->exit_code. */
+static bool control_begin(Control *control, FleetGroup *group, VerbCall *call) {
+        const Option options[] = {DRY_RUN_OPTION(true, control->dry), {0}};
+
+        if (!verb_read(call, options))
+                return false;
+        control->arguments = &call->arguments;
+        call->exit_code = control_open(control, group, call);
+        return call->exit_code == 0;
 }
 
 int app_add_dependencies(const App *app, const json_t *version, StringList *services) {
@@ -74,14 +84,13 @@ static int start(Control *control, const StringList *restarts) {
         if (control->dry)
                 return app_preview(&control->app, &change);
         code = app_apply(&control->app, &change);
-        return app_record_control(&control->app, restarts ? "restarted" : "started", &control->arguments, code);
+        return app_record_control(&control->app, restarts ? "restarted" : "started", control->arguments, code);
 }
 
 int app_verb_start(void *group, VerbCall *call) {
         _cleanup_(control_deinit) Control control = {0};
-        const int code = control_open(&control, group, "start", call->argc, call->argv) ?: start(&control, NULL);
 
-        return max_of(code, 0);
+        return control_begin(&control, group, call) ? start(&control, NULL) : call->exit_code;
 }
 
 /* Adds those with "restart: true" in depends_on, which a shared network_mode implies. */
@@ -109,14 +118,13 @@ static int add_followers(Control *control, StringList *restarts) {
 int app_verb_restart(void *group, VerbCall *call) {
         _cleanup_(control_deinit) Control control = {0};
         _cleanup_string_list_ StringList restarts = {0};
-        const int code = control_open(&control, group, "restart", call->argc, call->argv);
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!control_begin(&control, group, call))
+                return call->exit_code;
         for (size_t i = 0; i < control.services.length; i++) {
                 const char *service = control.services.items[i];
 
-                if ((control.arguments.length > 1 ||
+                if ((call->arguments.length > 1 ||
                      !str_equals(json_text(app_service(app_latest(&control.app), service), "kind"), "job")) &&
                     string_list_add(&restarts, service) < 0)
                         return app_out_of_memory(&control.app);
@@ -129,10 +137,10 @@ int app_verb_scale(void *group, VerbCall *call) {
         AppChange change = {.only = &control.services};
         json_auto_t *version = NULL;
         bool changes;
-        int code = control_open(&control, group, "scale", call->argc, call->argv);
+        int code;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!control_begin(&control, group, call))
+                return call->exit_code;
         if (!control.app.current) {
                 fleet_complain(group, "%s has not been deployed with success yet. Use \"faering deploy --scale\"",
                                control.app.name);
@@ -170,12 +178,12 @@ int app_verb_stop(void *group, VerbCall *call) {
         _cleanup_string_list_ StringList units = {0};
         const json_t *entry;
         const char *unit;
-        int code = control_open(&control, group, "stop", call->argc, call->argv);
+        int code;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!control_begin(&control, group, call))
+                return call->exit_code;
         json_object_foreach (control.app.units, unit, entry)
-                if ((control.arguments.length == 1 ||
+                if ((call->arguments.length == 1 ||
                      string_list_contains(&control.services, app_service_of(&control.app, unit, NULL).text)) &&
                     string_list_add(&units, unit) < 0)
                         return app_out_of_memory(&control.app);
@@ -186,5 +194,5 @@ int app_verb_stop(void *group, VerbCall *call) {
                 printf("  %s is stopped\n", control.services.items[i]);
         if (code == 0)
                 app_warn_if_away(&control.app);
-        return app_record_control(&control.app, "stopped", &control.arguments, code);
+        return app_record_control(&control.app, "stopped", &call->arguments, code);
 }

@@ -13,38 +13,46 @@ enum { OWN_OPTIONS_MAX = 4 };
 
 void app_command_deinit(AppCommand *command) {
         app_deinit(&command->app);
-        string_list_deinit(&command->arguments);
         string_list_deinit(&command->environment);
         free(command->user);
         free(command->directory);
 }
 
 /* Options may stand anywhere before the command, whose own begin at its first word or after "--". */
-static int read_words(AppCommand *command, FleetGroup *group, const Verb *verb, const Option *options, int argc,
-                      char **argv) {
-        int at = 0, code;
+static bool read_words(VerbCall *call, const Option *options) {
+        int at = 0;
 
+        call->exit_code = CLI_FAILED; /* if memory runs out */
         for (size_t round = 0; round < 3; round++) {
-                _cleanup_string_list_ StringList rest = {0};
+                VerbCall part = verb_call(call->verb, call->program, call->argc - at, call->argv + at);
+                const bool is_read = verb_read_options(&part, options);
+                _cleanup_string_list_ StringList rest = part.arguments;
 
-                if (verb_parse(verb, group->program, options, OPTIONS_STOP_AT_ARGUMENT, argc - at, argv + at, &rest,
-                               &code) < 0)
-                        return code == CLI_OK ? -1 : code;
-                at = argc - (int)rest.length;
+                if (!is_read) {
+                        call->exit_code = part.exit_code;
+                        return false;
+                }
+                at = call->argc - (int)rest.length;
                 if (rest.length == 0)
                         break;
-                if (round == 2 || str_equals(argv[at - 1], "--"))
-                        return string_list_add_all(&command->arguments, &rest) < 0 ? CLI_FAILED : 0;
-                if (string_list_add(&command->arguments, argv[at]) < 0)
-                        return CLI_FAILED;
+                if (round == 2 || str_equals(call->argv[at - 1], "--"))
+                        return string_list_add_all(&call->arguments, &rest) >= 0 && verb_check_arguments(call);
+                if (string_list_add(&call->arguments, call->argv[at]) < 0)
+                        return false;
         }
-        return 0;
+        return verb_check_arguments(call);
 }
 
-int app_command_read(AppCommand *command, FleetGroup *group, const char *verb, const Option *own, int argc,
-                     char **argv) {
-        const bool is_run = str_equals(verb, "run");
-        const Verb *row = verb_find(app_verbs, verb, false);
+static int open_service(App *app, FleetGroup *group, const VerbCall *call) {
+        const char *service = call->arguments.items[1];
+        const int code = app_open_in(app, group, call->arguments.items[0], str_equals(call->verb->name, "run"));
+
+        if (code != 0 || app_service(app->current, service))
+                return code;
+        return app_check_service(app, app_latest(app), service);
+}
+
+bool app_command_read(AppCommand *command, FleetGroup *group, VerbCall *call, const Option *own) {
         bool no_tty = false, unused;
         Option options[7 + OWN_OPTIONS_MAX] = {
                 {"env", 'e', OPTION_LIST, "NAME=VALUE", NULL, "set an environment variable", &command->environment,
@@ -57,24 +65,18 @@ int app_command_read(AppCommand *command, FleetGroup *group, const char *verb, c
                 {"interactive", 'i', OPTION_SWITCH, NULL, NULL, NULL, &unused,
                  NULL}, /* standard input is always passed on */
         };
-        int code;
 
         for (size_t i = 0; own[i].name; i++) {
                 assert(i < OWN_OPTIONS_MAX);
                 options[6 + i] = own[i];
         }
         command->tty = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
-        code = read_words(command, group, row, options, argc, argv);
+        if (!read_words(call, options))
+                return false;
         command->tty &= !no_tty;
-        if (code == 0 && command->arguments.length < (is_run ? 2 : 3)) {
-                fleet_complain(group, "%s takes %s, as in \"%s %s\"", verb, row->arguments, group->program,
-                               row->example);
-                return CLI_USAGE;
-        }
-        code = code ?: app_open_in(&command->app, group, command->arguments.items[0], is_run);
-        if (code != 0 || app_service(command->app.current, command->arguments.items[1]))
-                return code;
-        return app_check_service(&command->app, app_latest(&command->app), command->arguments.items[1]);
+        command->arguments = &call->arguments;
+        call->exit_code = open_service(&command->app, group, call);
+        return call->exit_code == 0;
 }
 
 /* Without a number, it takes the first instance that runs. */
@@ -118,7 +120,7 @@ static const json_t *find_instance(App *app, const char *service, uint64_t *numb
 }
 
 static int list_words(const AppCommand *command, unsigned number, StringList *words) {
-        const StringList *arguments = &command->arguments;
+        const StringList *arguments = command->arguments;
         int r = string_list_add(words, "exec") ?: string_list_add(words, command->tty ? "-it" : "-i");
 
         if (r == 0 && command->user)
@@ -147,11 +149,11 @@ int app_verb_exec(void *group, VerbCall *call) {
         _cleanup_docker_ DockerClient *engine = NULL;
         _cleanup_string_list_ StringList words = {0};
         const json_t *entry;
-        int code = app_command_read(&command, group, "exec", options, call->argc, call->argv);
+        int code;
 
-        if (code != 0)
-                return max_of(code, 0);
-        entry = find_instance(&command.app, command.arguments.items[1], &number);
+        if (!app_command_read(&command, group, call, options))
+                return call->exit_code;
+        entry = find_instance(&command.app, call->arguments.items[1], &number);
         if (!entry)
                 return CLI_FAILED;
         if (list_words(&command, (unsigned)number, &words) < 0)

@@ -122,15 +122,17 @@ int app_verb_ps(void *group, VerbCall *call) {
                                                "CERTIFICATE", "certificate", "NOTE",    "problem", NULL};
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *rows = json_array(), *running = NULL, *published = NULL;
         _cleanup_app_ App app = {0};
         const json_t *entry;
         const char *unit;
-        int code = app_open_named(&app, group, "ps", options, call->argc, call->argv, 1, &arguments);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = app_open_in(&app, group, call->arguments.items[0], false);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         running = app_running_containers(&app);
         json_object_foreach (app.units, unit, entry)
                 if (str_ends_with(unit, ".service") && app_is_instance(&app, unit) &&
@@ -205,15 +207,16 @@ int app_verb_list(void *userdata, VerbCall *call) {
                                               "PORTS", "ports", "NOTE",    "why",     NULL};
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *heads = NULL, *rows = json_array();
         const json_t *head;
         const char *name;
-        int code = app_parse(group, "list", options, call->argc, call->argv, 0, 0, &arguments)
-                           ?: fleet_check(group, app_load_heads(&group->client, &heads, &group->error));
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = fleet_check(group, app_load_heads(&group->client, &heads, &group->error));
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         json_object_foreach (heads, name, head) {
                 _cleanup_app_ App app = {0};
 

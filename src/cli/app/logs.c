@@ -62,12 +62,15 @@ int app_verb_logs(void *group, VerbCall *call) {
                  &journal.form, journal_set_form},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0}, units = {0};
-        int code = app_open_named(&app, group, "logs", options, call->argc, call->argv, SIZE_MAX, &arguments);
+        _cleanup_string_list_ StringList units = {0};
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = app_open_in(&app, group, call->arguments.items[0], false);
         if (code != 0)
-                return max_of(code, 0);
-        selection.services = (StringList){.items = arguments.items + 1, .length = arguments.length - 1};
+                return code;
+        selection.services = (StringList){.items = call->arguments.items + 1, .length = call->arguments.length - 1};
         code = list_units(&selection, &units);
         if (code != 0)
                 return code;

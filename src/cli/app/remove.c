@@ -58,19 +58,22 @@ static int forget_versions(App *app) {
 int app_verb_remove(void *group, VerbCall *call) {
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
-        _cleanup_string_list_ StringList arguments = {0}, units = {0};
+        _cleanup_string_list_ StringList units = {0};
         _cleanup_buffer_ Buffer volumes = BUFFER_INIT;
         _cleanup_app_ App app = {0};
         Error error = ERROR_NONE;
         const json_t *entry;
         const char *unit;
-        int code = app_open_named(&app, group, "remove", options, call->argc, call->argv, 1, &arguments);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = app_open_in(&app, group, call->arguments.items[0], true);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         code = describe_volumes(&app, &volumes);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         if (!yes)
                 printf("This stops all services of %s, and forgets its versions and secrets. Its volumes stay.\n",
                        app.name);

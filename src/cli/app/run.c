@@ -75,7 +75,7 @@ static int start_dependencies(OneOff *run) {
         int code;
 
         code = app_check_present(app, run->version,
-                                 &(StringList){.items = run->command.arguments.items + 1, .length = 1});
+                                 &(StringList){.items = run->command.arguments->items + 1, .length = 1});
         if (code != 0 || run->no_dependencies || (app->pending && app->current))
                 return code;
         json_object_foreach (json_object_get(run->record, "needs"), other, value)
@@ -144,9 +144,9 @@ static int change_body(const OneOff *run, const json_t *found, json_t *body, Err
         r |= variables ? json_array_extend(json_object_get(body, "Env"), variables) : 0;
         if (run->entrypoint)
                 r |= json_object_update_new(body, json_pack("{s:[s], s:[]}", "Entrypoint", run->entrypoint, "Cmd"));
-        if (command->arguments.length > 2)
+        if (command->arguments->length > 2)
                 r |= json_object_set_new(body, "Cmd",
-                                         list_of(command->arguments.items + 2, command->arguments.length - 2));
+                                         list_of(command->arguments->items + 2, command->arguments->length - 2));
         r |= json_object_set_new(json_object_get(body, "Labels"), "com.docker.compose.oneoff", json_string("True"));
         r |= json_object_update_new(
                 host, json_pack("{s:{}, s:b, s:b}", "PortBindings", "PublishAllPorts", false, "AutoRemove", true));
@@ -208,11 +208,10 @@ int app_verb_run(void *group, VerbCall *call) {
                 {0},
         };
         const App *app = &run.command.app;
-        const int code = app_command_read(&run.command, group, "run", options, call->argc, call->argv);
 
-        if (code != 0)
-                return max_of(code, 0);
-        run.service = run.command.arguments.items[1];
+        if (!app_command_read(&run.command, group, call, options))
+                return call->exit_code;
+        run.service = call->arguments.items[1];
         run.version = app_service(app->current, run.service) ? app->current : app->pending;
         run.record = app_service(run.version, run.service);
         random_secret(&run.number, sizeof(run.number));

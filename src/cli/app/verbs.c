@@ -1,16 +1,14 @@
 /* The tables of verbs. */
 #include "cli/app/verbs.h"
 
-#include "cli/app/rollout.h"
-
 const Verb app_verbs[] = {
         {"list", "", "list the applications", app_verb_list, "list", 0},
         {"ps", "APP", "list the instances of an application's services", app_verb_ps, "ps shop", 0},
         {"logs", "APP [SERVICE…]", "show what the services have written", app_verb_logs, "logs shop web -f", 0},
         {"exec", "APP SERVICE -- COMMAND…", "run a command in a service's container", app_verb_exec,
-         "exec shop db -- psql", 0},
+         "exec shop db -- psql", VERB_PASSES_REST},
         {"run", "APP SERVICE [-- COMMAND…]", "run a command in a new container of a service", app_verb_run,
-         "run shop web -- sh", 0},
+         "run shop web -- sh", VERB_PASSES_REST},
         {"stop", "APP [SERVICE…]", "stop services; their data stays", app_verb_stop, "stop shop web", 0},
         {"start", "APP [SERVICE…]", "start services, and those that they depend on", app_verb_start, "start shop", 0},
         {"restart", "APP [SERVICE…]", "restart the instances of services one by one", app_verb_restart,
@@ -44,26 +42,4 @@ int deploy_main(const char *program, int argc, char **argv) {
                         return fleet_group_init(&group, program)
                                        ?: verb_run(verb_call(deploy_verbs, "faering", argc, argv), &group);
         return fleet_command_main(deploy_verbs, program, argc, argv);
-}
-
-int app_parse(FleetGroup *group, const char *verb, const Option *options, int argc, char **argv, size_t least,
-              size_t most, StringList *arguments) {
-        const Verb *row = verb_find(app_verbs, verb, false);
-        int code;
-
-        if (verb_parse(row, group->program, options, OPTIONS_GNU, argc, argv, arguments, &code) < 0)
-                return code == CLI_OK ? -1 : code;
-        if (arguments->length >= least && arguments->length <= most)
-                return 0;
-        fleet_complain(group, "%s takes %s, as in \"%s %s\"", verb, *row->arguments ? row->arguments : "no arguments",
-                       group->program, row->example);
-        return CLI_USAGE;
-}
-
-int app_open_named(App *app, FleetGroup *group, const char *verb, const Option *options, int argc, char **argv,
-                   size_t most, StringList *arguments) {
-        const bool only_reads = slice_find_word(slice_from("diff logs ps versions"), ' ', slice_from(verb)) >= 0;
-        const int code = app_parse(group, verb, options, argc, argv, 1, most, arguments);
-
-        return code ?: app_open_in(app, group, arguments->items[0], !only_reads);
 }

@@ -63,17 +63,20 @@ int app_verb_versions(void *group, VerbCall *call) {
                                               "by",      "AFTER",   "previous", "CHANGED", "changed", NULL};
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *rows = json_array();
         _cleanup_app_ App app = {0};
-        int code = app_open_named(&app, group, "versions", options, call->argc, call->argv, 1, &arguments);
-        const json_t *numbers = json_object_get(app.head, "versions");
+        int code;
+        const json_t *numbers;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = app_open_in(&app, group, call->arguments.items[0], false);
+        numbers = json_object_get(app.head, "versions");
         for (size_t i = 0; code == 0 && i < json_array_size(numbers); i++)
                 code = add_version(&app, json_integer_value(json_array_get(numbers, i)), rows);
         if (code == 0 && app.pending && !app_keeps_version(&app, json_int(app.pending, "number")))
                 code = add_version(&app, json_int(app.pending, "number"), rows);
-        return code != 0 ? max_of(code, 0) : app_print_rows(rows, as_json, columns);
+        return code ?: app_print_rows(rows, as_json, columns);
 }
 
 static int read_named(App *app, const char *text, json_t **ret) {
@@ -89,22 +92,24 @@ static int read_named(App *app, const char *text, json_t **ret) {
 int app_verb_diff(void *group, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *from = NULL, *to = NULL, *changes = json_object();
         _cleanup_app_ App app = {0};
         const char *service;
         json_t *phrases;
-        int code = app_open_named(&app, group, "diff", options, call->argc, call->argv, 3, &arguments);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = app_open_in(&app, group, call->arguments.items[0], false);
         if (code != 0)
-                return max_of(code, 0);
-        if (arguments.length > 2)
-                code = read_named(&app, arguments.items[2], &to);
+                return code;
+        if (call->arguments.length > 2)
+                code = read_named(&app, call->arguments.items[2], &to);
         else
                 to = json_incref(app.pending ?: app.current);
         code = code
-                       ?: arguments.length > 1 ? read_named(&app, arguments.items[1], &from)
-                                               : read_previous(&app, to, &from);
+                       ?: call->arguments.length > 1 ? read_named(&app, call->arguments.items[1], &from)
+                                                     : read_previous(&app, to, &from);
         code = code ?: compare_versions(&app, from, to, true, changes);
         if (code != 0 || as_json)
                 return code ?: app_print_rows(changes, true, NULL);
@@ -151,23 +156,24 @@ int app_verb_rollback(void *group, VerbCall *call) {
                                   {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &change.yes, NULL},
                                   DRY_RUN_OPTION(true, dry),
                                   {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *question = NULL;
         json_auto_t *version = NULL;
         _cleanup_app_ App app = {0};
         Error error = {.text = "out of memory"};
         bool changes = false;
-        int code = app_parse(group, "rollback", options, call->argc, call->argv, 1, 2, &arguments)
-                           ?: app_open_in(&app, group, arguments.items[0], !dry);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = app_open_in(&app, group, call->arguments.items[0], !dry);
         if (code != 0)
-                return max_of(code, 0);
-        code = choose_target(&app, arguments.items[1], &version);
+                return code;
+        code = choose_target(&app, call->arguments.items[1], &version);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         code = app_show_plan(&app, version, NULL, &changes);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         if (dry) {
                 DryRun run = {.group = group};
 

@@ -317,17 +317,17 @@ int app_verb_deploy(void *userdata, VerbCall *call) {
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &deploy.yes, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         int code;
 
-        if (verb_parse(deploy_verbs, "faering", options, OPTIONS_GNU, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        if (arguments.length > 1 || (arguments.length > 0 && deploy.request.files.length > 0)) {
+        call->hint = "Give each of several files with -f.";
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (call->arguments.length > 0 && deploy.request.files.length > 0) {
                 fleet_complain(group, "give one FILE, or each of several with -f");
                 return CLI_USAGE;
         }
-        if (arguments.length > 0)
-                string_list_swap(&arguments, &deploy.request.files);
+        if (call->arguments.length > 0)
+                string_list_swap(&call->arguments, &deploy.request.files);
         deploy.request.name = deploy.name;
         code = read_names(group, &deploy.publish, false, deploy.names)
                        ?: read_names(group, &deploy.unpublish, true, deploy.names);

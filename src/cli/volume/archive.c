@@ -136,7 +136,7 @@ static int export_present(FleetGroup *group, const json_t *volume, int fd, const
 }
 
 int volume_verb_export(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         _cleanup_free_ char *when = NULL, *output = NULL;
         const Option options[] = {
                 {"from", 0, OPTION_STRING, "TIME", NULL,
@@ -146,11 +146,12 @@ int volume_verb_export(void *group, VerbCall *call) {
                  NULL},
                 {0}};
         _cleanup_close_ int fd = -1;
-        int code = volume_command_parse(group, "export", options, 1, 1, call->argc, call->argv, &command);
-        const char *path = output && !str_equals(output, "-") ? output : NULL;
+        int code;
+        const char *path;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        path = output && !str_equals(output, "-") ? output : NULL;
         code = volume_command_find_copies(group, &command) ?: open_output(group, path, &fd);
         if (code != 0)
                 return code;
@@ -209,7 +210,7 @@ static int choose_machine(FleetGroup *group, const json_t *volume, json_t *order
 /* Lists the volumes that the archive replaces: this one, and those inside it. Refuses what the rewind would refuse
  * only after the upload. */
 static int list_replaced(FleetGroup *group, const VolumeCommand *command, const char *machine, json_t *names) {
-        const char *name = command->arguments.items[0], *home = json_text(command->volume, "machine");
+        const char *name = command->arguments->items[0], *home = json_text(command->volume, "machine");
         const json_t *other, *under_way = fleet_transfer_of(command->volume, NULL);
         size_t i;
 
@@ -244,7 +245,7 @@ static int list_replaced(FleetGroup *group, const VolumeCommand *command, const 
 
 /* A machine can have files of a volume that fleet does not know yet. If it has none, nothing is asked. */
 static int confirm_import(FleetGroup *group, const VolumeCommand *command, const char *machine, const json_t *names) {
-        const char *name = command->arguments.items[0], *home = json_text(command->volume, "machine");
+        const char *name = command->arguments->items[0], *home = json_text(command->volume, "machine");
         json_auto_t *request = json_pack("{s:s, s:s}", "do", "look", "volume", name), *found = NULL;
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         int code = archive_ask(group, machine, request, &found);
@@ -288,7 +289,7 @@ static int put_in_place(FleetGroup *group, const json_t *order) {
 }
 
 static int import(FleetGroup *group, const VolumeCommand *command, char *target, int fd, const char *path) {
-        const char *name = command->arguments.items[0];
+        const char *name = command->arguments->items[0];
         json_auto_t *order = json_pack("{s:s, s:s, s:b}", "kind", "rewind", "name", name, "only", 1);
         json_auto_t *names = json_array(), *request = NULL, *result = NULL;
         int code = volume_order_machine(group, target, order) ?: choose_machine(group, command->volume, order);
@@ -309,7 +310,7 @@ static int import(FleetGroup *group, const VolumeCommand *command, char *target,
 }
 
 int volume_verb_import(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         _cleanup_free_ char *target = NULL;
         const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
                                    "the home of a new volume (default: the voter with the most free space)", &target,
@@ -318,15 +319,15 @@ int volume_verb_import(void *group, VerbCall *call) {
                                   {0}};
         Error error = ERROR_NONE;
         _cleanup_close_ int fd = -1;
-        int code = volume_command_parse(group, "import", options, 1, 2, call->argc, call->argv, &command);
+        int code;
         const char *path;
         char *name;
 
-        if (code != 0)
-                return max_of(code, 0);
-        name = command.arguments.items[0];
-        path = command.arguments.length > 1 && !str_equals(command.arguments.items[1], "-") ? command.arguments.items[1]
-                                                                                            : NULL;
+        if (!verb_read(call, options))
+                return call->exit_code;
+        name = call->arguments.items[0];
+        path = call->arguments.length > 1 && !str_equals(call->arguments.items[1], "-") ? call->arguments.items[1]
+                                                                                        : NULL;
         volume_name_normalize(name);
         if (volume_name_check(name, &error) < 0) {
                 fleet_complain(group, "\"%s\" cannot be a volume: %s", name, error.text);

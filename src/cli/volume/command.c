@@ -8,22 +8,8 @@
 enum { LOOK_MSEC = 100, TELL_SEC = 5, DECISION_SEC = 10 };
 
 void volume_command_deinit(VolumeCommand *command) {
-        string_list_deinit(&command->arguments);
         json_decref(command->all);
         json_decref(command->lone);
-}
-
-int volume_command_parse(FleetGroup *group, const char *name, const Option *options, size_t least, size_t most,
-                         int argc, char **argv, VolumeCommand *command) {
-        const Verb *verb = verb_find(volume_verbs, name, false);
-        int code;
-
-        if (verb_parse(verb, group->program, options, OPTIONS_GNU, argc, argv, &command->arguments, &code) < 0)
-                return code == CLI_OK ? -1 : code;
-        if (command->arguments.length >= least && command->arguments.length <= most)
-                return 0;
-        fleet_complain(group, "%s needs %s, as in \"%s %s\"", name, verb->arguments, group->program, verb->example);
-        return CLI_USAGE;
 }
 
 json_t *volume_of_lone_copies(const json_t *all, const char *name) {
@@ -38,7 +24,7 @@ json_t *volume_of_lone_copies(const json_t *all, const char *name) {
 }
 
 static int find(FleetGroup *group, bool takes_lone, VolumeCommand *command) {
-        char *name = command->arguments.items[0];
+        char *name = command->arguments->items[0];
         int code = fleet_get_volumes(group, &command->all);
 
         if (code != 0)

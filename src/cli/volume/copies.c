@@ -73,19 +73,20 @@ static void print_copies(const json_t *copies, bool legend) {
 }
 
 int volume_verb_copies(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         bool as_json = false, no_legend = false;
         const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
         json_auto_t *copies = NULL;
-        int code = volume_command_parse(group, "copies", options, 0, 1, call->argc, call->argv, &command);
+        int code;
 
-        if (code == 0)
-                code = command.arguments.length > 0 ? volume_command_find_lone(group, &command)
-                                                    : fleet_get_volumes(group, &command.all);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = call->arguments.length > 0 ? volume_command_find_lone(group, &command)
+                                          : fleet_get_volumes(group, &command.all);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         copies = collect(command.all, command.volume);
         if (as_json) {
                 (void)json_dumpf(copies, stdout, JSON_INDENT(2) | JSON_SORT_KEYS);
@@ -99,17 +100,19 @@ int volume_verb_copies(void *group, VerbCall *call) {
 /* ---- copy ---- */
 
 int volume_verb_copy(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         _cleanup_free_ char *machine = NULL;
         const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
                                    "the machine that is to hold it (default: as for scheduled copies)", &machine, NULL},
                                   {0}};
         json_auto_t *order = NULL;
-        int code = volume_command_parse(group, "copy", options, 1, 1, call->argc, call->argv, &command)
-                           ?: volume_command_find_copies(group, &command);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = volume_command_find_copies(group, &command);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         order = json_pack("{s:s, s:s, s:s}", "kind", "copy", "name", json_text(command.volume, "name"), "reason",
                           "request");
         return volume_order_machine(group, machine, order) ?: fleet_transfer_run_copy(group, order);
@@ -153,20 +156,22 @@ static void describe_discard(json_t *all, const json_t *copy, Buffer *facts) {
 
 int volume_verb_discard(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         const Option options[] = {VOLUME_YES_OPTION(command), {0}};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         json_auto_t *copies = NULL, *order = NULL, *plan = NULL;
         const json_t *copy;
-        int code = volume_command_parse(group, "discard", options, 1, 1, call->argc, call->argv, &command)
-                           ?: fleet_get_volumes(group, &command.all);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = fleet_get_volumes(group, &command.all);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         copies = collect(command.all, NULL);
-        copy = copies_find(copies, command.arguments.items[0]);
+        copy = copies_find(copies, call->arguments.items[0]);
         if (!copy) {
-                fleet_complain(group, "there is no copy with the ID %s; see \"%s copies\"", command.arguments.items[0],
+                fleet_complain(group, "there is no copy with the ID %s; see \"%s copies\"", call->arguments.items[0],
                                group->program);
                 return CLI_FAILED;
         }

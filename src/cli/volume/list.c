@@ -139,7 +139,6 @@ static void tell_of_copying(const json_t *volume, json_t *told) {
 int volume_verb_list(void *userdata, VerbCall *call) {
         static const char *const header[] = {"VOLUME", "MACHINE", "SIZE", "STATE", "USERS", "COPY"};
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_table_ Table table = {0};
         json_auto_t *all = NULL, *sizes = json_object(), *told = json_object();
         bool as_json = false, no_legend = false;
@@ -150,13 +149,8 @@ int volume_verb_list(void *userdata, VerbCall *call) {
         size_t i;
         int code;
 
-        if (verb_parse(verb_find(volume_verbs, "list", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &arguments, &code) < 0)
-                return code;
-        if (arguments.length > 0) {
-                fleet_complain(group, "list takes no arguments");
-                return CLI_USAGE;
-        }
+        if (!verb_read(call, options))
+                return call->exit_code;
         code = fleet_get_volumes(group, &all);
         if (code != 0)
                 return code;

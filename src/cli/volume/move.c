@@ -51,19 +51,21 @@ static int begin_move(FleetGroup *group, const VolumeCommand *command, const jso
 }
 
 int volume_verb_move(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         const Option options[] = {VOLUME_YES_OPTION(command), {0}};
         json_auto_t *order = NULL, *transfer = NULL;
         json_t *earlier;
         const char *name, *target;
-        int code = volume_command_parse(group, "move", options, 2, 2, call->argc, call->argv, &command)
-                           ?: volume_command_find_copies(group, &command);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = volume_command_find_copies(group, &command);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         name = json_text(command.volume, "name");
         order = json_pack("{s:s, s:s}", "kind", "move", "name", name);
-        code = volume_order_machine(group, command.arguments.items[1], order);
+        code = volume_order_machine(group, call->arguments.items[1], order);
         if (code != 0)
                 return code;
         target = json_text(order, "machine");
@@ -99,14 +101,15 @@ static int cancel_one(FleetGroup *group, const json_t *transfer) {
 }
 
 int volume_verb_cancel(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand command = {0};
-        const Option options[] = {{0}};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         const json_t *transfers;
-        int code = volume_command_parse(group, "cancel", options, 1, 1, call->argc, call->argv, &command)
-                           ?: volume_command_find_copies(group, &command);
+        int code;
 
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        code = volume_command_find_copies(group, &command);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         if (!fleet_transfer_of(command.volume, NULL))
                 printf("Nothing is under way for volume %s\n", json_text(command.volume, "name"));
         /* The last first, or else it would begin when the one before it ends. */

@@ -2,15 +2,14 @@
 #include "base/json.h"
 #include "cli/volume/volume.h"
 
-/* `count` arguments, of which the first is a volume; 0: any number of others. Returns 0, -1 after --help, or the exit
- * code. */
-static int order_begin(FleetGroup *group, const char *name, size_t count, int argc, char **argv, VolumeCommand *order) {
+/* Finds the volume that the first argument names. False after the help or a failure was printed. */
+static bool order_begin(FleetGroup *group, VerbCall *call, VolumeCommand *order) {
         const Option options[] = {VOLUME_YES_OPTION(*order), {0}};
-        int code = volume_command_parse(group, name, options, count, count ?: SIZE_MAX, argc, argv, order);
 
-        if (code != 0)
-                return code;
-        return count > 0 ? volume_command_find(group, order) : fleet_get_volumes(group, &order->all);
+        if (!verb_read(call, options))
+                return false;
+        call->exit_code = volume_command_find(group, order);
+        return call->exit_code == 0;
 }
 
 static void name_home(const json_t *volume, Buffer *to) {
@@ -37,12 +36,12 @@ static void name_users(const json_t *volume, const char *what, Buffer *facts) {
 }
 
 int volume_verb_abandon(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand order = {0};
+        _cleanup_volume_command_ VolumeCommand order = {.arguments = &call->arguments};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
-        int code = order_begin(group, "abandon", 1, call->argc, call->argv, &order);
+        int code;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!order_begin(group, call, &order))
+                return call->exit_code;
         (void)buffer_printf(&facts, "This gives up the data of volume %s", json_text(order.volume, "name"));
         if (*json_text(order.volume, "machine")) {
                 (void)buffer_append_string(&facts, " on ");
@@ -68,23 +67,24 @@ int volume_verb_abandon(void *group, VerbCall *call) {
 }
 
 int volume_verb_adopt(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand order = {0};
+        _cleanup_volume_command_ VolumeCommand order = {.arguments = &call->arguments};
         _cleanup_string_list_ StringList ids = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
-        int code = order_begin(group, "adopt", 2, call->argc, call->argv, &order);
-        const char *name = json_text(order.volume, "name");
+        const char *name;
+        int code;
 
-        if (code != 0)
-                return max_of(code, 0);
-        code = fleet_find_machines(group, &(StringList){.items = &order.arguments.items[1], .length = 1}, &ids);
+        if (!order_begin(group, call, &order))
+                return call->exit_code;
+        name = json_text(order.volume, "name");
+        code = fleet_find_machines(group, &(StringList){.items = &call->arguments.items[1], .length = 1}, &ids);
         if (code != 0)
                 return code;
         if (str_equals(json_text(order.volume, "machine"), ids.items[0]) &&
             str_equals(json_text(order.volume, "state"), "ready")) {
-                printf("Volume %s is already on %s\n", name, order.arguments.items[1]);
+                printf("Volume %s is already on %s\n", name, call->arguments.items[1]);
                 return CLI_OK;
         }
-        (void)buffer_printf(&facts, "What %s has now of volume %s becomes the volume's data.", order.arguments.items[1],
+        (void)buffer_printf(&facts, "What %s has now of volume %s becomes the volume's data.", call->arguments.items[1],
                             name);
         name_users(order.volume, "will run there", &facts);
         (void)buffer_append_string(&facts, "\nData on other machines is given up. No file is deleted or copied.");
@@ -93,16 +93,15 @@ int volume_verb_adopt(void *group, VerbCall *call) {
         code = fleet_ask_user(group, &facts, order.yes)
                        ?: fleet_order_volume(group, "adopt", order.volume, ids.items[0]);
         if (code == 0)
-                printf("Volume %s is on %s\n", name, order.arguments.items[1]);
+                printf("Volume %s is on %s\n", name, call->arguments.items[1]);
         return code;
 }
 
 int volume_verb_confirm(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand order = {0};
-        int code = order_begin(group, "confirm", 1, call->argc, call->argv, &order);
+        _cleanup_volume_command_ VolumeCommand order = {.arguments = &call->arguments};
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!order_begin(group, call, &order))
+                return call->exit_code;
         if (str_equals(json_text(order.volume, "state"), "ready")) {
                 printf("Nothing to confirm: %s\n", json_text(order.volume, "why"));
                 return CLI_OK;
@@ -116,13 +115,13 @@ static int choose_away(FleetGroup *group, const VolumeCommand *order, json_t *ch
         json_t *away = json_object_get(order->all, "away"), *machine;
         size_t k;
 
-        if (order->arguments.length == 0)
+        if (order->arguments->length == 0)
                 return json_array_extend(chosen, away) < 0 ? CLI_FAILED : 0;
-        for (size_t i = 0; i < order->arguments.length; i++) {
+        for (size_t i = 0; i < order->arguments->length; i++) {
                 size_t before = json_array_size(chosen);
 
                 json_array_foreach (away, k, machine)
-                        if (fleet_machine_is(machine, order->arguments.items[i]) &&
+                        if (fleet_machine_is(machine, order->arguments->items[i]) &&
                             json_array_append(chosen, machine) < 0)
                                 return CLI_FAILED;
                 if (json_array_size(chosen) == before + 1)
@@ -132,7 +131,7 @@ static int choose_away(FleetGroup *group, const VolumeCommand *order, json_t *ch
                         json_array_size(chosen) == before
                                 ? "no machine that is away has the name or ID \"%s\""
                                 : "\"%s\" matches several machines that are away: give more characters of the ID",
-                        order->arguments.items[i]);
+                        order->arguments->items[i]);
                 return CLI_FAILED;
         }
         return 0;
@@ -151,19 +150,21 @@ static void describe_forgotten(const VolumeCommand *order, const json_t *machine
 }
 
 int volume_verb_forget(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand order = {0};
+        _cleanup_volume_command_ VolumeCommand order = {.arguments = &call->arguments};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         json_auto_t *chosen = json_array();
-        int code = order_begin(group, "forget", 0, call->argc, call->argv, &order);
-        bool unknown = order.arguments.length == 0 && json_flag(order.all, "othersUnknown");
+        const Option options[] = {VOLUME_YES_OPTION(order), {0}};
         const json_t *machine;
+        bool unknown;
         size_t i;
+        int code;
 
-        if (code != 0)
-                return max_of(code, 0);
-        code = choose_away(group, &order, chosen);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = fleet_get_volumes(group, &order.all) ?: choose_away(group, &order, chosen);
         if (code != 0)
                 return code;
+        unknown = call->arguments.length == 0 && json_flag(order.all, "othersUnknown");
         if (json_array_size(chosen) == 0 && !unknown) {
                 printf("No machine is away\n");
                 return CLI_OK;

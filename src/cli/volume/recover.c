@@ -118,7 +118,7 @@ static json_t *find_earlier(const json_t *volume, const json_t *order) {
 }
 
 int volume_verb_recover(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         _cleanup_free_ char *machine = NULL, *when = NULL;
         const Option options[] = {{"to", 0, OPTION_STRING, "MACHINE", NULL,
                                    "the new home (default: the machine that has the copy)", &machine, NULL},
@@ -130,13 +130,15 @@ int volume_verb_recover(void *group, VerbCall *call) {
         json_auto_t *order = NULL, *transfer = NULL;
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         json_t *copy = NULL, *earlier, *names;
-        int code = volume_command_parse(group, "recover", options, 1, 1, call->argc, call->argv, &command)
-                           ?: volume_command_find_lone(group, &command);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = volume_command_find_lone(group, &command);
         if (code == 0 && when)
                 code = volume_choose_copy(group, command.volume, when, &copy);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         order = json_pack("{s:s, s:s, s:O*}", "kind", "recover", "name", json_text(command.volume, "name"), "copy",
                           json_object_get(copy, "id"));
         code = volume_order_machine(group, machine, order);

@@ -152,27 +152,24 @@ int volume_verb_remove(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
-        _cleanup_string_list_ StringList names = {0};
         _cleanup_buffer_ Buffer facts = BUFFER_INIT;
         json_auto_t *all = NULL, *sizes = json_object(), *chosen = json_object();
         const char *name;
         json_t *volume;
         int code;
 
-        if (verb_parse(verb_find(volume_verbs, "remove", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &names, &code) < 0)
-                return code;
-        if (names.length == 0) {
-                fleet_complain(group, "remove needs the names of volumes; see \"%s list\"", group->program);
-                return CLI_USAGE;
-        }
+        call->hint = "\"faering volume list\" shows the volumes.";
+        if (!verb_read(call, options))
+                return call->exit_code;
         code = fleet_get_volumes(group, &all);
-        for (size_t i = 0; code == 0 && i < names.length; i++) {
-                volume_name_normalize(names.items[i]);
-                volume = fleet_find_volume(all, names.items[i]);
+        for (size_t i = 0; code == 0 && i < call->arguments.length; i++) {
+                volume_name_normalize(call->arguments.items[i]);
+                volume = fleet_find_volume(all, call->arguments.items[i]);
                 if (!volume)
-                        fleet_complain(group, "there is no volume %s; see \"%s list\"", names.items[i], group->program);
-                code = json_object_set(chosen, names.items[i], volume) < 0 ? CLI_FAILED : check(group, volume);
+                        fleet_complain(group, "there is no volume %s; see \"%s list\"", call->arguments.items[i],
+                                       group->program);
+                code = json_object_set(chosen, call->arguments.items[i], volume) < 0 ? CLI_FAILED
+                                                                                     : check(group, volume);
         }
         if (code != 0)
                 return code;

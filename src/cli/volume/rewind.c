@@ -45,7 +45,7 @@ static int conclude(FleetGroup *group, const char *name, const json_t *copy, con
 }
 
 int volume_verb_rewind(void *group, VerbCall *call) {
-        _cleanup_volume_command_ VolumeCommand command = {0};
+        _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         _cleanup_free_ char *when = NULL;
         bool only = false;
         const Option options[] = {
@@ -56,16 +56,18 @@ int volume_verb_rewind(void *group, VerbCall *call) {
                 {0}};
         json_auto_t *order = NULL, *transfer = NULL;
         json_t *copy = NULL, *earlier;
-        int code = volume_command_parse(group, "rewind", options, 1, 1, call->argc, call->argv, &command);
+        int code;
 
-        if (code == 0 && !when) {
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (!when) {
                 fleet_complain(group, "rewind needs --to TIME; \"faering volume copies %s\" lists the times",
-                               command.arguments.items[0]);
+                               call->arguments.items[0]);
                 return CLI_USAGE;
         }
-        code = code ?: volume_command_find_lone(group, &command) ?: volume_choose_copy(group, command.volume, when, &copy);
+        code = volume_command_find_lone(group, &command) ?: volume_choose_copy(group, command.volume, when, &copy);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         order = json_pack("{s:s, s:s, s:s, s:b}", "kind", "rewind", "name", json_text(command.volume, "name"), "copy",
                           json_text(copy, "id"), "only", only);
         earlier = fleet_transfer_of(command.volume, "rewind");

@@ -35,7 +35,7 @@ void volume_format_size(const json_t *size, Buffer *to);
 /* ---- command.c. Functions that return int give 0, or the exit code after saying why ---- */
 
 typedef struct VolumeCommand {
-        StringList arguments;
+        const StringList *arguments;
         bool yes;
         json_t *all;    /* the daemon's answer about volumes */
         json_t *volume; /* borrowed from it: the one that the first argument names */
@@ -46,10 +46,6 @@ void volume_command_deinit(VolumeCommand *command);
 #define _cleanup_volume_command_ _cleanup_(volume_command_deinit)
 
 #define VOLUME_YES_OPTION(command) {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &(command).yes, NULL}
-
-/* Takes `least` to `most` arguments. Returns -1 after --help. */
-int volume_command_parse(FleetGroup *group, const char *name, const Option *options, size_t least, size_t most,
-                         int argc, char **argv, VolumeCommand *command);
 
 /* Each sets `all` and `volume`. The last two fail if the daemon's release does not know copies. The last also takes a
  * volume that the cluster lacks, if there are copies of it; that has only "name" and "copies". */
