@@ -68,7 +68,7 @@ static int read_pem(const char *path, Buffer *to, Error *error) {
 /* ---- settings ---- */
 
 int entrance_verb_set(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0}, proxies = {0};
+        _cleanup_string_list_ StringList proxies = {0};
         _cleanup_free_ char *machines = NULL, *protocol = NULL;
         const Option options[] = {{"machines", 0, OPTION_STRING, "KEY=VALUE|all", NULL,
                                    "run it only on machines with this metadata", &machines, NULL},
@@ -77,11 +77,10 @@ int entrance_verb_set(void *group, VerbCall *call) {
                                   {"proxy-protocol", 0, OPTION_STRING, "on|off", NULL,
                                    "the proxies send the PROXY protocol", &protocol, NULL},
                                   {0}};
-        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
         json_t *chosen = NULL, *trusted = NULL;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (protocol ? !str_equals(protocol, "on") && !str_equals(protocol, "off") : !machines && proxies.length == 0) {
                 fleet_complain(group, protocol ? "--proxy-protocol must be on or off"
                                                : "set needs --machines, --proxies or --proxy-protocol");
@@ -96,7 +95,6 @@ int entrance_verb_set(void *group, VerbCall *call) {
 }
 
 int entrance_verb_acme(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *root_file = NULL, *email = NULL;
         _cleanup_buffer_ Buffer root = BUFFER_INIT;
         json_auto_t *change = NULL, *trial = json_object();
@@ -106,13 +104,15 @@ int entrance_verb_acme(void *group, VerbCall *call) {
                 {"email", 0, OPTION_STRING, "ADDRESS", NULL, "give the CA this contact", &email, NULL},
                 {"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL},
                 {0}};
-        int code = files_parse(group, &(FilesUsage){.options = options, .most = 1}, call->argc, call->argv, &arguments);
-        const char *server = arguments.length > 0 ? arguments.items[0] : ENTRANCE_ACME_DEFAULT;
-        const bool is_none = str_equals(server, ENTRANCE_ACME_NONE);
+        int code;
+        const char *server;
+        bool is_none;
         Error error = ERROR_NONE;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        server = call->arguments.length > 0 ? call->arguments.items[0] : ENTRANCE_ACME_DEFAULT;
+        is_none = str_equals(server, ENTRANCE_ACME_NONE);
         if (root_file && read_pem(root_file, &root, &error) < 0)
                 return fail(group, &error);
         change = json_pack("{s{ss,ss?,ss?}}", "acme", "server", server, "email", email, "root",
@@ -168,30 +168,28 @@ static int await_order(FleetGroup *group, const char *host) {
 }
 
 int entrance_verb_renew(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
-        const int code = files_parse(group, &(FilesUsage){.least = 1, .most = 1}, call->argc, call->argv, &arguments);
-        const char *host = code == 0 ? normalize_host(arguments.items[0]) : NULL;
+        const char *host;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        host = normalize_host(call->arguments.items[0]);
         return files_request(group, &(FilesRequest){"POST", "entrance-orders", host, NULL}, NULL)
                        ?: await_order(group, host);
 }
 
 int entrance_verb_add_cert(void *group, VerbCall *call) {
         _cleanup_secret_ Buffer chain = BUFFER_INIT, key = BUFFER_INIT, names = BUFFER_INIT, day = BUFFER_INIT;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        int code = files_parse(group, &(FilesUsage){.least = 1, .most = 2}, call->argc, call->argv, &arguments);
+        int code;
         Error error = ERROR_NONE;
         json_auto_t *body = NULL;
         const json_t *name;
         size_t i;
 
-        if (code != 0)
-                return max_of(code, 0);
-        if (read_pem(arguments.items[0], &chain, &error) < 0 ||
-            read_pem(arguments.items[arguments.length - 1], &key, &error) < 0)
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        if (read_pem(call->arguments.items[0], &chain, &error) < 0 ||
+            read_pem(call->arguments.items[call->arguments.length - 1], &key, &error) < 0)
                 return fail(group, &error);
         body = json_pack("{ss,ss}", "chain", text_of(&chain), "key", text_of(&key));
         code = files_request(group, &(FilesRequest){"POST", "entrance-certificates", NULL, body}, &answer);
@@ -205,13 +203,11 @@ int entrance_verb_add_cert(void *group, VerbCall *call) {
 }
 
 int entrance_verb_remove_cert(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
-        const int code = files_parse(group, &(FilesUsage){.least = 1, .most = 1}, call->argc, call->argv, &arguments);
-
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
         return files_request(
-                group, &(FilesRequest){"DELETE", "entrance-certificates", normalize_host(arguments.items[0]), NULL},
+                group,
+                &(FilesRequest){"DELETE", "entrance-certificates", normalize_host(call->arguments.items[0]), NULL},
                 NULL);
 }
 
@@ -226,15 +222,15 @@ static void warn_if_unpublished(FleetGroup *group, const char *host) {
 }
 
 int entrance_verb_limit(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
-        int code = files_parse(group, &(FilesUsage){.least = 2, .most = SIZE_MAX}, call->argc, call->argv, &arguments);
-        const char *host = code == 0 ? normalize_host(arguments.items[0]) : NULL;
+        int code;
+        const char *host;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        host = normalize_host(call->arguments.items[0]);
         code = patch(group, json_pack("{s{s{so}}}", "limits", host, "ranges",
-                                      list_ranges(arguments.items + 1, arguments.length - 1)));
-        if (code == 0 && !str_equals(arguments.items[1], "none"))
+                                      list_ranges(call->arguments.items + 1, call->arguments.length - 1)));
+        if (code == 0 && !str_equals(call->arguments.items[1], "none"))
                 warn_if_unpublished(group, host);
         return code;
 }
@@ -259,29 +255,29 @@ static int remove_user(FleetGroup *group, const char *host, const char *user) {
 
 int entrance_verb_password(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_secret_text_ char *password = NULL;
         bool from_stdin = false, removes = false;
         const Option options[] = {{"password-stdin", 0, OPTION_SWITCH, NULL, NULL,
                                    "read the password from standard input", &from_stdin, NULL},
                                   {"remove", 0, OPTION_SWITCH, NULL, NULL, "remove the user", &removes, NULL},
                                   {0}};
-        int code = files_parse(group, &(FilesUsage){options, 2, 2}, call->argc, call->argv, &arguments);
-        const char *host = code == 0 ? normalize_host(arguments.items[0]) : NULL, *hash;
+        int code;
+        const char *host, *hash;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        host = normalize_host(call->arguments.items[0]);
         if (removes)
-                return remove_user(group, host, arguments.items[1]);
+                return remove_user(group, host, call->arguments.items[1]);
         if (!from_stdin && !isatty(STDIN_FILENO))
                 return fail(group, &(Error){"cannot ask for a password without a terminal: give --password-stdin"});
-        code = login_complete(group->program, from_stdin, CLI_USAGE, &arguments.items[1], &password);
+        code = login_complete(group->program, from_stdin, CLI_USAGE, &call->arguments.items[1], &password);
         if (code != 0)
                 return code;
         hash = crypt(password, crypt_gensalt("$6$", 0, NULL, 0) ?: "*");
         if (!hash || *hash == '*')
                 return fail(group, &(Error){"cannot hash the password; it may have at most 511 bytes"});
-        code = patch(group, json_pack("{s{s{s{ss}}}}", "limits", host, "users", arguments.items[1], hash));
+        code = patch(group, json_pack("{s{s{s{ss}}}}", "limits", host, "users", call->arguments.items[1], hash));
         if (code == 0)
                 warn_if_unpublished(group, host);
         return code;

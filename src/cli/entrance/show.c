@@ -42,21 +42,23 @@ static void add_route(Table *table, const json_t *entrance, const json_t *route)
 
 int entrance_verb_list(void *group, VerbCall *call) {
         static const char *const header[] = {"NAME", "OWNER", "INSTANCES", "LIMITS", "CERTIFICATE"};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_table_ Table table = {0};
         bool as_json = false, no_legend = false;
         const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
-        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments)
-                                 ?: entrance_request_state(group, &answer);
-        json_t *routes = json_object_get(answer.json, "routes"), *item;
+        int code;
+        json_t *routes, *item;
         const char *host;
         size_t i;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = entrance_request_state(group, &answer);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
+        routes = json_object_get(answer.json, "routes");
         table_init(&table, ARRAY_SIZE(header));
         for (i = 0; i < ARRAY_SIZE(header); i++)
                 (void)table_add(&table, header[i]);
@@ -118,17 +120,18 @@ static void print_machines(const json_t *machines) {
 }
 
 int entrance_verb_show(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         bool as_json = false;
         const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
-        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments)
-                                 ?: entrance_request_state(group, &answer);
+        int code;
         const json_t *own;
         const char *name;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = entrance_request_state(group, &answer);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         if (as_json)
                 return cli_print_json(json_incref(answer.json));
         print_settings(json_object_get(answer.json, "settings"));
@@ -151,13 +154,14 @@ int entrance_verb_show(void *group, VerbCall *call) {
 }
 
 int entrance_verb_local_ca(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
-        const int code = files_parse(group, &(FilesUsage){0}, call->argc, call->argv, &arguments)
-                                 ?: entrance_request_state(group, &answer);
+        int code;
 
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        code = entrance_request_state(group, &answer);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
         if (!*json_text(answer.json, "localCA")) {
                 fleet_complain(group, "there is no local CA yet: it is made when the first name is published");
                 return CLI_FAILED;

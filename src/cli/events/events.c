@@ -209,16 +209,14 @@ static int run(void *group, VerbCall *call) {
                 VERB_FORM_OPTION(reader.as_json),
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_free_ char *target = NULL;
         int code;
 
-        if (verb_parse(verbs, "faering", options, OPTIONS_GNU, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        reader.name = arguments.length > 0 ? arguments.items[0] : "";
-        if (arguments.length > 1 ||
-            (arguments.length == 1 && (!*reader.name || strlen(reader.name) >= EVENT_TEXT_MAX))) {
+        if (!verb_read(call, options))
+                return call->exit_code;
+        reader.name = call->arguments.length > 0 ? call->arguments.items[0] : "";
+        if (call->arguments.length == 1 && (!*reader.name || strlen(reader.name) >= EVENT_TEXT_MAX)) {
                 fleet_complain(
                         group,
                         "give one name of a unit, an application, a machine or a volume, or none for all events");

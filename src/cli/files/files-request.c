@@ -3,43 +3,27 @@
 #include "cli/files/files.h"
 #include "cli/group.h"
 
-int files_parse(FleetGroup *group, const FilesUsage *usage, int argc, char **argv, StringList *arguments) {
-        const Verb *verb = verb_find(group->verbs, argv[0], false);
-        int code;
-
-        if (verb_parse(verb, group->program, usage->options, OPTIONS_GNU, argc, argv, arguments, &code) < 0)
-                return code == CLI_OK ? -1 : code;
-        if (arguments->length >= usage->least && arguments->length <= usage->most)
-                return 0;
-        if (usage->most == 0)
-                fleet_complain(group, "%s takes no arguments", verb->name);
-        else
-                fleet_complain(group, "%s needs %s, as in \"%s %s\"", verb->name, verb->arguments, group->program,
-                               verb->example);
-        return CLI_USAGE;
-}
-
 int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret) {
         return fleet_check(group, fleet_client_send_secret(&group->client, request, ret, &group->error));
 }
 
-int files_list(FleetGroup *group, const FilesListing *listing, int argc, char **argv) {
-        _cleanup_string_list_ StringList arguments = {0};
+int files_list(FleetGroup *group, const FilesListing *listing, VerbCall *call) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_table_ Table table = {0};
         bool as_json = false, no_legend = false;
         const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
                                   FLEET_FORM_OPTION(as_json),
                                   {0}};
-        const int code =
-                files_parse(group, &(FilesUsage){.options = options}, argc, argv, &arguments)
-                        ?: files_request(group, &(FilesRequest){.method = "GET", .resource = listing->resource},
-                                         &answer);
-        json_t *items = json_object_get(answer.json, listing->resource), *item;
+        int code;
+        json_t *items, *item;
         size_t i;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = files_request(group, &(FilesRequest){.method = "GET", .resource = listing->resource}, &answer);
         if (code != 0)
-                return max_of(code, 0);
+                return code;
+        items = json_object_get(answer.json, listing->resource);
         if (as_json)
                 return cli_print_json(json_incref(items));
         table_init(&table, listing->columns);

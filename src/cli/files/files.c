@@ -25,23 +25,24 @@ static int gather_argument(FilesGathered *gathered, const char *argument, Error 
 }
 
 static int verb_add(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         json_auto_t *bundle = json_pack("{si,s[]}", "format", 1, "files");
         FilesGathered gathered = {.files = json_object_get(bundle, "files")};
         Error error = ERROR_NONE;
-        int code = files_parse(group, &(FilesUsage){.least = 2, .most = SIZE_MAX}, call->argc, call->argv, &arguments);
+        int code;
 
-        if (code != 0 || !bundle)
-                return bundle ? max_of(code, 0) : CLI_FAILED;
-        for (size_t i = 1; i < arguments.length; i++)
-                if (gather_argument(&gathered, arguments.items[i], &error) < 0) {
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        if (!bundle)
+                return CLI_FAILED;
+        for (size_t i = 1; i < call->arguments.length; i++)
+                if (gather_argument(&gathered, call->arguments.items[i], &error) < 0) {
                         fleet_complain(group, "%s", error.text);
                         return CLI_FAILED;
                 }
-        code = files_request(group, &(FilesRequest){"POST", "files", arguments.items[0], bundle}, &answer);
+        code = files_request(group, &(FilesRequest){"POST", "files", call->arguments.items[0], bundle}, &answer);
         if (code == 0)
-                printf("%s@%s\n", arguments.items[0], json_text(answer.json, "version"));
+                printf("%s@%s\n", call->arguments.items[0], json_text(answer.json, "version"));
         return code;
 }
 
@@ -62,28 +63,28 @@ static void add_row(Table *table, const json_t *bundle) {
 static int verb_list(void *group, VerbCall *call) {
         static const char *const header[] = {"BUNDLE", "BYTES", "USERS"};
 
-        return files_list(group, &(FilesListing){"files", header, ARRAY_SIZE(header), add_row}, call->argc, call->argv);
+        return files_list(group, &(FilesListing){"files", header, ARRAY_SIZE(header), add_row}, call);
 }
 
 static int verb_remove(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
-        int code = files_parse(group, &(FilesUsage){.least = 1, .most = SIZE_MAX}, call->argc, call->argv, &arguments);
+        int code = 0;
 
-        for (size_t i = 0; code == 0 && i < arguments.length; i++) {
-                code = files_request(group, &(FilesRequest){"DELETE", "files", arguments.items[i], NULL}, NULL);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        for (size_t i = 0; code == 0 && i < call->arguments.length; i++) {
+                code = files_request(group, &(FilesRequest){"DELETE", "files", call->arguments.items[i], NULL}, NULL);
                 if (code == 0)
-                        printf("Removed %s\n", arguments.items[i]);
+                        printf("Removed %s\n", call->arguments.items[i]);
         }
-        return max_of(code, 0);
+        return code;
 }
 
 static int verb_replace_key(void *userdata, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
         FleetGroup *group = userdata;
-        int code = files_parse(group, &(FilesUsage){0}, call->argc, call->argv, &arguments);
+        int code;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
         group->client.request_timeout = 0; /* it takes as long as there are bundles */
         code = files_request(group, &(FilesRequest){.method = "POST", .resource = "files-key"}, NULL);
         if (code == 0)
@@ -107,27 +108,28 @@ int files_group_main(const char *program, int argc, char **argv) {
 
 /* ---- workers ---- */
 
-static int set_permission(FleetGroup *group, bool allowed, int argc, char **argv) {
-        _cleanup_string_list_ StringList workers = {0};
-        int code = files_parse(group, &(FilesUsage){.least = 1, .most = SIZE_MAX}, argc, argv, &workers);
+static int set_permission(FleetGroup *group, bool allowed, VerbCall *call) {
+        int code = 0;
 
-        for (size_t i = 0; code == 0 && i < workers.length; i++) {
-                const FilesRequest request = {allowed ? "PUT" : "DELETE", "secrets", workers.items[i], NULL};
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        for (size_t i = 0; code == 0 && i < call->arguments.length; i++) {
+                const FilesRequest request = {allowed ? "PUT" : "DELETE", "secrets", call->arguments.items[i], NULL};
 
                 code = files_request(group, &request, NULL);
                 if (code == 0)
                         printf(allowed ? "%s gets the log-ins for registries, and the files of the units that are "
                                          "placed on it.\n"
                                        : "%s gets no more secrets. If you distrust it, change those that it has had.\n",
-                               workers.items[i]);
+                               call->arguments.items[i]);
         }
-        return max_of(code, 0);
+        return code;
 }
 
 int files_verb_allow_secrets(void *group, VerbCall *call) {
-        return set_permission(group, true, call->argc, call->argv);
+        return set_permission(group, true, call);
 }
 
 int files_verb_disallow_secrets(void *group, VerbCall *call) {
-        return set_permission(group, false, call->argc, call->argv);
+        return set_permission(group, false, call);
 }

@@ -13,14 +13,6 @@ VerbRun files_verb_disallow_secrets;
 
 /* ---- files-request.c ---- */
 
-typedef struct FilesUsage {
-        const Option *options; /* may be NULL */
-        size_t least, most;    /* arguments */
-} FilesUsage;
-
-/* Reads the command line of the verb argv[0]. Returns 0, -1 after --help, or the exit code. */
-int files_parse(FleetGroup *group, const FilesUsage *usage, int argc, char **argv, StringList *arguments);
-
 /* 0 if fleet has done it. Otherwise it says why, and returns the exit code. `ret` may be NULL. */
 int files_request(FleetGroup *group, const FilesRequest *request, JsonAnswer *ret);
 
@@ -32,4 +24,4 @@ typedef struct FilesListing {
 } FilesListing;
 
 /* A whole verb "list". */
-int files_list(FleetGroup *group, const FilesListing *listing, int argc, char **argv);
+int files_list(FleetGroup *group, const FilesListing *listing, VerbCall *call);

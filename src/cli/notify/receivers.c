@@ -190,13 +190,12 @@ int notify_verb_add(void *group, VerbCall *call) {
                  "report a problem when it has lasted this long (default: 1min)", &adding.after_text, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        int r = files_parse(group, &(FilesUsage){options, 0, 1}, call->argc, call->argv, &arguments);
+        int r;
 
-        if (r != 0)
-                return max_of(r, 0);
-        r = check_input(&adding, arguments.length > 0 ? arguments.items[0] : "-", &error);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        r = check_input(&adding, call->arguments.length > 0 ? call->arguments.items[0] : "-", &error);
         if (r == -EINVAL) {
                 fleet_complain(group, "%s", error.text);
                 return CLI_USAGE;
@@ -241,10 +240,9 @@ static int remove_receiver(FleetGroup *group, const char *name, Error *error) {
 }
 
 int notify_verb_remove(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){NULL, 1, 1}, call->argc, call->argv, &arguments);
 
-        return code != 0 ? max_of(code, 0)
-                         : ui_check(fleet_ui(group), remove_receiver(group, arguments.items[0], &error), &error);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        return ui_check(fleet_ui(group), remove_receiver(group, call->arguments.items[0], &error), &error);
 }

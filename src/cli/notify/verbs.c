@@ -65,14 +65,13 @@ static int verb_list(void *userdata, VerbCall *call) {
                 {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "print only the receivers", &no_legend, NULL},
                 FLEET_FORM_OPTION(as_json),
                 {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_notify_store_ NotifyStore store = {0};
         json_auto_t *all = NULL;
         Error error = ERROR_NONE;
-        int r = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
+        int r;
 
-        if (r != 0)
-                return max_of(r, 0);
+        if (!verb_read(call, options))
+                return call->exit_code;
         r = notify_store_open(&store, &group->client, READ_LOCAL, &error);
         all = r < 0 ? NULL : describe_receivers(&store);
         if (!all)
@@ -170,13 +169,12 @@ static int test(Testing *testing, FleetGroup *group, const char *only, Error *er
 
 static int verb_test(void *group, VerbCall *call) {
         _cleanup_(testing_deinit) Testing testing = {.awaited = json_object()};
-        _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        int r = files_parse(group, &(FilesUsage){.most = 1}, call->argc, call->argv, &arguments);
+        int r;
 
-        if (r != 0)
-                return max_of(r, 0);
-        r = test(&testing, group, arguments.length > 0 ? arguments.items[0] : NULL, &error);
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        r = test(&testing, group, call->arguments.length > 0 ? call->arguments.items[0] : NULL, &error);
         return ui_check(fleet_ui(group), r, &error) ?: testing.has_failed ? CLI_FAILED : CLI_OK;
 }
 
@@ -187,12 +185,11 @@ static int verb_serve(void *group, VerbCall *call) {
                  "only report a missing majority, and end when there is one", &until_majority, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
-        return code != 0 ? max_of(code, 0)
-                         : ui_check(fleet_ui(group), notify_serve(fleet_ui(group), until_majority, &error), &error);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return ui_check(fleet_ui(group), notify_serve(fleet_ui(group), until_majority, &error), &error);
 }
 
 const Verb notify_verbs[] = {

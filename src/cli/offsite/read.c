@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "cli/backup/target.h"
 #include "cli/context/verbs.h"
-#include "cli/files/files.h"
 #include "cli/group.h"
 #include "cli/offsite/verbs.h"
 #include "fleetclient/copies.h"
@@ -40,21 +39,24 @@
                  NULL},                                                                                                \
                 OFFSITE_IMAGE_OPTION((reading).image)
 
-/* 0, -1 after --help, or the exit code. */
-static int parse(FleetGroup *group, OffsiteReading *reading, const FilesUsage *usage, int argc, char **argv) {
-        const int code = files_parse(group, usage, argc, argv, &reading->arguments);
+/* As verb_read(), and it also reads --at. */
+static bool parse(FleetGroup *group, VerbCall *call, const Option *options, OffsiteReading *reading) {
         time_t at;
 
+        if (!verb_read(call, options))
+                return false;
+        string_list_swap(&call->arguments, &reading->arguments);
         reading->at = INT64_MAX;
-        if (code != 0 || !reading->when)
-                return code;
+        if (!reading->when)
+                return true;
         if (moment_parse(reading->when, (time_t)offsite_now(), &at, NULL) < 0) {
                 fleet_complain(group, "--at \"%s\": expected a time in the past, such as \"yesterday 14:00\" or 3d",
                                reading->when);
-                return CLI_USAGE;
+                call->exit_code = CLI_USAGE;
+                return false;
         }
         reading->at = at;
-        return 0;
+        return true;
 }
 
 /* ---- list ---- */
@@ -93,11 +95,10 @@ int offsite_verb_list(void *group, VerbCall *call) {
                                   VERB_FORM_OPTION(as_json),
                                   {0}};
         Error error = ERROR_NONE;
-        const int code = parse(group, &reading, &(FilesUsage){.options = options}, call->argc, call->argv);
         int r;
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!parse(group, call, options, &reading))
+                return call->exit_code;
         r = offsite_read_snapshots(&reading, &error);
         if (r < 0)
                 return ui_check(fleet_ui(group), r, &error);
@@ -140,10 +141,10 @@ int offsite_verb_fetch(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
         const Option options[] = {READING_OPTIONS(reading), {0}};
         Error error = ERROR_NONE;
-        const int code = parse(group, &reading, &(FilesUsage){options, 1, 1}, call->argc, call->argv);
 
-        return code != 0 ? max_of(code, 0)
-                         : ui_check(fleet_ui(group), fetch(&reading, reading.arguments.items[0], &error), &error);
+        if (!parse(group, call, options, &reading))
+                return call->exit_code;
+        return ui_check(fleet_ui(group), fetch(&reading, reading.arguments.items[0], &error), &error);
 }
 
 /* ---- restore ---- */
@@ -152,8 +153,10 @@ int offsite_verb_restore(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
         const Option options[] = {READING_OPTIONS(reading), {0}};
         Error error = ERROR_NONE;
-        const int code = context_refuse("faering offsite restore", call->argc, call->argv)
-                                 ?: parse(group, &reading, &(FilesUsage){options, 0, SIZE_MAX}, call->argc, call->argv);
 
-        return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), offsite_restore(&reading, &error), &error);
+        if (context_refuse("faering offsite restore", call->argc, call->argv) != 0)
+                return CLI_FAILED;
+        if (!parse(group, call, options, &reading))
+                return call->exit_code;
+        return ui_check(fleet_ui(group), offsite_restore(&reading, &error), &error);
 }

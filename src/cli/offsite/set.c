@@ -204,13 +204,11 @@ int offsite_verb_set(void *group, VerbCall *call) {
                 OFFSITE_IMAGE_OPTION(setting.image),
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         json_int_t every = 0, keep = 0;
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){options, 1, 1}, call->argc, call->argv, &arguments);
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (!service_read_span(setting.every, MINUTE, EVERY_MAX, &every)) {
                 fleet_complain(group, "--every \"%s\": expected a time from 1min to 31d, such as 6h", setting.every);
                 return CLI_USAGE;
@@ -219,7 +217,7 @@ int offsite_verb_set(void *group, VerbCall *call) {
                 fleet_complain(group, "--keep \"%s\": expected a time from 1d to 50y, such as 90d", setting.keep);
                 return CLI_USAGE;
         }
-        return ui_check(fleet_ui(group), set(&setting, arguments.items[0], every, keep, &error), &error);
+        return ui_check(fleet_ui(group), set(&setting, call->arguments.items[0], every, keep, &error), &error);
 }
 
 /* ---- off ---- */
@@ -249,10 +247,10 @@ static int turn_off(Offsite *offsite, bool yes, Error *error) {
 int offsite_verb_off(void *group, VerbCall *call) {
         bool yes = false;
         const Option options[] = {{"yes", 'y', OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &yes, NULL}, {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
-        return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), turn_off(&offsite, yes, &error), &error);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return ui_check(fleet_ui(group), turn_off(&offsite, yes, &error), &error);
 }

@@ -5,7 +5,6 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/confirm.h"
-#include "cli/files/files.h"
 #include "cli/group.h"
 #include "cli/offsite/verbs.h"
 #include "fleetclient/copies.h"
@@ -123,12 +122,12 @@ static int show(Offsite *offsite, bool as_json, Error *error) {
 int offsite_verb_show(void *group, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
-        return code != 0 ? max_of(code, 0) : ui_check(fleet_ui(group), show(&offsite, as_json, &error), &error);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        return ui_check(fleet_ui(group), show(&offsite, as_json, &error), &error);
 }
 
 /* ---- run ---- */
@@ -207,13 +206,11 @@ int offsite_verb_run(void *group, VerbCall *call) {
                 {"serve", 0, OPTION_STRING, "DIR", NULL, NULL, &directory, NULL}, /* what the unit runs */
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_offsite_ Offsite offsite = offsite_of_group(group);
         Error error = ERROR_NONE;
-        const int code = files_parse(group, &(FilesUsage){.options = options}, call->argc, call->argv, &arguments);
 
-        if (code != 0)
-                return max_of(code, 0);
+        if (!verb_read(call, options))
+                return call->exit_code;
         return ui_check(fleet_ui(group),
                         directory ? offsite_serve(offsite.fleet, offsite.ui, directory, &error)
                                   : run(&offsite, yes, no_block, &error),

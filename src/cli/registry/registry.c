@@ -14,16 +14,17 @@ static char *find_host(const StringList *arguments) {
 static int verb_login(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         _cleanup_free_ char *user = NULL, *password = NULL, *host = NULL;
-        _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *login = NULL;
         bool from_stdin = false;
         const Option options[] = {LOGIN_OPTIONS(&user, &from_stdin), {0}};
-        int code = files_parse(group, &(FilesUsage){.options = options, .most = 1}, call->argc, call->argv, &arguments)
-                           ?: login_complete(group->program, from_stdin, CLI_USAGE, &user, &password);
+        int code;
 
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = login_complete(group->program, from_stdin, CLI_USAGE, &user, &password);
         if (code != 0)
-                return max_of(code, 0);
-        host = find_host(&arguments);
+                return code;
+        host = find_host(&call->arguments);
         login = json_pack("{ss,ss}", "username", user, "password", password);
         if (!host || !login) {
                 fleet_complain(group, "the name and the password must be UTF-8");
@@ -36,12 +37,14 @@ static int verb_login(void *userdata, VerbCall *call) {
 }
 
 static int verb_logout(void *group, VerbCall *call) {
-        _cleanup_string_list_ StringList arguments = {0};
-        int code = files_parse(group, &(FilesUsage){.most = 1}, call->argc, call->argv, &arguments);
-        _cleanup_free_ char *host = find_host(&arguments);
+        int code;
+        _cleanup_free_ char *host = NULL;
 
-        if (code != 0 || !host)
-                return host ? max_of(code, 0) : CLI_FAILED;
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        host = find_host(&call->arguments);
+        if (!host)
+                return CLI_FAILED;
         code = files_request(group, &(FilesRequest){"DELETE", "logins", host, NULL}, NULL);
         if (code == 0)
                 printf("The cluster is logged out of %s.\n", host);
@@ -56,8 +59,7 @@ static void add_row(Table *table, const json_t *login) {
 static int verb_list(void *group, VerbCall *call) {
         static const char *const header[] = {"REGISTRY", "USER"};
 
-        return files_list(group, &(FilesListing){"logins", header, ARRAY_SIZE(header), add_row}, call->argc,
-                          call->argv);
+        return files_list(group, &(FilesListing){"logins", header, ARRAY_SIZE(header), add_row}, call);
 }
 
 const Verb registry_verbs[] = {
