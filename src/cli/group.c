@@ -17,19 +17,11 @@ const Verb *cli_find_verb(const Verb *verbs, const char *program, const char *ab
         return verb;
 }
 
-int cli_parse_exactly(const Verb *verb, const char *program, const Option *options, int argc, char **argv,
-                      StringList *ret_arguments, size_t count, int *ret_exit) {
-        if (verb_parse(verb, program, options, OPTIONS_GNU, argc, argv, ret_arguments, ret_exit) < 0)
-                return -1;
-        if (ret_arguments->length == count)
-                return 0;
-        cli_complain(program,
-                     ret_arguments->length > count ? "%s: unexpected argument \"%s\"; see \"%s %s --help\""
-                                                   : "%s: needs %s; see \"%s %s --help\"",
-                     verb->name, ret_arguments->length > count ? ret_arguments->items[count] : verb->arguments, program,
-                     verb->name);
-        *ret_exit = CLI_USAGE;
-        return -1;
+int verb_group_main(const Verb *verbs, const char *about, const char *program, int argc, char **argv, void *group) {
+        int code;
+        const Verb *verb = cli_find_verb(verbs, program, about, argc, argv, &code);
+
+        return verb ? verb_run(verb_call(verb, program, argc - 1, argv + 1), group) : code;
 }
 
 int cli_print_json(json_t *json) {

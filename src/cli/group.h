@@ -1,5 +1,5 @@
 #pragma once
-/* What the groups with plain tables of verbs share: finding the verb, counting its arguments, and printing JSON. */
+/* What the groups with plain tables of verbs share: finding the verb, and printing JSON. */
 #include <jansson.h>
 
 #include "cli/verb.h"
@@ -8,9 +8,8 @@
 const Verb *cli_find_verb(const Verb *verbs, const char *program, const char *about, int argc, char **argv,
                           int *ret_exit);
 
-/* verb_parse() for a verb that takes `count` arguments. */
-int cli_parse_exactly(const Verb *verb, const char *program, const Option *options, int argc, char **argv,
-                      StringList *ret_arguments, size_t count, int *ret_exit);
+/* Finds the verb and runs it. Returns the exit code. */
+int verb_group_main(const Verb *verbs, const char *about, const char *program, int argc, char **argv, void *group);
 
 /* Takes `json`, which is NULL without memory, and prints it on one line. Returns the exit code. */
 int cli_print_json(json_t *json);

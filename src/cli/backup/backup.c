@@ -310,37 +310,37 @@ int backup_verb_backup(void *group, VerbCall *call) {
                 {"describe", 0, OPTION_SWITCH, NULL, NULL, NULL, &describes, NULL}, /* what a context runs */
                 {0},
         };
-        const Verb *verb = group;
         const char *cluster;
         Error error = ERROR_NONE;
         bool regular;
-        int code, r;
+        int r;
 
-        if (backup_parse(verb, options, true, call->argc, call->argv, &path, &code) < 0)
-                return code;
+        (void)group;
+        call->hint = "With --directory, it chooses the file's name.";
+        if (!verb_read_options(call, options))
+                return call->exit_code;
+        regular = call->arguments.length == 0 && directory && *directory;
+        if ((call->arguments.length > 0 || (!regular && !describes)) && !verb_check_arguments(call))
+                return call->exit_code;
         if (describes)
-                return describe(&backup, &error) < 0 ? backup_fail(verb, &error) : print_description(&backup);
-        regular = !path && directory && *directory;
-        if (!path && !regular) {
-                cli_complain("faering", "backup: needs FILE, or --directory; see \"faering backup --help\"");
-                return CLI_USAGE;
-        }
+                return describe(&backup, &error) < 0 ? verb_fail(call, &error) : print_description(&backup);
         if (every > 0 && (every < 60 * USEC_PER_SEC || every > 8784 * (3600 * USEC_PER_SEC))) {
                 cli_complain("faering", "backup: --every must be from 1m to 8784h, or 0");
                 return CLI_USAGE;
         }
         r = context_selected(&backup.context, &error) ?: (backup.context ? describe_voter : describe)(&backup, &error);
         cluster = r >= 0 && *backup.head.cluster ? backup.head.cluster : "store";
-        if (r >= 0 && regular)
-                path = backup_regular_name(directory, cluster, clock_wall() / (WallUsec)USEC_PER_SEC);
+        if (r >= 0)
+                path = regular ? backup_regular_name(directory, cluster, clock_wall() / (WallUsec)USEC_PER_SEC)
+                               : strdup(call->arguments.items[0]);
         if (r >= 0)
                 r = path ? save(&backup, path, passphrase_file, &error) : -ENOMEM;
         if (every > 0)
                 note_attempt(&backup, every, r >= 0 ? NULL : *error.text ? error.text : "out of memory");
         if (r < 0)
-                return backup_fail(verb, &error);
+                return verb_fail(call, &error);
         print_done(&backup);
         if (regular && keep > 0 && backup_regular_prune(path, cluster, keep, &error) < 0)
-                return backup_fail(verb, &error);
+                return verb_fail(call, &error);
         return CLI_OK;
 }

@@ -12,14 +12,6 @@ int backup_verb_main(const Verb *verb, int argc, char **argv);
 VerbRun backup_verb_backup;
 VerbRun backup_verb_restore;
 
-/* Parses a verb's options and one argument, which may be missing if `optional`: *ret_argument is then NULL; the caller's otherwise. 0, or -1 with
- * the exit code. */
-int backup_parse(const Verb *verb, const Option *options, bool optional, int argc, char **argv, char **ret_argument,
-                 int *ret_exit);
-
-/* Says what went wrong; returns the exit code. */
-int backup_fail(const Verb *verb, const Error *error);
-
 /* A backup that has been read. */
 typedef struct Restored {
         BackupHead head;

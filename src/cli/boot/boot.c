@@ -1,6 +1,7 @@
 #include "cli/boot/boot.h"
 
 #include "boot/boot.h"
+#include "cli/group.h"
 
 const Verb boot_verbs[] = {
         {"validate", "FILE", "check a cloud-config and report errors by line", boot_verb_validate,
@@ -16,21 +17,9 @@ const Verb boot_verbs[] = {
 
 int boot_group_main(const char *program, int argc, char **argv) {
         BootGroup group = {.program = program};
-        const Verb *verb;
 
         if (str_equals(program, "coreos-cloudinit"))
                 return boot_main(program, argc, argv);
-        if (argc < 2 || str_equals(argv[1], "--help") || str_equals(argv[1], "-h") || str_equals(argv[1], "help")) {
-                verb_print_group_help(boot_verbs, program,
-                                      "Checks and applies cloud-configs. faering-boot applies the machine's own at "
-                                      "each boot.",
-                                      NULL);
-                return CLI_OK;
-        }
-        verb = verb_find(boot_verbs, argv[1], true);
-        if (!verb) {
-                verb_complain(boot_verbs, program, argv[1]);
-                return CLI_USAGE;
-        }
-        return verb_run(verb_call(verb, program, argc - 1, argv + 1), &group);
+        return verb_group_main(boot_verbs, "Checks and applies cloud-configs. faering-boot applies the machine's own at each boot.", program,
+                               argc, argv, &group);
 }

@@ -21,7 +21,7 @@ VerbRun boot_verb_validate;
 typedef struct BootArguments {
         char *root, *output;
         bool strict;
-        StringList files;
+        const StringList *files;
 } BootArguments;
 
 void boot_arguments_deinit(BootArguments *arguments);
@@ -42,10 +42,6 @@ void boot_arguments_deinit(BootArguments *arguments);
 
 /* Says why on stderr; CLI_FAILED. */
 int boot_complain(const BootGroup *group, const Error *error);
-
-/* `wanted` files. 0, or -1 with the exit code. */
-int boot_arguments_parse(const BootGroup *group, const char *name, const Option *options, size_t wanted, int argc,
-                         char **argv, BootArguments *arguments, int *ret_exit);
 
 /* Whether the output is to be JSON: 1, 0, or -1 after a complaint about another format. */
 int boot_arguments_want_json(const BootGroup *group, const BootArguments *arguments);

@@ -69,16 +69,16 @@ static int look(const BootGroup *group, BootSession *session, bool json, ApplyCo
 
 int boot_verb_plan(void *userdata, VerbCall *call) {
         const BootGroup *group = userdata;
-        _cleanup_boot_arguments_ BootArguments arguments = {0};
+        _cleanup_boot_arguments_ BootArguments arguments = {.files = &call->arguments};
         _cleanup_boot_session_ BootSession session = {.files.fd = -1};
         const Option options[] = {
                 BOOT_OPTION_ROOT(&arguments), BOOT_OPTION_OUTPUT(&arguments), BOOT_OPTION_STRICT(&arguments), {0}};
         Error error = ERROR_NONE;
         ApplyCount count = {0};
-        int code, json;
+        int json;
 
-        if (boot_arguments_parse(group, "plan", options, 1, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         json = boot_arguments_want_json(group, &arguments);
         if (json < 0)
                 return CLI_USAGE;

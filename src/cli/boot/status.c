@@ -88,7 +88,7 @@ static int print_state(const BootGroup *group, json_t *state, bool json) {
 
 int boot_verb_status(void *userdata, VerbCall *call) {
         const BootGroup *group = userdata;
-        _cleanup_boot_arguments_ BootArguments arguments = {0};
+        _cleanup_boot_arguments_ BootArguments arguments = {.files = &call->arguments};
         _cleanup_root_files_ RootFiles files = {.fd = -1};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         const Option options[] = {BOOT_OPTION_ROOT(&arguments), BOOT_OPTION_OUTPUT(&arguments), {0}};
@@ -96,8 +96,8 @@ int boot_verb_status(void *userdata, VerbCall *call) {
         json_t *state;
         int code, json, r;
 
-        if (boot_arguments_parse(group, "status", options, 0, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         json = boot_arguments_want_json(group, &arguments);
         if (json < 0)
                 return CLI_USAGE;

@@ -8,26 +8,11 @@
 void boot_arguments_deinit(BootArguments *arguments) {
         free(arguments->root);
         free(arguments->output);
-        string_list_deinit(&arguments->files);
 }
 
 int boot_complain(const BootGroup *group, const Error *error) {
         cli_complain(group->program, "%s", error->text[0] ? error->text : "out of memory");
         return CLI_FAILED;
-}
-
-int boot_arguments_parse(const BootGroup *group, const char *name, const Option *options, size_t wanted, int argc,
-                         char **argv, BootArguments *arguments, int *ret_exit) {
-        const Verb *verb = verb_find(boot_verbs, name, false);
-
-        if (verb_parse(verb, group->program, options, OPTIONS_GNU, argc, argv, &arguments->files, ret_exit) < 0)
-                return -1;
-        if (arguments->files.length == wanted)
-                return 0;
-        cli_complain(group->program, "%s takes %s; see \"%s %s --help\"", name, wanted ? "one FILE" : "no arguments",
-                     group->program, name);
-        *ret_exit = CLI_USAGE;
-        return -1;
 }
 
 int boot_arguments_want_json(const BootGroup *group, const BootArguments *arguments) {
@@ -44,9 +29,9 @@ int boot_arguments_open(const BootArguments *arguments, BootSession *session, Er
 
         session->strict = arguments->strict;
         r = boot_session_open(arguments->root ?: "/", session, error);
-        if (r >= 0 && arguments->files.length > 0)
-                r = boot_session_read(session, arguments->files.items[0], error);
-        session->by_text = arguments->files.length > 0 && !str_equals(arguments->files.items[0], BOOT_USER_DATA);
+        if (r >= 0 && arguments->files->length > 0)
+                r = boot_session_read(session, arguments->files->items[0], error);
+        session->by_text = arguments->files->length > 0 && !str_equals(arguments->files->items[0], BOOT_USER_DATA);
         session->rule = session->by_text ? RULE_NOW : RULE_EVERY_BOOT;
         return r;
 }
@@ -120,17 +105,16 @@ static bool can_be_planned(BootSession *session, const Report *report, Error *er
 
 int boot_verb_validate(void *userdata, VerbCall *call) {
         const BootGroup *group = userdata;
-        _cleanup_boot_arguments_ BootArguments arguments = {0};
+        _cleanup_boot_arguments_ BootArguments arguments = {.files = &call->arguments};
         _cleanup_boot_session_ BootSession session = {.files.fd = -1};
         _cleanup_report_ Report report = {0};
         _cleanup_buffer_ Buffer text = BUFFER_INIT;
         const Option options[] = {BOOT_OPTION_STRICT(&arguments), {0}};
         Error error = ERROR_NONE;
         size_t lines = 0;
-        int code;
 
-        if (boot_arguments_parse(group, "validate", options, 1, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (boot_arguments_open(&arguments, &session, &error) < 0 || boot_session_report(&session, &report) < 0 ||
             report_format(&report, REPORT_OURS, &text, &lines) < 0)
                 return boot_complain(group, &error);
@@ -176,7 +160,7 @@ static void on_ended(void *userdata, const Step *step, int r, const char *result
 int boot_verb_apply(void *userdata, VerbCall *call) {
         static const ApplyEvents events = {.done = on_step, .ended = on_ended};
         BootGroup *group = userdata;
-        _cleanup_boot_arguments_ BootArguments arguments = {0};
+        _cleanup_boot_arguments_ BootArguments arguments = {.files = &call->arguments};
         _cleanup_boot_session_ BootSession session = {.files.fd = -1};
         const Option options[] = {
                 {"root", 0, OPTION_STRING, "DIR", NULL, "write all files under DIR and start no units (default: /)",
@@ -188,8 +172,8 @@ int boot_verb_apply(void *userdata, VerbCall *call) {
         Error error = ERROR_NONE;
         int code;
 
-        if (boot_arguments_parse(group, "apply", options, 1, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (boot_arguments_plan(&arguments, &session, &error) < 0) {
                 code = boot_complain(group, &error);
                 cli_complain(group->program, "nothing was changed");

@@ -51,16 +51,14 @@ static void print_table(const Clients *clients) {
 
 static int verb_list(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_clients_ Clients clients = {0};
         _cleanup_self_ Self self = {0};
         bool as_json = false, has_leader;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         Error error = ERROR_NONE;
-        int code;
 
-        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (cluster_follow_context(group, &error) < 0 || self_read(group->system, &self, &error) < 0)
                 return cluster_fail(group, "list", &error);
         has_leader = system_leader(group->system, STORE_HERE) != 0;
@@ -124,7 +122,6 @@ static int revoke_named(System *system, const Self *self, const char *word, Clie
 static int verb_revoke(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
         _cleanup_buffer_ Buffer outdated = BUFFER_INIT, silent = BUFFER_INIT;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_self_ Self self = {0};
         bool is_file = false;
         const Option options[] = {
@@ -134,13 +131,12 @@ static int verb_revoke(void *userdata, VerbCall *call) {
         };
         Error error = ERROR_NONE;
         Client client = {0};
-        int code;
 
-        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 1, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (cluster_follow_context(group, &error) < 0 || self_read(group->system, &self, &error) < 0 ||
             check_access(&self, &error) < 0 || find_gaps(group->system, &outdated, &silent, &error) < 0 ||
-            (is_file ? revoke_file : revoke_named)(group->system, &self, arguments.items[0], &client, &error) < 0)
+            (is_file ? revoke_file : revoke_named)(group->system, &self, call->arguments.items[0], &client, &error) < 0)
                 return cluster_fail(group, "revoke", &error);
         printf("Revoked the certificate %.*s of %s.\n", CLIENT_ID_LENGTH, client.key, client.name);
         if (buffer_length(&silent) > 0)

@@ -136,7 +136,6 @@ static int create(const ClusterGroup *group, const Client *wish, Error *error) {
 
 int cluster_verb_client_cert(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         Client wish = {.lifetime = CLIENT_LIFETIME};
         const bool renews = call->argc == 2 && str_equals(call->argv[1], "--renew");
         bool signs = false;
@@ -147,19 +146,18 @@ int cluster_verb_client_cert(void *userdata, VerbCall *call) {
         };
         const char *verb = group->verb->name;
         Error error = ERROR_NONE;
-        int code;
 
         if (renews)
                 return answer_context(group, NULL);
-        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 1, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (client_check_lifetime(wish.lifetime, &error) < 0) {
                 (void)cluster_fail(group, verb, &error);
                 return CLI_USAGE;
         }
-        if (machine_name_check(arguments.items[0], &error) < 0)
+        if (machine_name_check(call->arguments.items[0], &error) < 0)
                 return cluster_fail(group, verb, &error);
-        TEXT_COPY(wish.name, arguments.items[0]);
+        TEXT_COPY(wish.name, call->arguments.items[0]);
         return signs ? answer_context(group, &wish)
                      : cluster_conclude(group, verb, create(group, &wish, &error), &error);
 }

@@ -37,12 +37,6 @@ const Verb cluster_verbs[] = {
         {0},
 };
 
-int cluster_parse(const ClusterGroup *group, const char *verb, const Option *options, int argc, char **argv,
-                  StringList *ret_arguments, size_t count, int *ret_exit) {
-        return cli_parse_exactly(verb_find(cluster_verbs, verb, false), group->program, options, argc, argv,
-                                 ret_arguments, count, ret_exit);
-}
-
 int cluster_fail(const ClusterGroup *group, const char *verb, const Error *error) {
         cli_complain(group->program, "%s: %s", verb, error->text[0] ? error->text : "out of memory");
         return CLI_FAILED;
@@ -88,8 +82,8 @@ int cluster_follow_context(ClusterGroup *group, Error *error) {
         return context_system(context, &group->system, error);
 }
 
-bool cluster_forward(const ClusterGroup *group, int argc, char **argv, const char *except, int *ret_exit) {
-        _cleanup_free_ const char **words = calloc((size_t)argc + 2, sizeof(*words));
+bool cluster_forward(VerbCall *call, const char *except) {
+        _cleanup_free_ const char **words = calloc((size_t)call->argc + 2, sizeof(*words));
         Error error = ERROR_NONE;
         Context *context = NULL;
         int r = words ? context_selected(&context, &error) : -ENOMEM;
@@ -98,12 +92,12 @@ bool cluster_forward(const ClusterGroup *group, int argc, char **argv, const cha
                 return false;
         if (r >= 0) {
                 words[0] = "cluster";
-                words[1] = group->verb->name;
-                for (int i = 1; i < argc; i++)
-                        words[i + 1] = argv[i];
+                words[1] = call->verb->name;
+                for (int i = 1; i < call->argc; i++)
+                        words[i + 1] = call->argv[i];
                 r = context_run(context, words, except, &error);
         }
-        *ret_exit = r < 0 ? cluster_fail(group, group->verb->name, &error) : r;
+        call->exit_code = r < 0 ? verb_fail(call, &error) : r;
         return true;
 }
 

@@ -28,12 +28,8 @@ int cluster_group_main_of(const Verb *verbs, const char *about, const char *prog
 /* If a context is selected, group->system becomes a client's of that cluster. */
 int cluster_follow_context(ClusterGroup *group, Error *error);
 
-/* True if a context is selected: the verb has then run on a voter other than `except`, or has failed, with *ret_exit. */
-bool cluster_forward(const ClusterGroup *group, int argc, char **argv, const char *except, int *ret_exit);
-
-/* Parses a verb's options, and takes `count` arguments. 0, or -1 with the exit code. */
-int cluster_parse(const ClusterGroup *group, const char *verb, const Option *options, int argc, char **argv,
-                  StringList *ret_arguments, size_t count, int *ret_exit);
+/* True if a context is selected: the verb has then run on a voter other than `except`, or has failed, with call->exit_code. */
+bool cluster_forward(VerbCall *call, const char *except);
 
 /* Says what went wrong; returns the exit code. */
 int cluster_fail(const ClusterGroup *group, const char *verb, const Error *error);

@@ -4,7 +4,6 @@
 int cluster_verb_init(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         _cleanup_free_ char *name = NULL, *address = NULL;
-        _cleanup_string_list_ StringList arguments = {0};
         const Option options[] = {
                 {"address", 0, OPTION_STRING, "ADDRESS", NULL,
                  "address at which other machines reach this one (default: that of the default route)", &address, NULL},
@@ -12,10 +11,10 @@ int cluster_verb_init(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (cluster_parse(group, "init", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         r = cluster_take_machine(group, &error) ?: command_init(group->system, &(Newcomer){name, address}, &error);
         if (r != 0)
                 return cluster_fail(group, "init", &error);

@@ -10,7 +10,6 @@ int cluster_verb_join(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         const Ui ui = cli_ui(group->program);
         _cleanup_free_ char *name = NULL, *address = NULL;
-        _cleanup_string_list_ StringList arguments = {0};
         const Option options[] = {
                 {"address", 0, OPTION_STRING, "ADDRESS", NULL,
                  "address at which other machines reach this one (default: the one used to reach MACHINE)", &address,
@@ -21,20 +20,20 @@ int cluster_verb_join(void *userdata, VerbCall *call) {
         JoinRetry retry;
         Token token;
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (cluster_parse(group, "join", options, call->argc, call->argv, &arguments, 2, &code) < 0)
-                return code;
-        if (token_parse(arguments.items[1], &token, &error) < 0 || cluster_take_machine(group, &error) < 0)
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (token_parse(call->arguments.items[1], &token, &error) < 0 || cluster_take_machine(group, &error) < 0)
                 return cluster_fail(group, "join", &error);
-        r = join_voter(group->system, &ui, arguments.items[0], &token, &(Newcomer){name, address}, &retry, &error);
+        r = join_voter(group->system, &ui, call->arguments.items[0], &token, &(Newcomer){name, address}, &retry,
+                       &error);
         return cluster_conclude(group, "join", r, &error);
 }
 
 int cluster_verb_assemble(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
         _cleanup_free_ char *machines = NULL, *token = NULL;
-        _cleanup_string_list_ StringList arguments = {0};
         const Ui ui = cli_ui(group->program);
         const Option options[] = {
                 {"machines", 0, OPTION_STRING, "ADDRESSES", "FAERING_CLUSTER_MACHINES",
@@ -44,10 +43,9 @@ int cluster_verb_assemble(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code;
 
-        if (cluster_parse(group, "assemble", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         return cluster_conclude(group, "assemble", assemble_machine(group->system, &ui, machines, token, &error),
                                 &error);
 }

@@ -82,7 +82,6 @@ static int keep(System *system, Error *error) {
 
 int cluster_verb_keep(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *unit = NULL, *settings = NULL;
         const Option options[] = {
                 {"before", 0, OPTION_STRING, "UNIT", NULL, NULL, &unit, NULL}, /* what the units do */
@@ -90,10 +89,9 @@ int cluster_verb_keep(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code;
 
-        if (cluster_parse(group, "keep", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (settings && check_settings(settings, &error) < 0)
                 cli_complain(group->program, "warning: %s", error.text);
         if (unit || settings)

@@ -27,7 +27,6 @@ static void end_network(ClusterGroup *group) {
 
 int cluster_verb_leave(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_self_ Self self = {0};
         Leaving leaving = {0};
         const Option options[] = {
@@ -40,10 +39,9 @@ int cluster_verb_leave(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code;
 
-        if (cluster_parse(group, "leave", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         leaving.yes = group->yes;
         if (cluster_take_machine(group, &error) < 0)
                 return cluster_fail(group, "leave", &error);
@@ -62,20 +60,19 @@ int cluster_verb_leave(void *userdata, VerbCall *call) {
 
 int cluster_verb_remove(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         const Option options[] = {
                 {"yes", 0, OPTION_SWITCH, NULL, NULL, CONFIRM_YES_HELP, &group->yes, NULL},
                 {0},
         };
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (cluster_parse(group, "remove", options, call->argc, call->argv, &arguments, 1, &code) < 0)
-                return code;
-        if (cluster_forward(group, call->argc, call->argv, arguments.items[0], &code))
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (cluster_forward(call, call->arguments.items[0]))
+                return call->exit_code;
         files_key_keep();
         r = cluster_take_machine(group, &error)
-                    ?: command_remove(group->system, arguments.items[0], &error) ?: files_key_replace(&error);
+                    ?: command_remove(group->system, call->arguments.items[0], &error) ?: files_key_replace(&error);
         return cluster_conclude(group, "remove", r, &error);
 }

@@ -145,13 +145,11 @@ int cluster_verb_network(void *userdata, VerbCall *call) {
                 VERB_FORM_OPTION(given.as_json),
                 {0}};
         _cleanup_json_answer_ JsonAnswer before = {0}, after = {0};
-        _cleanup_string_list_ StringList arguments = {0};
         const json_t *network;
         int code;
 
-        if (cli_parse_exactly(verb_find(cluster_verbs, "network", false), group->program, options, call->argc,
-                              call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         code = ask(group, NULL, &before);
         if (code == 0 && (given.range || given.port || given.mtu))
                 code = change_network(group, before.json, &given) ?: ask(group, NULL, &after);

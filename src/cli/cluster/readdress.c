@@ -4,9 +4,8 @@
 
 int cluster_verb_readdress(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList others = {0};
         _cleanup_free_ char *address = NULL;
-        Readdressing readdressing = {.others = &others};
+        Readdressing readdressing = {.others = &call->arguments};
         const Option options[] = {
                 {"address", 0, OPTION_STRING, "ADDRESS", NULL,
                  "address at which other machines reach this one now (default: it is found out)", &address, NULL},
@@ -17,11 +16,10 @@ int cluster_verb_readdress(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (verb_parse(verb_find(cluster_verbs, "readdress", false), group->program, options, OPTIONS_GNU, call->argc,
-                       call->argv, &others, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         readdressing.address = address;
         r = cluster_take_machine(group, &error) ?: command_readdress(group->system, &readdressing, &error);
         return cluster_conclude(group, "readdress", r, &error);

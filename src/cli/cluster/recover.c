@@ -5,7 +5,6 @@
 
 int cluster_verb_recover(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         bool others_are_lost = false;
         const Option options[] = {
                 {"others-are-lost", 0, OPTION_SWITCH, NULL, NULL, "do it; without this the risk is only explained",
@@ -14,10 +13,10 @@ int cluster_verb_recover(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (cluster_parse(group, "recover", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         files_key_keep();
         r = cluster_take_machine(group, &error)
                     ?: command_recover(group->system, others_are_lost, &error) ?: files_key_replace(&error);

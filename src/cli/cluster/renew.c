@@ -14,7 +14,6 @@ static int follow(System *system, void *userdata, Error *error) {
 
 int cluster_verb_renew(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         bool follows = false;
         const Option options[] = {
                 {"follow", 0, OPTION_SWITCH, NULL, NULL, NULL, &follows, NULL}, /* what the unit does */
@@ -22,12 +21,12 @@ int cluster_verb_renew(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (cluster_parse(group, "renew", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
-        if (!follows && cluster_forward(group, call->argc, call->argv, NULL, &code))
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (!follows && cluster_forward(call, NULL))
+                return call->exit_code;
         files_key_keep();
         if (follows) /* without the lock, which the leading command has on its machine */
                 r = system_check_root(&error) ?: cluster_follow(group->system, follow, NULL, &error);

@@ -112,11 +112,9 @@ static int restart_in_turn(System *system, Error *error) {
 
 int cluster_verb_restart(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         Error error = ERROR_NONE;
-        int code;
 
-        if (cluster_parse(group, "restart", NULL, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, NULL))
+                return call->exit_code;
         return restart_in_turn(group->system, &error) < 0 ? cluster_fail(group, "restart", &error) : CLI_OK;
 }

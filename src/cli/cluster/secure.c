@@ -199,7 +199,6 @@ static int look_and_close(ClusterGroup *group, bool convert, bool finish, Error 
 
 int cluster_verb_secure(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         bool finish = false, look = false, follow = false, elsewhere;
         const Option options[] = {
                 {"finish", 0, OPTION_SWITCH, NULL, NULL, "close it now; this cannot be undone", &finish, NULL},
@@ -212,10 +211,10 @@ int cluster_verb_secure(void *userdata, VerbCall *call) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (cluster_parse(group, "secure", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         elsewhere = group->store;
         if (option_default(&group->store, STORECLIENT_LOCAL) < 0)
                 return CLI_FAILED;

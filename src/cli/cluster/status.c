@@ -56,15 +56,13 @@ static json_t *to_json(const ClusterStatus *status) {
 
 int cluster_verb_status(void *userdata, VerbCall *call) {
         ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(cluster_status_deinit) ClusterStatus status = {0};
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         Error error = ERROR_NONE;
-        int code;
 
-        if (cluster_parse(group, "status", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (cluster_follow_context(group, &error) < 0 || command_status(group->system, &status, &error) != 0)
                 return cluster_fail(group, "status", &error);
         if (as_json && cli_print_json(to_json(&status)) != CLI_OK)

@@ -54,7 +54,6 @@ static int print_new(void) {
 
 int cluster_verb_token(void *userdata, VerbCall *call) {
         const ClusterGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         TokenOffer offer = {.lifetime = TOKEN_LIFETIME};
         bool worker = false, founding = false;
         const Option options[] = {
@@ -68,10 +67,9 @@ int cluster_verb_token(void *userdata, VerbCall *call) {
                  NULL},
                 {0},
         };
-        int code;
 
-        if (cluster_parse(group, "token", options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (offer.lifetime < LIFETIME_MIN || offer.lifetime > LIFETIME_MAX) {
                 cli_complain(group->program, "token: --ttl must be from 1m to 168h");
                 return CLI_USAGE;
@@ -82,8 +80,8 @@ int cluster_verb_token(void *userdata, VerbCall *call) {
         }
         if (founding)
                 return print_new();
-        if (cluster_forward(group, call->argc, call->argv, NULL, &code))
-                return code;
+        if (cluster_forward(call, NULL))
+                return call->exit_code;
         offer.role = worker ? MACHINE_WORKER : MACHINE_VOTER;
         return cluster_print_token(group, "token", &offer);
 }

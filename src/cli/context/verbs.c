@@ -12,16 +12,6 @@
 #include "context/context-internal.h"
 #include "os/file.h"
 
-typedef struct ContextGroup {
-        const char *program;
-        const Verb *verb;
-} ContextGroup;
-
-static int fail(const ContextGroup *group, const Error *error) {
-        cli_complain(group->program, "%s: %s", group->verb->name, *error->text ? error->text : "out of memory");
-        return CLI_FAILED;
-}
-
 /* ---- add ---- */
 
 /* "USER-COMPUTER", from whatever of the user's and the computer's names a certificate can have. */
@@ -109,7 +99,7 @@ static void list_voters(const Context *context, Buffer *names) {
 }
 
 /* The first context of a computer is selected at once. On a machine of a cluster that would be a surprise. */
-static int announce(const ContextGroup *group, Context *context, Error *error) {
+static int announce(const VerbCall *call, Context *context, Error *error) {
         _cleanup_buffer_ Buffer voters = BUFFER_INIT;
         char current[CONTEXT_NAME_MAX];
         int r = context_read_current(current, error);
@@ -128,36 +118,34 @@ static int announce(const ContextGroup *group, Context *context, Error *error) {
         else
                 printf("\"faering context use %s\" selects it.\n", context->name);
         if (context_reach(context, CONTEXT_FLEET, error) < 0)
-                cli_complain(group->program,
+                cli_complain(call->program,
                              "add: warning: %s. This computer has to reach the ports %d and %d of the voters",
                              error->text, CLIENT_PORT, FLEET_PORT);
         return 0;
 }
 
-static int verb_add(void *userdata, VerbCall *call) {
-        const ContextGroup *group = userdata;
+static int verb_add(void *group, VerbCall *call) {
         _cleanup_(context_freep) Context *context = calloc(1, sizeof(*context));
-        _cleanup_string_list_ StringList arguments = {0};
         Usec lifetime = CLIENT_LIFETIME;
         bool read_only = false;
         const Option options[] = {CLIENT_OPTIONS(read_only, lifetime), {0}};
         Error error = ERROR_NONE;
-        int code;
 
-        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 2, &code) < 0)
-                return code;
+        (void)group;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (!context)
-                return fail(group, &error);
-        if (context_check_name(arguments.items[0], &error) < 0 ||
-            login_parse(arguments.items[1], &context->login, &error) < 0 ||
+                return verb_fail(call, &error);
+        if (context_check_name(call->arguments.items[0], &error) < 0 ||
+            login_parse(call->arguments.items[1], &context->login, &error) < 0 ||
             client_check_lifetime(lifetime, &error) < 0) {
-                (void)fail(group, &error);
+                (void)verb_fail(call, &error);
                 return CLI_USAGE;
         }
-        TEXT_COPY(context->name, arguments.items[0]);
+        TEXT_COPY(context->name, call->arguments.items[0]);
         context->client.read_only = read_only;
-        return create(context, lifetime, &error) < 0 || announce(group, context, &error) < 0 ? fail(group, &error)
-                                                                                             : CLI_OK;
+        return create(context, lifetime, &error) < 0 || announce(call, context, &error) < 0 ? verb_fail(call, &error)
+                                                                                            : CLI_OK;
 }
 
 /* ---- list ---- */
@@ -182,7 +170,7 @@ static json_t *describe(const char *name, const char *current) {
                          client_format_expiry(&context->client).text, "voters", voters);
 }
 
-static void print_table(const ContextGroup *group, const json_t *contexts) {
+static void print_table(const VerbCall *call, const json_t *contexts) {
         static const char *const headings[] = {"CURRENT", "NAME", "CLUSTER", "LOGIN", "ACCESS", "VOTERS"};
         _cleanup_table_ Table table;
         const json_t *one, *voter;
@@ -205,81 +193,76 @@ static void print_table(const ContextGroup *group, const json_t *contexts) {
                 (void)table_add(&table, !read_only ? "-" : json_is_true(read_only) ? "read-only" : "full");
                 (void)table_add(&table, read_only ? text_of(&voters) : "-");
                 if (*json_text(one, "error"))
-                        cli_complain(group->program, "list: %s", json_text(one, "error"));
+                        cli_complain(call->program, "list: %s", json_text(one, "error"));
         }
         table_print(&table, TABLE_SPACES, true);
 }
 
-static int verb_list(void *userdata, VerbCall *call) {
-        const ContextGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0}, names = {0};
+static int verb_list(void *group, VerbCall *call) {
+        _cleanup_string_list_ StringList names = {0};
         bool as_json = false;
         const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *contexts = json_array();
         char current[CONTEXT_NAME_MAX];
         Error error = ERROR_NONE;
-        int code;
 
-        if (cli_parse_exactly(group->verb, group->program, options, call->argc, call->argv, &arguments, 0, &code) < 0)
-                return code;
+        (void)group;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (context_selected_name(current, &error) < 0 || context_list_names(&names, &error) < 0)
-                return fail(group, &error);
+                return verb_fail(call, &error);
         for (size_t i = 0; i <= names.length; i++)
                 if (json_array_append_new(contexts, describe(i == 0 ? CONTEXT_DEFAULT : names.items[i - 1], current)) <
                     0)
-                        return fail(group, &ERROR_NONE);
+                        return verb_fail(call, &ERROR_NONE);
         if (as_json)
                 return cli_print_json(json_pack("{sO}", "contexts", contexts));
-        print_table(group, contexts);
+        print_table(call, contexts);
         return CLI_OK;
 }
 
 /* ---- use and remove ---- */
 
-static int verb_use(void *userdata, VerbCall *call) {
-        const ContextGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
+static int verb_use(void *group, VerbCall *call) {
         _cleanup_(context_freep) Context *context = NULL;
         const char *name, *variable = getenv("FAERING_CONTEXT");
         Error error = ERROR_NONE;
-        int code;
 
-        if (cli_parse_exactly(group->verb, group->program, NULL, call->argc, call->argv, &arguments, 1, &code) < 0)
-                return code;
-        name = arguments.items[0];
+        (void)group;
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        name = call->arguments.items[0];
         if ((!str_equals(name, CONTEXT_DEFAULT) && context_load(name, &context, &error) < 0) ||
             context_write_current(name, &error) < 0)
-                return fail(group, &error);
+                return verb_fail(call, &error);
         if (context)
                 printf("Commands now use the context \"%s\", cluster \"%s\".\n", name, context->cluster);
         else
                 printf("Commands now use this machine.\n");
         if (variable && *variable && !str_equals(variable, name))
-                cli_complain(group->program, "use: warning: FAERING_CONTEXT=%s counts instead for as long as it is set",
+                cli_complain(call->program, "use: warning: FAERING_CONTEXT=%s counts instead for as long as it is set",
                              variable);
         return CLI_OK;
 }
 
 /* A context that cannot be read can be removed all the same. */
-static int verb_remove(void *userdata, VerbCall *call) {
-        const ContextGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
+static int verb_remove(void *group, VerbCall *call) {
         _cleanup_(context_freep) Context *context = NULL;
         _cleanup_free_ char *folder = NULL;
         char current[CONTEXT_NAME_MAX];
         Error error = ERROR_NONE;
         const char *name;
-        int code;
 
-        if (cli_parse_exactly(group->verb, group->program, NULL, call->argc, call->argv, &arguments, 1, &code) < 0)
-                return code;
-        name = arguments.items[0];
+        (void)group;
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        name = call->arguments.items[0];
         if (context_check_name(name, &error) < 0 || context_find_folder(name, &folder, &error) < 0 ||
             (context_load(name, &context, &error) < 0 && access(folder, F_OK) < 0) ||
             context_read_current(current, &error) < 0 ||
             (str_equals(current, name) && context_write_current(NULL, &error) < 0) ||
             file_remove_tree(folder, &error) < 0)
-                return fail(group, &error);
+                return verb_fail(call, &error);
         printf("Removed the context \"%s\" and its key.%s\n", name,
                str_equals(current, name) ? " Commands now use this machine." : "");
         if (context)
@@ -300,13 +283,8 @@ const Verb context_verbs[] = {
 };
 
 int context_group_main(const char *program, int argc, char **argv) {
-        ContextGroup group = {.program = program};
-        int code;
-
-        group.verb =
-                cli_find_verb(context_verbs, program,
-                              "Clusters that this computer can manage. --context NAME or FAERING_CONTEXT selects one "
-                              "for a single command.",
-                              argc, argv, &code);
-        return group.verb ? verb_run(verb_call(group.verb, program, argc - 1, argv + 1), &group) : code;
+        return verb_group_main(context_verbs,
+                               "Clusters that this computer can manage. --context NAME or FAERING_CONTEXT selects one "
+                               "for a single command.",
+                               program, argc, argv, NULL);
 }

@@ -4,13 +4,10 @@
 #include "cli/dashboard/place.h"
 #include "dashboard/feed.h"
 
-static const Verb verb = {
-        "dashboard", "", "show the cluster in a browser on this computer", NULL, "dashboard --read-only", 0};
-
-int dashboard_main(const char *program, int argc, char **argv) {
+static int run(void *userdata, VerbCall *call) {
+        const char *program = userdata;
         _cleanup_(fleet_group_deinit) FleetGroup group = {0};
         _cleanup_(place_deinit) Place place = {.group = &group};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *feed = NULL;
         const Ui ui = cli_ui("faering");
         uint64_t port = 0;
@@ -26,22 +23,29 @@ int dashboard_main(const char *program, int argc, char **argv) {
         };
         int code = fleet_group_init(&group, program);
 
-        if (code != 0 || verb_parse(&verb, "faering", options, OPTIONS_GNU, argc, argv, &arguments, &code) < 0)
+        if (code != 0)
                 return code;
+        if (!verb_read_options(call, options) || (!feed && !verb_check_arguments(call)))
+                return call->exit_code;
         if (feed && str_equals(feed, "cluster"))
                 return feed_cluster(&ui);
         if (feed && str_equals(feed, "facts"))
                 return feed_facts(&ui);
         if (feed && str_equals(feed, "usage"))
-                return feed_usage(&ui, &arguments);
+                return feed_usage(&ui, &call->arguments);
         if (feed)
                 cli_complain(program, "this release has no feed \"%s\"; use the same release on both computers", feed);
-        else if (arguments.length > 0)
-                cli_complain(program, "it takes no arguments, but got \"%s\"", arguments.items[0]);
         else if (port > UINT16_MAX)
                 cli_complain(program, "--port must be a number up to %u", UINT16_MAX);
         else
                 return place_open(&place)
                                ?: dashboard_serve(&group.client.loop, &place.base, &group.ui, (uint16_t)port);
         return CLI_USAGE;
+}
+
+int dashboard_main(const char *program, int argc, char **argv) {
+        static const Verb verb = {
+                "dashboard", "", "show the cluster in a browser on this computer", run, "dashboard --read-only", 0};
+
+        return verb_run(verb_call(&verb, "faering", argc, argv), (void *)(uintptr_t)program);
 }

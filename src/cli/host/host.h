@@ -9,14 +9,11 @@ extern const Verb host_verbs[];
 int host_group_main(const char *program, int argc, char **argv);
 
 VerbRun host_verb_identity;
+VerbRun host_verb_install;
 VerbRun host_verb_rollback;
 VerbRun host_verb_status;
 VerbRun host_verb_unlock;
 VerbRun host_verb_update;
-
-/* verb_parse() for a verb with exactly `count` arguments. */
-int host_verb_parse(const char *program, const Option *options, int argc, char **argv, size_t count,
-                    StringList *ret_arguments, int *ret_exit);
 
 /* Prints the message, as a complaint if r < 0. Returns the exit code. */
 int host_verb_end(const char *program, int r, const Error *message);

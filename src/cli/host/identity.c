@@ -64,19 +64,15 @@ static int tell(void) {
 
 int host_verb_identity(void *userdata, VerbCall *call) {
         const char *program = userdata;
-        const Option options[] = {{0}};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (verb_parse(verb_find(host_verbs, "identity", false), program, options, OPTIONS_GNU, call->argc, call->argv,
-                       &arguments, &code) < 0)
-                return code;
-        if (arguments.length == 0)
+        if (!verb_read(call, NULL))
+                return call->exit_code;
+        if (call->arguments.length == 0)
                 return tell();
-        if (arguments.length > 1 ||
-            (!str_equals(arguments.items[0], "keep") && !str_equals(arguments.items[0], "new"))) {
+        if (!str_equals(call->arguments.items[0], "keep") && !str_equals(call->arguments.items[0], "new")) {
                 cli_complain(
                         program,
                         "identity takes \"keep\" or \"new\"; without it, it says whether there is anything to decide");
@@ -89,7 +85,7 @@ int host_verb_identity(void *userdata, VerbCall *call) {
         }
         r = system ? system_check_root(&error) ?: system_lock(system, true, &error) : -ENOMEM;
         if (r >= 0)
-                r = str_equals(arguments.items[0], "keep") ? keep(system, &error) : become_new(system, &error);
+                r = str_equals(call->arguments.items[0], "keep") ? keep(system, &error) : become_new(system, &error);
         if (r >= 0)
                 return CLI_OK;
         cli_complain(program, "%s", error.text[0] ? error.text : "out of memory");

@@ -1,5 +1,5 @@
 /* The order of an installation. Everything is asked and checked first; only write_disk() changes the machine. */
-#include "cli/host/install.h"
+#include "cli/host/host.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +17,7 @@
 
 typedef struct Install {
         const char *program;
-        StringList arguments;
+        const StringList *arguments;
         char *config;
         bool yes, if_empty;
         int folder; /* INSTALLER_FOLDER; it is locked from the confirmation on */
@@ -29,7 +29,6 @@ typedef struct Install {
 } Install;
 
 static void install_deinit(Install *install) {
-        string_list_deinit(&install->arguments);
         free(install->config);
         cleanup_close(&install->folder);
         disks_deinit(&install->disks);
@@ -75,7 +74,7 @@ static bool lacks_options(const Install *install) {
 
         if (isatty(STDIN_FILENO))
                 return false;
-        if (install->arguments.length == 0)
+        if (install->arguments->length == 0)
                 text_list(&missing, "DISK");
         if (!install->config && !install->answers.has_cloud_drive)
                 text_list(&missing, "--config FILE");
@@ -102,8 +101,8 @@ static int look_at_content(Install *install, Error *error) {
 }
 
 static int choose_disk(Install *install, Error *error) {
-        if (install->arguments.length > 0)
-                install->disk = devices_choose(&install->disks, install->arguments.items[0], error);
+        if (install->arguments->length > 0)
+                install->disk = devices_choose(&install->disks, install->arguments->items[0], error);
         else if (questions_ask_disk(&install->disks, &install->disk, error) < 0)
                 return -ECANCELED;
         return install->disk ? look_at_content(install, error) : -ENODEV;
@@ -208,8 +207,9 @@ static int give_up(const Install *install, Error *error) {
         return CLI_FAILED;
 }
 
-int install_main(const Verb *verb, const char *program, int argc, char **argv) {
-        _cleanup_(install_deinit) Install install = {.program = program, .folder = -1};
+int host_verb_install(void *userdata, VerbCall *call) {
+        const char *program = userdata;
+        _cleanup_(install_deinit) Install install = {.program = program, .arguments = &call->arguments, .folder = -1};
         const Option options[] = {
                 {"config", 0, OPTION_STRING, "FILE|URL", NULL, "the machine's cloud-config (default: ask)",
                  &install.config, NULL},
@@ -218,14 +218,9 @@ int install_main(const Verb *verb, const char *program, int argc, char **argv) {
                 {0},
         };
         Error error = ERROR_NONE;
-        int code;
 
-        if (verb_parse(verb, program, options, OPTIONS_GNU, argc, argv, &install.arguments, &code) < 0)
-                return code;
-        if (install.arguments.length > 1) {
-                cli_complain(program, "install takes one DISK at most; for example: %s %s", program, verb->example);
-                return CLI_USAGE;
-        }
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (look_around(&install, &error) < 0)
                 return give_up(&install, &error);
         if (lacks_options(&install))

@@ -138,14 +138,13 @@ static void print_text(json_t *status) {
 int host_verb_status(void *userdata, VerbCall *call) {
         bool as_json = false;
         const Option options[] = {{"json", 0, OPTION_SWITCH, NULL, NULL, "print JSON", &as_json, NULL}, {0}};
-        _cleanup_string_list_ StringList arguments = {0};
         json_auto_t *status = json_pack("{s:n,s:[]}", "version", "problems");
         _cleanup_host_ Host host = {0};
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (host_verb_parse(userdata, options, call->argc, call->argv, 0, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         r = status ? host_open(&host, 0, NULL, &error) : -ENOMEM;
         if (r < 0)
                 return host_verb_end(userdata, r, &error);

@@ -29,24 +29,22 @@ static int find_holder(json_t *holders, const char *wanted, const char **ret_id,
 }
 
 int host_verb_unlock(void *userdata, VerbCall *call) {
-        const Option options[] = {{0}};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_host_ Host host = {0};
         json_auto_t *holders = NULL;
         Error message = ERROR_NONE;
         const char *id = NULL;
-        int code, r;
+        int r;
 
-        if (host_verb_parse(userdata, options, call->argc, call->argv, 1, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, NULL))
+                return call->exit_code;
         r = host_open(&host, 0, NULL, &message);
         if (r >= 0)
                 r = holders_list(&host, &holders, &message);
         if (r >= 0)
-                r = find_holder(holders, arguments.items[0], &id, &message);
+                r = find_holder(holders, call->arguments.items[0], &id, &message);
         if (r >= 0)
                 r = holders_remove(&host, id, &message);
         if (r >= 0)
-                (void)error_set(&message, 0, "%s no longer holds the reboot lock", arguments.items[0]);
+                (void)error_set(&message, 0, "%s no longer holds the reboot lock", call->arguments.items[0]);
         return host_verb_end(userdata, r, &message);
 }

@@ -36,13 +36,12 @@ int host_verb_update(void *userdata, VerbCall *call) {
                  &allowed, NULL},
                 {0},
         };
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_host_ Host host = {0};
         Error message = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (host_verb_parse(userdata, options, call->argc, call->argv, 0, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         r = open_for_change(&host, &message);
         if (r >= 0 && allowed)
                 r = allow(userdata, &host, allowed, &message);
@@ -54,16 +53,14 @@ int host_verb_update(void *userdata, VerbCall *call) {
 }
 
 int host_verb_rollback(void *userdata, VerbCall *call) {
-        const Option options[] = {{0}};
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_host_ Host host = {0};
         _cleanup_close_ int lock = -1;
         Error message = ERROR_NONE;
         uint64_t earlier;
-        int code, r;
+        int r;
 
-        if (host_verb_parse(userdata, options, call->argc, call->argv, 0, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, NULL))
+                return call->exit_code;
         r = open_for_change(&host, &message);
         if (r >= 0)
                 r = lock = disk_lock(DISK_LOCK_VERSIONS, &message);

@@ -108,7 +108,6 @@ static int check_names(const MachineGroup *group, const StringList *names) {
 
 int machine_verb_down(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
-        _cleanup_string_list_ StringList names = {0};
         bool plug = false, keep_disks = false;
         const Option options[] = {
                 MACHINE_DIRECTORY_OPTION(group),
@@ -122,23 +121,23 @@ int machine_verb_down(void *userdata, VerbCall *call) {
         };
         int code;
 
-        if (machine_parse(group, options, call->argc, call->argv, &names, &code) < 0)
-                return code;
-        if (plug && names.length == 0) {
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (plug && call->arguments.length == 0) {
                 cli_complain(group->program,
                              "down: --plug needs machine names; without names, all machines are removed");
                 return CLI_USAGE;
         }
-        if (keep_disks && names.length > 0) {
+        if (keep_disks && call->arguments.length > 0) {
                 cli_complain(group->program,
                              "down: --keep-disks cannot be combined with machine names: named machines always keep "
                              "their disks");
                 return CLI_USAGE;
         }
-        code = check_names(group, &names);
+        code = check_names(group, &call->arguments);
         if (code == 0)
                 code = machine_open(group, true);
         if (code != 0)
                 return code;
-        return names.length > 0 ? down_named(group, &names, plug) : down_all(group, keep_disks);
+        return call->arguments.length > 0 ? down_named(group, &call->arguments, plug) : down_all(group, keep_disks);
 }

@@ -226,7 +226,6 @@ static int find_and_enter(MachineGroup *group, Exec *exec) {
 
 int machine_verb_exec(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_(exec_deinit) Exec exec = {.group = group, .master = -1, .slave = -1};
         const Option options[] = {
                 MACHINE_DIRECTORY_OPTION(group),
@@ -237,19 +236,14 @@ int machine_verb_exec(void *userdata, VerbCall *call) {
         unsigned number;
         int code;
 
-        if (machine_parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        if (arguments.length < 2) {
-                cli_complain(group->program, "exec needs a machine and a command, for example: faering local exec m1 -- ps "
-                                             "ax");
-                return CLI_USAGE;
-        }
-        if (plan_parse_name(arguments.items[0], &number, &error) < 0) {
+        if (!verb_read(call, options))
+                return call->exit_code;
+        if (plan_parse_name(call->arguments.items[0], &number, &error) < 0) {
                 cli_complain(group->program, "exec: %s", error.text);
                 return CLI_USAGE;
         }
-        exec.machine = arguments.items[0];
-        exec.command = arguments.items + 1;
+        exec.machine = call->arguments.items[0];
+        exec.command = call->arguments.items + 1;
         code = machine_open(group, true);
         return code == 0 ? find_and_enter(group, &exec) : code;
 }

@@ -40,11 +40,15 @@ int local_group_main(const char *program, int argc, char **argv) {
 
 int machine_verb_main(const char *program, const Verb *verb, int argc, char **argv) {
         MachineGroup group = {.program = program, .verb = verb};
+        VerbCall call = verb_call(verb, program, argc, argv);
         int code;
 
         if (uv_loop_init(&group.loop) < 0)
                 return CLI_FAILED;
-        code = verb_run(verb_call(verb, program, argc, argv), &group);
+        code = verb->run(&group, &call);
+        if (call.printed_help)
+                printf("\nExit status:\n%s", str_equals(verb->name, "exec") ? exec_exit_help : exit_help);
+        string_list_deinit(&call.arguments);
         machine_group_deinit(&group);
         return code;
 }
@@ -55,15 +59,6 @@ void machine_group_deinit(MachineGroup *group) {
         (void)uv_run(&group->loop, UV_RUN_DEFAULT);
         (void)uv_loop_close(&group->loop);
         free(group->directory);
-}
-
-int machine_parse(const MachineGroup *group, const Option *options, int argc, char **argv, StringList *ret_arguments,
-                  int *ret_exit) {
-        int r = verb_parse(group->verb, group->program, options, OPTIONS_GNU, argc, argv, ret_arguments, ret_exit);
-
-        if (r < 0 && *ret_exit == CLI_OK)
-                printf("\nExit status:\n%s", str_equals(group->verb->name, "exec") ? exec_exit_help : exit_help);
-        return r;
 }
 
 int machine_open(MachineGroup *group, bool change) {

@@ -43,10 +43,6 @@ void machine_group_deinit(MachineGroup *group);
                         "directory of the machines (default: " MACHINES_DIRECTORY_DEFAULT ")", &(group)->directory, NULL      \
         }
 
-/* As verb_parse(), and --help tells the exit codes, too. */
-int machine_parse(const MachineGroup *group, const Option *options, int argc, char **argv, StringList *ret_arguments,
-                  int *ret_exit);
-
 /* After the options are parsed. 0, or the exit code after saying why. `change`: it will change something, which takes
  * root. */
 int machine_open(MachineGroup *group, bool change);

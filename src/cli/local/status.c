@@ -232,7 +232,6 @@ static int print_host(const Status *status) {
 
 int machine_verb_status(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
-        _cleanup_string_list_ StringList arguments = {0};
         _cleanup_free_ char *output = NULL;
         _cleanup_machine_call_ MachineCall machines = {0};
         Status status = {.group = group};
@@ -247,11 +246,11 @@ int machine_verb_status(void *userdata, VerbCall *call) {
         };
         int code, r;
 
-        if (machine_parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
+        if (!verb_read(call, options))
+                return call->exit_code;
         status.json = output && str_equals(output, "json");
-        if (arguments.length > 0 || (output && !status.json && !str_equals(output, "table"))) {
-                cli_complain(group->program, "status takes no arguments; --output must be table or json");
+        if (output && !status.json && !str_equals(output, "table")) {
+                cli_complain(group->program, "status: --output must be table or json");
                 return CLI_USAGE;
         }
         code = machine_open(group, false);

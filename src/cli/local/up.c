@@ -387,7 +387,6 @@ static int check_forwards(const Up *up) {
 int machine_verb_up(void *userdata, VerbCall *call) {
         MachineGroup *group = userdata;
         _cleanup_(up_deinit) Up up = {.group = group, .starter = -1};
-        _cleanup_string_list_ StringList arguments = {0};
         const Option options[] = {
                 MACHINE_DIRECTORY_OPTION(group),
                 {"cloud-config", 0, OPTION_STRING, "FILE", NULL,
@@ -401,9 +400,9 @@ int machine_verb_up(void *userdata, VerbCall *call) {
         };
         int code;
 
-        if (machine_parse(group, options, call->argc, call->argv, &arguments, &code) < 0)
-                return code;
-        code = choose(&up, &arguments);
+        if (!verb_read(call, options))
+                return call->exit_code;
+        code = choose(&up, &call->arguments);
         if (code == 0)
                 code = check_forwards(&up);
         if (code == 0)

@@ -9,22 +9,8 @@
 
 static const char about[] = "Lists the machines of the cluster, empties them for maintenance, and removes them.";
 
-const Verb machine_group_verbs[] = {
-        {"list", "", "list all machines, also those that are off", NULL, "list", 0},
-        {"drain", "MACHINE…", "move all units off machines, and place no new ones there", fleet_verb_drain, "drain m2",
-         0},
-        {"cordon", "MACHINE…", "place no new units on machines", fleet_verb_cordon, "cordon m2", 0},
-        {"uncordon", "MACHINE…", "allow new units on machines again", fleet_verb_uncordon, "uncordon m2", 0},
-        {"allow-secrets", "WORKER…", "let workers have log-ins, and run units with Files=", files_verb_allow_secrets,
-         "allow-secrets w1", 0},
-        {"disallow-secrets", "WORKER…", "take that permission away", files_verb_disallow_secrets, "disallow-secrets w1",
-         0},
-        {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3", 0},
-        {"console", "", "show this machine's name, addresses, version and cluster", NULL, "console", 0},
-        {0},
-};
-
-static int run_console(const char *program, const Verb *verb, int argc, char **argv) {
+static int run_console(void *group, VerbCall *call) {
+        const char *program = call->program;
         bool is_issue = false;
         const Option options[] = {
                 {"issue", 0, OPTION_SWITCH, NULL, NULL, "keep the text current in " ISSUE_FILE ", until stopped",
@@ -32,14 +18,15 @@ static int run_console(const char *program, const Verb *verb, int argc, char **a
                 {0},
         };
         _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
-        _cleanup_string_list_ StringList arguments = {0};
         const Ui ui = cli_ui(program);
         ConsoleCluster cluster = {.system = system};
         _cleanup_free_ char *text = NULL;
-        int code = context_refuse("faering machine console", argc, argv);
 
-        if (code != 0 || cli_parse_exactly(verb, program, options, argc, argv, &arguments, 0, &code) < 0)
-                return code;
+        (void)group;
+        if (context_refuse("faering machine console", call->argc, call->argv) != 0)
+                return CLI_FAILED;
+        if (!verb_read(call, options))
+                return call->exit_code;
         if (geteuid() != 0) {
                 cli_complain(program, "console needs root: run it with sudo");
                 return CLI_FAILED;
@@ -55,6 +42,21 @@ static int run_console(const char *program, const Verb *verb, int argc, char **a
         return CLI_OK;
 }
 
+const Verb machine_group_verbs[] = {
+        {"list", "", "list all machines, also those that are off", status_list_machines, "list", 0},
+        {"drain", "MACHINE…", "move all units off machines, and place no new ones there", fleet_verb_drain, "drain m2",
+         0},
+        {"cordon", "MACHINE…", "place no new units on machines", fleet_verb_cordon, "cordon m2", 0},
+        {"uncordon", "MACHINE…", "allow new units on machines again", fleet_verb_uncordon, "uncordon m2", 0},
+        {"allow-secrets", "WORKER…", "let workers have log-ins, and run units with Files=", files_verb_allow_secrets,
+         "allow-secrets w1", 0},
+        {"disallow-secrets", "WORKER…", "take that permission away", files_verb_disallow_secrets, "disallow-secrets w1",
+         0},
+        {"remove", "MACHINE", "take a machine that is gone out of the cluster", cluster_verb_remove, "remove m3", 0},
+        {"console", "", "show this machine's name, addresses, version and cluster", run_console, "console", 0},
+        {0},
+};
+
 int machine_group_main(const char *program, int argc, char **argv) {
         int code;
         const Verb *verb = cli_find_verb(machine_group_verbs, program, about, argc, argv, &code);
@@ -63,9 +65,7 @@ int machine_group_main(const char *program, int argc, char **argv) {
                 return code;
         if (verb->run == cluster_verb_remove)
                 return cluster_group_main_of(machine_group_verbs, about, program, argc, argv);
-        if (verb->run)
-                return fleet_group_main_of(machine_group_verbs, about, program, argc, argv);
-        if (str_equals(verb->name, "console"))
-                return run_console(program, verb, argc - 1, argv + 1);
-        return status_list_machines(program, verb, argc - 1, argv + 1);
+        if (verb->run == run_console || verb->run == status_list_machines)
+                return verb_run(verb_call(verb, program, argc - 1, argv + 1), NULL);
+        return fleet_group_main_of(machine_group_verbs, about, program, argc, argv);
 }

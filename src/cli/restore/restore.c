@@ -191,7 +191,7 @@ static int restore(const ClusterGroup *group, const char *path, const char *pass
 }
 
 int backup_verb_restore(void *group, VerbCall *call) {
-        _cleanup_free_ char *path = NULL, *name = NULL, *address = NULL, *passphrase_file = NULL;
+        _cleanup_free_ char *name = NULL, *address = NULL, *passphrase_file = NULL;
         bool check = false;
         const Option options[] = {
                 {"address", 0, OPTION_STRING, "ADDRESS", NULL,
@@ -206,20 +206,21 @@ int backup_verb_restore(void *group, VerbCall *call) {
         _cleanup_(system_freep) System *system = system_new(&(SystemConfig){0});
         const ClusterGroup cluster = {.program = "faering", .system = system};
         _cleanup_self_ Self self = {0};
-        const Verb *verb = group;
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (backup_parse(verb, options, false, call->argc, call->argv, &path, &code) < 0)
-                return code;
-        r = system && path ? restore(&cluster, path, passphrase_file, check ? NULL : &(Newcomer){name, address}, &error)
-                           : -ENOMEM;
+        (void)group;
+        if (!verb_read(call, options))
+                return call->exit_code;
+        r = system ? restore(&cluster, call->arguments.items[0], passphrase_file,
+                             check ? NULL : &(Newcomer){name, address}, &error)
+                   : -ENOMEM;
         if (r != 0)
-                return backup_fail(verb, &error);
+                return verb_fail(call, &error);
         if (check)
                 return CLI_OK;
         if (self_read(system, &self, &error) < 0)
-                return backup_fail(verb, &error);
+                return verb_fail(call, &error);
         printf("The cluster runs on %s with this data. ", self.own.address);
         return cluster_print_token(&cluster, "restore",
                                    &(TokenOffer){.role = MACHINE_VOTER, .lifetime = TOKEN_LIFETIME});

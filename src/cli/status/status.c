@@ -13,9 +13,6 @@
 
 enum { NO_CLUSTER_HERE = 1 };
 
-static const Verb status_verb = {
-        "status", "", "show whether everything is all right, and what to do if not", NULL, "status --check", 0};
-
 static void print_json(const json_t *json) {
         (void)json_dumpf(json, stdout, JSON_INDENT(2) | JSON_REAL_PRECISION(6));
         printf("\n");
@@ -27,17 +24,14 @@ static size_t terminal_width(void) {
         return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
 }
 
-static int parse(const char *program, const Verb *verb, const Option *options, int argc, char **argv, int *ret_exit) {
-        _cleanup_string_list_ StringList arguments = {0};
-
-        if (verb_parse(verb, program, options, OPTIONS_GNU, argc, argv, &arguments, ret_exit) < 0)
-                return -1;
-        if (arguments.length == 0)
-                return 0;
-        cli_complain(program, "%s takes no arguments; \"faering fleet status %s\" shows a unit", verb->name,
-                     arguments.items[0]);
-        *ret_exit = CLI_USAGE;
-        return -1;
+/* As verb_read(). Who names something here has probably meant a unit. */
+static bool parse(VerbCall *call, const Option *options) {
+        if (!verb_read_options(call, options))
+                return false;
+        if (verb_check_arguments(call))
+                return true;
+        (void)fprintf(stderr, "\"faering fleet status %s\" shows a unit.\n", call->arguments.items[0]);
+        return false;
 }
 
 /* A context counts before local machines. */
@@ -57,7 +51,7 @@ static int gather(bool has_local_machines, json_t **ret, Error *error) {
         return r == -ENOENT ? NO_CLUSTER_HERE : r;
 }
 
-int status_main(const char *program, int argc, char **argv) {
+static int run(void *group, VerbCall *call) {
         _cleanup_free_ char *directory = NULL;
         bool check = false, as_json = false, no_legend = false, all = false;
         const Option options[] = {
@@ -72,16 +66,17 @@ int status_main(const char *program, int argc, char **argv) {
         };
         json_auto_t *facts = NULL, *report = NULL;
         Error error = ERROR_NONE;
-        int code, r;
+        int r;
 
-        if (parse(program, &status_verb, options, argc, argv, &code) < 0)
-                return code;
+        (void)group;
+        if (!parse(call, options))
+                return call->exit_code;
         r = gather(machine_daemon_runs(directory), &facts, &error);
         if (r == NO_CLUSTER_HERE)
-                return machine_verb_main(program, machine_verb_find("status"), argc, argv);
+                return machine_verb_main(call->program, machine_verb_find("status"), call->argc, call->argv);
         report = r < 0 ? NULL : report_make(facts);
         if (!report) {
-                cli_complain(program, "status: %s", r < 0 && *error.text ? error.text : "out of memory");
+                cli_complain(call->program, "status: %s", r < 0 && *error.text ? error.text : "out of memory");
                 return CLI_FAILED;
         }
         daemons_trim(json_object_get(report, "host"));
@@ -92,7 +87,14 @@ int status_main(const char *program, int argc, char **argv) {
         return check && !json_flag(report, "ok") ? CLI_FAILED : CLI_OK;
 }
 
-int status_list_machines(const char *program, const Verb *verb, int argc, char **argv) {
+int status_main(const char *program, int argc, char **argv) {
+        static const Verb verb = {
+                "status", "", "show whether everything is all right, and what to do if not", run, "status --check", 0};
+
+        return verb_run(verb_call(&verb, program, argc, argv), NULL);
+}
+
+int status_list_machines(void *group, VerbCall *call) {
         bool as_json = false, no_legend = false;
         const Option options[] = {
                 {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
@@ -101,13 +103,13 @@ int status_list_machines(const char *program, const Verb *verb, int argc, char *
         };
         json_auto_t *facts = NULL, *machines = NULL;
         Error error = ERROR_NONE;
-        int code;
 
-        if (parse(program, verb, options, argc, argv, &code) < 0)
-                return code;
+        (void)group;
+        if (!parse(call, options))
+                return call->exit_code;
         machines = gather(false, &facts, &error) != 0 ? NULL : report_list_machines(facts);
         if (json_array_size(machines) == 0) {
-                cli_complain(program, "no machine is known: %s",
+                cli_complain(call->program, "no machine is known: %s",
                              facts         ? "\"faering status\" says why"
                              : *error.text ? error.text
                                            : "out of memory");

@@ -6,6 +6,6 @@ extern const Verb machine_group_verbs[];
 
 /* argv[0] is the verb. */
 int status_main(const char *program, int argc, char **argv);
-int status_list_machines(const char *program, const Verb *verb, int argc, char **argv);
+VerbRun status_list_machines;
 
 int machine_group_main(const char *program, int argc, char **argv);
