@@ -1,9 +1,15 @@
 /*
- * Reads the command line of a verb. How many arguments it takes follows from the synopsis that --help prints, so the two
- * cannot disagree. In a synopsis, [ ] is optional, … or ... repeats, and "--" stands before a command. An option, such
+ * Reads the command line of a verb, and prints its help. How many arguments it takes follows from the synopsis in that
+ * help, so the two cannot disagree.
+ *
+ * In a synopsis, [ ] is optional, … or ... repeats, and "--" stands before a command. An option, such
  * as "--to TIME", is no argument; the verb itself checks that it is given.
  */
+#include <errno.h>
+
 #include "cli/verb.h"
+
+enum { OPTIONS_WITH_HELP_MAX = 128 };
 
 typedef struct ArgumentCount {
         size_t least, most;
@@ -72,13 +78,85 @@ bool verb_check_arguments(VerbCall *call) {
         return false;
 }
 
-bool verb_read_options(VerbCall *call, const Option *options) {
-        const OptionsFlags flags = call->verb->flags & VERB_PASSES_REST ? OPTIONS_STOP_AT_ARGUMENT : OPTIONS_GNU;
+static void print_options(const Option *options) {
+        _cleanup_buffer_ Buffer text = BUFFER_INIT;
 
-        if (verb_parse(call->verb, call->program, options, flags, call->argc, call->argv, &call->arguments,
-                       &call->exit_code) == 0)
+        if (options_format_help(options, "--", &text) >= 0)
+                (void)fwrite(buffer_data(&text), 1, buffer_length(&text), stdout);
+}
+
+void verb_print_group_help(const Verb *verbs, const char *program, const char *what, const Option *options) {
+        size_t width = 0;
+
+        printf("Usage: %s [OPTIONS] COMMAND [ARGUMENTS]\n\n%s\n\nCommands:\n", program, what);
+        for (const Verb *verb = verbs; verb->name; verb++)
+                width = max_of(width, str_width(verb->name) + str_width(verb->arguments));
+        for (const Verb *verb = verbs; verb->name; verb++)
+                if (!verb_has_moved(program, verb->name))
+                        printf("  %s %s%*s  %s\n", verb->name, verb->arguments,
+                               (int)(width - str_width(verb->name) - str_width(verb->arguments)), "", verb->summary);
+        if (options) {
+                printf("\nOptions:\n");
+                print_options(options);
+        }
+        printf("\n\"%s COMMAND --help\" describes a command.\n", program);
+}
+
+int verb_set_form(void *target, const char *value, Error *error) {
+        bool *json = target;
+
+        *json = str_equals(value, "json");
+        return *json || str_equals(value, "text") || str_equals(value, "table")
+                       ? 0
+                       : error_set(error, -EINVAL, "unknown output format \"%s\": use text or json", value);
+}
+
+static const Option *find_option(const Option *options, const char *name) {
+        for (const Option *option = options; option && option->name; option++)
+                if (str_equals(option->name, name))
+                        return option;
+        return NULL;
+}
+
+/* The option that takes the value "json". The --output of "docker save" names a file. */
+static const Option *find_form_option(const Option *options) {
+        const Option *option = find_option(options, "output") ?: find_option(options, "format");
+
+        return option && option->help && strstr(option->help, "json") ? option : NULL;
+}
+
+bool verb_read_options(VerbCall *call, const Option *options) {
+        const Verb *verb = call->verb;
+        const OptionsFlags flags = verb->flags & VERB_PASSES_REST ? OPTIONS_STOP_AT_ARGUMENT : OPTIONS_GNU;
+        const Option *form = find_form_option(options), *json = find_option(options, "json");
+        Option table[OPTIONS_WITH_HELP_MAX];
+        Error error = ERROR_NONE;
+        bool help = false, as_json = false;
+        size_t count = 0;
+
+        for (const Option *option = options; option && option->name && count + 4 < ARRAY_SIZE(table); option++)
+                table[count++] = *option;
+        if ((form || json) && !find_option(options, "output"))
+                table[count++] = (Option)VERB_FORM_OPTION(*(json ? (bool *)json->target : &as_json));
+        if (form && !json)
+                table[count++] =
+                        (Option){"json", 0, OPTION_SWITCH, NULL, NULL, "short for --output json", &as_json, NULL};
+        table[count++] = (Option){"help", 'h', OPTION_SWITCH, NULL, NULL, "print this help", &help, NULL};
+        table[count] = (Option){0};
+        if (options_parse(table, flags, call->argc, call->argv, &call->arguments, &error) < 0 ||
+            (as_json && form && options_set(table, form->name, "json", &error) < 0)) {
+                (void)verb_fail(call, &error);
+                call->exit_code = CLI_USAGE;
+                return false;
+        }
+        if (!help)
                 return true;
-        call->printed_help = call->exit_code == CLI_OK;
+        printf("Usage: %s %s [OPTIONS] %s\n\n%s\n\nOptions:\n", call->program, verb->name, verb->arguments,
+               verb->summary);
+        print_options(table);
+        printf("\nExample:\n  %s %s\n", call->program, verb->example);
+        call->printed_help = true;
+        call->exit_code = CLI_OK;
         return false;
 }
 

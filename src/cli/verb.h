@@ -60,7 +60,6 @@ int verb_run(VerbCall call, void *group);
 /* Says "program: verb: text" on stderr, and returns CLI_FAILED. */
 int verb_fail(const VerbCall *call, const Error *error);
 
-/* ---- verb-read.c ---- */
 
 /*
  * Parses the options, which may be NULL, and counts the arguments. Returns false after it has printed the help or a
@@ -73,7 +72,6 @@ bool verb_read(VerbCall *call, const Option *options);
 bool verb_read_options(VerbCall *call, const Option *options);
 bool verb_check_arguments(VerbCall *call);
 
-/* ---- verb.c ---- */
 
 /* A row with NULL name ends the table. NULL when there is none; ambiguous prefixes give NULL too. "ls" and "rm" also find
  * "list" and "remove". */
@@ -102,10 +100,7 @@ void verb_print_group_help(const Verb *verbs, const char *program, const char *w
 int verb_set_form(void *target, const char *value, Error *error);
 #define VERB_FORM_OPTION(json) {"output", 'o', OPTION_CALL, "FORM", NULL, "text or json", &(json), verb_set_form}
 
-/* Parses a verb's options. 0, or -1 after an error or --help were printed, with *ret_exit the exit code to end with. A verb that
- * can print JSON takes both "--output json" and "--json", whatever its own option is called. */
-int verb_parse(const Verb *verb, const char *program, const Option *options, OptionsFlags flags, int argc, char **argv,
-               StringList *ret_arguments, int *ret_exit);
+#define VERB_LEGEND_OPTION(no_legend) {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &(no_legend), NULL}
 
 /* Lets out what was printed so far. When nobody reads it any more the program ends, as SIGPIPE ends others; when it cannot be
  * written, it ends with CLI_FAILED, having said why. */

@@ -72,7 +72,7 @@ int containers_verb_images(void *userdata, VerbCall *call) {
                 {"no-trunc", 0, OPTION_SWITCH, NULL, NULL, "print full IDs", &whole, NULL},
                 {"output", 'o', OPTION_STRING, "FORM", NULL, "table (default) or json", &output, NULL},
                 {"digests", 0, OPTION_SWITCH, NULL, NULL, "show digests", &digests, NULL},
-                {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_header, NULL},
+                VERB_LEGEND_OPTION(no_header),
                 {"all", 'a', OPTION_SWITCH, NULL, NULL, "include images of build steps", &all, NULL},
                 {0},
         };

@@ -197,7 +197,7 @@ int containers_verb_ps(void *userdata, VerbCall *call) {
                 {"last", 'n', OPTION_U64, "N", NULL, "show only the N newest", &count, NULL},
                 {"latest", 'l', OPTION_SWITCH, NULL, NULL, "show only the newest", &last, NULL},
                 {"size", 's', OPTION_SWITCH, NULL, NULL, "show sizes on disk", &sizes, NULL},
-                {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_header, NULL},
+                VERB_LEGEND_OPTION(no_header),
                 {0},
         };
         _cleanup_buffer_ Buffer target = BUFFER_INIT;

@@ -45,9 +45,7 @@ int entrance_verb_list(void *group, VerbCall *call) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_table_ Table table = {0};
         bool as_json = false, no_legend = false;
-        const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
-                                  FLEET_FORM_OPTION(as_json),
-                                  {0}};
+        const Option options[] = {VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
         int code;
         json_t *routes, *item;
         const char *host;
@@ -122,7 +120,7 @@ static void print_machines(const json_t *machines) {
 int entrance_verb_show(void *group, VerbCall *call) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         bool as_json = false;
-        const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         int code;
         const json_t *own;
         const char *name;

@@ -11,9 +11,7 @@ int files_list(FleetGroup *group, const FilesListing *listing, VerbCall *call) {
         _cleanup_json_answer_ JsonAnswer answer = {0};
         _cleanup_table_ Table table = {0};
         bool as_json = false, no_legend = false;
-        const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
-                                  FLEET_FORM_OPTION(as_json),
-                                  {0}};
+        const Option options[] = {VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
         int code;
         json_t *items, *item;
         size_t i;

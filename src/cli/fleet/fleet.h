@@ -82,8 +82,6 @@ int fleet_get_unit(FleetGroup *group, const char *name, json_t **ret_unit);
 int fleet_set_desired(FleetGroup *group, const char *what, const char *name, const char *desired);
 char *fleet_desired_body(const char *desired);
 
-#define FLEET_FORM_OPTION(json) VERB_FORM_OPTION(json)
-
 /* An answer as it came, on a line of its own. */
 void fleet_print_answer(const JsonAnswer *answer);
 

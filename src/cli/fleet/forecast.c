@@ -140,7 +140,7 @@ int fleet_verb_whatif(void *userdata, VerbCall *call) {
         _cleanup_string_list_ StringList told = {0};
         _cleanup_json_answer_ JsonAnswer answer = {0};
         bool as_json = false, has_data = false, drains;
-        const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         json_t *losses, *loss;
         size_t i;
         int code, result = CLI_OK;
@@ -225,7 +225,7 @@ int fleet_verb_plan(void *userdata, VerbCall *call) {
                                                                             "in the cluster", &replace, NULL},
                                   {"destroy", 0, OPTION_SWITCH, NULL, NULL, "assume that the units are "
                                                                             "destroyed", &destroy, NULL},
-                                  FLEET_FORM_OPTION(as_json),
+                                  VERB_FORM_OPTION(as_json),
                                   {0}};
         int code = 0;
         json_t *body;

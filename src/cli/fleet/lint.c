@@ -371,7 +371,7 @@ static int lint_files(FleetGroup *group, Linting *linting, const StringList *arg
 int fleet_verb_lint(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         bool strict = false, as_json = false;
-        const Option options[] = {FLEET_FORM_OPTION(as_json),
+        const Option options[] = {VERB_FORM_OPTION(as_json),
                                   {"strict", 0, OPTION_SWITCH, NULL, NULL, "exit with 1 for warnings, "
                                                                            "too", &strict, NULL},
                                   {0}};

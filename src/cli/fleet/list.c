@@ -121,7 +121,7 @@ static bool read_list_options(VerbCall *call, ListOptions *list) {
         const Option options[] = {
                 {"full", 'l', OPTION_SWITCH, NULL, NULL, "print full IDs and hashes", &list->full, NULL},
                 {"l", 0, OPTION_SWITCH, NULL, NULL, NULL, &list->full, NULL},
-                {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &list->no_legend, NULL},
+                VERB_LEGEND_OPTION(list->no_legend),
                 {"fields", 0, OPTION_STRING, "LIST", NULL, "columns to print, separated by "
                                                            "commas", &list->fields, NULL},
                 {"output", 'o', OPTION_STRING, "FORM", NULL, "output format: table or json", &list->output, NULL},

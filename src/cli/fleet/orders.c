@@ -329,7 +329,7 @@ int fleet_verb_rebalance(void *userdata, VerbCall *call) {
         const Option options[] = {{"dry-run", 0, OPTION_SWITCH, NULL, NULL, "only print the moves", &dry, NULL},
                                   {"no-block", 0, OPTION_SWITCH, NULL, NULL, "do not wait for the units to "
                                                                              "move", &no_block, NULL},
-                                  FLEET_FORM_OPTION(as_json),
+                                  VERB_FORM_OPTION(as_json),
                                   {0}};
 
         if (!verb_read(call, options))

@@ -84,7 +84,7 @@ int fleet_verb_explain(void *userdata, VerbCall *call) {
         bool as_json = false;
         json_t *machine;
         size_t i;
-        const Option options[] = {FLEET_FORM_OPTION(as_json), {0}};
+        const Option options[] = {VERB_FORM_OPTION(as_json), {0}};
         int code;
 
         if (!verb_read(call, options))
@@ -261,7 +261,7 @@ int fleet_verb_status(void *userdata, VerbCall *call) {
         FleetGroup *group = userdata;
         bool as_json = false;
         uint64_t unused = 0;
-        const Option options[] = {FLEET_FORM_OPTION(as_json),
+        const Option options[] = {VERB_FORM_OPTION(as_json),
                                   {"ssh-port", 0, OPTION_U64, NULL, NULL, NULL, &unused, NULL},
                                   {0}};
         int result = CLI_OK, code;

@@ -382,7 +382,7 @@ int fleet_verb_top(void *userdata, VerbCall *call) {
                  NULL},
                 {"sort", 's', OPTION_STRING, "KEY", NULL, "sort by cpu, memory or unit (default: cpu)", &sort, NULL},
                 {"units", 'u', OPTION_U64, "N", NULL, "show only the first N units", &top.most, NULL},
-                FLEET_FORM_OPTION(top.json),
+                VERB_FORM_OPTION(top.json),
                 {0}};
         int code;
 

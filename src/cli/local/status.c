@@ -241,7 +241,7 @@ int machine_verb_status(void *userdata, VerbCall *call) {
                 {"output", 'o', OPTION_STRING, "table|json", NULL, "output format: table or json", &output, NULL},
                 {"check", 0, OPTION_SWITCH, NULL, NULL, "exit with 1 unless all machines are on and work", &status.check, NULL},
                 {"all", 'a', OPTION_SWITCH, NULL, NULL, NULL, &all, NULL}, /* of "faering status": nothing is left out here */
-                {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &status.no_legend, NULL},
+                VERB_LEGEND_OPTION(status.no_legend),
                 {0},
         };
         int code, r;

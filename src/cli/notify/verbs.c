@@ -63,7 +63,7 @@ static int verb_list(void *userdata, VerbCall *call) {
         bool as_json = false, no_legend = false;
         const Option options[] = {
                 {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "print only the receivers", &no_legend, NULL},
-                FLEET_FORM_OPTION(as_json),
+                VERB_FORM_OPTION(as_json),
                 {0}};
         _cleanup_notify_store_ NotifyStore store = {0};
         json_auto_t *all = NULL;

@@ -90,10 +90,8 @@ static int print_list(const json_t *snapshots, bool legend) {
 int offsite_verb_list(void *group, VerbCall *call) {
         _cleanup_(offsite_reading_deinit) OffsiteReading reading = {.offsite = offsite_of_group(group)};
         bool as_json = false, no_legend = false;
-        const Option options[] = {READING_OPTIONS(reading),
-                                  {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
-                                  VERB_FORM_OPTION(as_json),
-                                  {0}};
+        const Option options[] = {
+                READING_OPTIONS(reading), VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
         Error error = ERROR_NONE;
         int r;
 

@@ -97,7 +97,7 @@ int status_main(const char *program, int argc, char **argv) {
 int status_list_machines(void *group, VerbCall *call) {
         bool as_json = false, no_legend = false;
         const Option options[] = {
-                {"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
+                VERB_LEGEND_OPTION(no_legend),
                 VERB_FORM_OPTION(as_json),
                 {0},
         };

@@ -75,9 +75,7 @@ static void print_copies(const json_t *copies, bool legend) {
 int volume_verb_copies(void *group, VerbCall *call) {
         _cleanup_volume_command_ VolumeCommand command = {.arguments = &call->arguments};
         bool as_json = false, no_legend = false;
-        const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
-                                  FLEET_FORM_OPTION(as_json),
-                                  {0}};
+        const Option options[] = {VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
         json_auto_t *copies = NULL;
         int code;
 

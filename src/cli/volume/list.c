@@ -142,9 +142,7 @@ int volume_verb_list(void *userdata, VerbCall *call) {
         _cleanup_table_ Table table = {0};
         json_auto_t *all = NULL, *sizes = json_object(), *told = json_object();
         bool as_json = false, no_legend = false;
-        const Option options[] = {{"no-legend", 0, OPTION_SWITCH, NULL, NULL, "omit the header line", &no_legend, NULL},
-                                  FLEET_FORM_OPTION(as_json),
-                                  {0}};
+        const Option options[] = {VERB_LEGEND_OPTION(no_legend), VERB_FORM_OPTION(as_json), {0}};
         json_t *volumes, *volume;
         size_t i;
         int code;
